@@ -20,7 +20,7 @@ public sealed partial class HospitalAgent
         {
             _isFollowing = true;
             _masker.Value.Tell(
-                new MaskingWorker.Follow(_offer, model, published.Residues, last.Sum, _survivors, _models));
+                new MaskingWorker.ComputeNextModel(_offer, model, published.Residues, last.Sum, _survivors, _models));
         }
         // After a restart, the hospital repeats what its journal says.
         else if (_ledger.Models.ModelOf(last.Training, last.Round + 1) is not null)

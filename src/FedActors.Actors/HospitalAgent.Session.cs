@@ -44,7 +44,7 @@ public sealed partial class HospitalAgent
         switch (message)
         {
             case RoundOpen open:
-                CarryOut(_masking!.Receive(open, new LocalView(
+                Apply(_masking!.Receive(open, new LocalView(
                     _offer!.Model, _offer.PlanHash,
                     _lastSum is { } last && (last.Training, last.Round) == (open.Spec.Training, open.Spec.Round - 1)
                         ? last.Sum
@@ -56,22 +56,22 @@ public sealed partial class HospitalAgent
                 HandOver(new MaskingWorker.Share(_masking, roster, _update));
                 break;
             case Roster1 roster:
-                CarryOut(_masking!.Receive(roster));
+                Apply(_masking!.Receive(roster));
                 break;
             case Inbox inbox when _masking!.Phase == MaskingPhase.Shared:
                 HandOver(new MaskingWorker.Seal(_session, _masking, inbox, _update, security.Spool));
                 break;
             case Inbox inbox:
-                CarryOut(_masking!.Receive(inbox, []));
+                Apply(_masking!.Receive(inbox, []));
                 break;
             case MaskedWanted wanted:
-                CarryOut(_masking!.Receive(wanted));
+                Apply(_masking!.Receive(wanted));
                 break;
             case Survivors survivors:
-                CarryOut(_masking!.Receive(survivors));
+                Apply(_masking!.Receive(survivors));
                 break;
             case UnmaskRequest request:
-                CarryOut(_masking!.Receive(request), IfLost: request);
+                Apply(_masking!.Receive(request), IfLost: request);
                 break;
             case Result result:
                 if (_masking!.Receive(result) is MaskingDecision.Accepted)
@@ -148,7 +148,7 @@ public sealed partial class HospitalAgent
         if (ReferenceEquals(stepped.Masking, _masking))
         {
             _update = stepped.Update;
-            CarryOut(stepped.Decision);
+            Apply(stepped.Decision);
             return;
         }
         stepped.Masking.Dispose();
@@ -161,7 +161,7 @@ public sealed partial class HospitalAgent
         LogUnforeseen(failed.Reason);
         switch (failed.Task)
         {
-            case MaskingWorker.Follow follow:
+            case MaskingWorker.ComputeNextModel follow:
                 OnFollowed(new MaskingWorker.Followed(follow.Offer.Id, null));
                 break;
             case MaskingWorker.CheckStart check:
@@ -180,7 +180,7 @@ public sealed partial class HospitalAgent
     }
 
     // Writes what the session decided to the journal, and only then sends it.
-    private void CarryOut(MaskingDecision decision, FromCoordinator? IfLost = null)
+    private void Apply(MaskingDecision decision, FromCoordinator? IfLost = null)
     {
         switch (decision)
         {

@@ -41,7 +41,7 @@ public sealed class MaskingWorker : ReceiveActor
     /// <param name="SumHash">What the session's result says of <paramref name="Sum"/>.</param>
     /// <param name="Models">Remembers the answer for this process: where many hospitals ask,
     /// it is computed once.</param>
-    public sealed record Follow(
+    public sealed record ComputeNextModel(
         RoundProtocol.RoundOffered Offer, GlobalModel Model, ImmutableArray<byte> Sum, Digest SumHash, int Parties,
         ModelCache Models) : INoSerializationVerificationNeeded;
 
@@ -67,7 +67,7 @@ public sealed class MaskingWorker : ReceiveActor
         Receive<Seal>(task => Sender.Tell(MaskAndKeep(task)));
         Receive<CheckStart>(task => Sender.Tell(new StartChecked(task.Offer, task.Model,
             task.Models.Trusts(ClaimOf(task.Offer)) || NextGlobalModel.IsStartOf(task.Offer.Plan, task.Model))));
-        Receive<Follow>(task =>
+        Receive<ComputeNextModel>(task =>
         {
             Sender.Tell(new Followed(task.Offer.Id, NextOf(task)));
             UpdateBuffers.Settle(task.Sum.Length);
@@ -106,7 +106,7 @@ public sealed class MaskingWorker : ReceiveActor
         return new Stepped(task.Masking, [], decision);
     }
 
-    private static GlobalModelName? NextOf(Follow task)
+    private static GlobalModelName? NextOf(ComputeNextModel task)
     {
         var step = new ModelStep(task.Offer.PlanHash, task.Offer.Model, task.SumHash, task.Parties);
         if (task.Models.NextOf(step) is { } known)
@@ -117,7 +117,7 @@ public sealed class MaskingWorker : ReceiveActor
         return next;
     }
 
-    private static GlobalModelName? Compute(Follow task)
+    private static GlobalModelName? Compute(ComputeNextModel task)
     {
         var plan = task.Offer.Plan;
         var code = RoundCode.Of(plan, task.Offer.Id.Round, task.Offer.Cohort.Length, plan.UpdateLength);

@@ -66,7 +66,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
         Receive<PhaseOver>(over =>
         {
             if (over.Phase == _session.Phase && !_isWaitingForJournal)
-                Carry(_session.DeadlinePassed());
+                Apply(_session.DeadlinePassed());
         });
     }
 
@@ -141,12 +141,12 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
     private void OnAnswer(FromHospital message)
     {
         var decision = _session.Receive(message);
-        Heed(decision);
+        LogRefusal(decision);
         if (decision is SessionDecision.Accepted)
         {
             if (message is Withdrawal withdrawal)
                 Remember(withdrawal);
-            Follow(message);
+            OnAccepted(message);
         }
         Step();
     }
@@ -165,7 +165,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
 
     // Some requests cannot be sent when the phase begins, because an answer is still missing: a signature that arrives
     // after the quorum, or shares that a restarted hub must request again. This method sends them.
-    private void Follow(FromHospital message)
+    private void OnAccepted(FromHospital message)
     {
         switch (_session.Phase, message)
         {
@@ -193,16 +193,16 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
         if (_session is null || _isWaitingForJournal || _session.Phase >= AggregationPhase.Opened)
             return;
         if (_session.IsReady)
-            Carry(_session.Advance());
+            Apply(_session.Advance());
         else if (!Awaited.Any())
-            Carry(_session.DeadlinePassed());
+            Apply(_session.DeadlinePassed());
     }
 
-    private void Carry(SessionDecision decision)
+    private void Apply(SessionDecision decision)
     {
         Timers.Cancel(nameof(PhaseOver));
         TellDropouts();
-        Heed(decision);
+        LogRefusal(decision);
         switch (_session.Phase)
         {
             case AggregationPhase.Opened:
@@ -244,7 +244,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
             return;
         // Verify the signature now, not later between the vectors. The vectors displace all other data from the
         // processor's caches, and then a verification takes more than twice as long.
-        Heed(_session.Begin(message, out var upload));
+        LogRefusal(_session.Begin(message, out var upload));
         if (upload is null)
         {
             Step();
@@ -287,7 +287,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
             // the chunk names. So this hospital sent the bad chunk.
             if (decision is SessionDecision.Rejected bad)
                 _session.PutOut(chunk.Hospital, bad.Why);
-            Heed(upload.Masked.IsWhole ? _session.Add(upload.Masked) : decision);
+            LogRefusal(upload.Masked.IsWhole ? _session.Add(upload.Masked) : decision);
             _uploads.Remove(chunk.Hospital);
             upload.Dispose();
             BeginUploads();
@@ -339,7 +339,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
         _dropoutsTold = dropouts.Length;
     }
 
-    private void Heed(SessionDecision decision)
+    private void LogRefusal(SessionDecision decision)
     {
         if (decision is not SessionDecision.Rejected { Why: var why })
             return;

@@ -93,7 +93,7 @@ internal static class PolicyCommands
             var hash = PlanHash.Of(plan);
             var terms = plan.Privacy.Mode == PrivacyMode.Off ? null
                 : size is { } known ? JobPrivacy.Terms(plan, known.Hospitals) : JobPrivacy.Terms(plan);
-            var verdicts = PolicyRules.Judge(rules, plan, hash, terms, size?.Hospitals)
+            var verdicts = PolicyRules.Check(rules, plan, hash, terms, size?.Hospitals)
                 .Select(verdict => plan.Patients == 0 && OfPatients.Contains(verdict.Rule)
                     ? verdict with { Asked = "no number of patients (job.patients)", Refusal = null }
                     : verdict)

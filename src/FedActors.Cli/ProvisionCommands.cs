@@ -64,7 +64,7 @@ internal static class ProvisionCommands
         command.SetAction(parsed =>
         {
             var folder = parsed.GetValue(office)!;
-            FederationOffice.Init(folder, parsed.GetValue(federation)!, parsed.GetValue(hub)!, parsed.GetValue(host)!,
+            CertificateAuthority.Init(folder, parsed.GetValue(federation)!, parsed.GetValue(hub)!, parsed.GetValue(host)!,
                 parsed.GetValue(port), terminal.Clock);
             return Say(terminal, parsed.GetValue(json),
                 new { Office = folder, Federation = parsed.GetValue(federation) },
@@ -95,7 +95,7 @@ internal static class ProvisionCommands
         { name, folder };
         command.SetAction(parsed =>
         {
-            var request = FederationOffice.Request(parsed.GetValue(folder)!, parsed.GetValue(name)!);
+            var request = CertificateAuthority.Request(parsed.GetValue(folder)!, parsed.GetValue(name)!);
             return Say(terminal, parsed.GetValue(json),
                 new { Request = request, Key = Path.ChangeExtension(request, ".key") },
                 $"Send {request} to the office. Keep {Path.ChangeExtension(request, ".key")} on this machine.");
@@ -118,7 +118,7 @@ internal static class ProvisionCommands
         var command = new CommandWithExample(verb, description, example) { request, office, days };
         command.SetAction(parsed =>
         {
-            var name = FederationOffice.Open(parsed.GetValue(office)!, terminal.Clock)
+            var name = CertificateAuthority.Open(parsed.GetValue(office)!, terminal.Clock)
                 .Sign(parsed.GetValue(request)!, isRotation, TimeSpan.FromDays(parsed.GetValue(days)));
             return Say(terminal, parsed.GetValue(json), new { Site = name, Days = parsed.GetValue(days) },
                 $"'{name}' has a certificate for {parsed.GetValue(days)} days. Now package the kits of all sites "
@@ -139,7 +139,7 @@ internal static class ProvisionCommands
         { site, office, to };
         command.SetAction(parsed =>
         {
-            FederationOffice.Open(parsed.GetValue(office)!, terminal.Clock)
+            CertificateAuthority.Open(parsed.GetValue(office)!, terminal.Clock)
                 .Package(parsed.GetValue(site)!, parsed.GetValue(to)!);
             var kit = Kit.Open(parsed.GetValue(to)!);
             return Say(terminal, parsed.GetValue(json), new { Kit = kit.Folder, kit.Manifest.Version, kit.Fingerprint },
@@ -212,7 +212,7 @@ internal static class ProvisionCommands
         { site, office };
         command.SetAction(parsed =>
         {
-            FederationOffice.Open(parsed.GetValue(office)!, terminal.Clock).Revoke(parsed.GetValue(site)!);
+            CertificateAuthority.Open(parsed.GetValue(office)!, terminal.Clock).Revoke(parsed.GetValue(site)!);
             return Say(terminal, parsed.GetValue(json), new { Site = parsed.GetValue(site) },
                 $"'{parsed.GetValue(site)}' is revoked in all kits that you package from now on. Package a new kit for "
                     + "every other site. Replace the hub's kit first, then the others. No node needs a restart. A "

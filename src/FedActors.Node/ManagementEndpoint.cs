@@ -51,7 +51,7 @@ public sealed class ManagementEndpoint : IAsyncDisposable
     {
         if ((plan.Hub?.Management ?? plan.Hospital?.Management) is not { } management)
             return null;
-        var port = management.Port ?? plan.Hub!.ManagementPortBeside(plan.Hub.Door ?? node.Kit.HubAddress);
+        var port = management.Port ?? plan.Hub!.ManagementPortBeside(plan.Hub.Address ?? node.Kit.HubAddress);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Logging.ClearProviders();
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
@@ -161,7 +161,7 @@ public sealed class ManagementEndpoint : IAsyncDisposable
         if (name.ToString() != hash)
             throw NotUnderstood("The weights do not have the SHA-256 of the path.", "Send them again.");
         await hub.AskAsync<BlobStore.Stored>(
-            new JobDesk.KeepStart(name, ImmutableCollectionsMarshal.AsImmutableArray(bytes)), context.RequestAborted);
+            new JobScheduler.KeepStart(name, ImmutableCollectionsMarshal.AsImmutableArray(bytes)), context.RequestAborted);
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 

@@ -13,7 +13,7 @@ namespace FedActors.Simulation;
 internal interface IComparison
 {
     /// <summary>Patients that judge the model after each round; null if that takes too long.</summary>
-    PatientTable? Judged { get; }
+    PatientTable? TestPatients { get; }
 
     /// <summary>Trains the other models.</summary>
     Task<Baselines> TrainOthersAsync(CancellationToken cancel);
@@ -37,7 +37,7 @@ internal sealed class TabularComparison(SimulatedJob job, double threshold) : IC
 {
     private const long LargestImage = 1 << 20;                                  // bytes; the report contains the file
 
-    public PatientTable? Judged => job.Data.Test;
+    public PatientTable? TestPatients => job.Data.Test;
 
     public Task<Baselines> TrainOthersAsync(CancellationToken cancel) =>
         Task.Run(() => Baselines.Of(job.Data, job.Plan, threshold), cancel);
@@ -74,7 +74,7 @@ internal sealed class ProgramComparison(
 {
     private readonly Records _tests = Records.All(job.Data.TestRecords);
 
-    public PatientTable? Judged => null;
+    public PatientTable? TestPatients => null;
 
     public async Task<Baselines> TrainOthersAsync(CancellationToken cancel)
     {

@@ -84,7 +84,7 @@ public static class SimulationRun
         var trainers = job.Program is null
             ? job.Trainers
             : job.ProgramsIn(folder.Trainers, observer.Note, fault => failure.TrySetException(fault));
-        var federation = InProcessFederation.Start(unhurriedPlan, trainers, storage, comparison.Judged, privacy);
+        var federation = InProcessFederation.Start(unhurriedPlan, trainers, storage, comparison.TestPatients, privacy);
         ImmutableArray<RoundRecord> records;
         await using (federation)
         {
@@ -161,7 +161,7 @@ public static class SimulationRun
                     releases += reported.Record.Id.Attempt;
                     var line = ToLine(reported.Record, EpsilonAfter(plan, data.Hospitals.Length, releases));
                     var isFirst = reported.Record.Id.Round == committedBefore + 1;
-                    results.Follow(isFirst ? [.. linesBefore, line] : [line], isFirst);
+                    results.AppendRounds(isFirst ? [.. linesBefore, line] : [line], isFirst);
                     observer.RoundClosed(line, plan.LastRound);
                     break;
                 case JobProtocol.AttemptReported attempt:

@@ -151,8 +151,8 @@ internal static class ConnectionBench
             var security = new SiteSecurity(
                 key, roster, new MaskingPolicy(), SecureRandomSource.Instance, spool, isSecure);
             var agent = sites.ActorOf(HospitalAgent.Props(new HospitalSite(id, new TabularTrainer(TwoPatients), security), cache));
-            sites.ActorOf(Uplink.Props(
-                new Uplink.Settings(id, key, () => roster, federation.ClientOf($"{id}"), SecureRandomSource.Instance,
+            sites.ActorOf(HubConnection.Props(
+                new HubConnection.Settings(id, key, () => roster, federation.ClientOf($"{id}"), SecureRandomSource.Instance,
                     TimeProvider.System),
                 agent, cache, new ModelSpool(Path.Combine(federation.Folder, "models", $"{id}"))));
         }
@@ -249,11 +249,11 @@ internal static class ConnectionBench
                 free.Start();
                 Port = ((IPEndPoint)free.LocalEndpoint).Port;
             }
-            var office = FederationOffice.Init(
+            var office = CertificateAuthority.Init(
                 Path.Combine(Folder, "office"), "bench", "hub", Host, Port, TimeProvider.System);
             string[] sites = ["hub", .. Hospitals.Select(id => $"{id}")];
             foreach (var site in sites)
-                office.Sign(FederationOffice.Request(Path.Combine(Folder, site), site), isRotation: false, Lifetime);
+                office.Sign(CertificateAuthority.Request(Path.Combine(Folder, site), site), isRotation: false, Lifetime);
             foreach (var site in sites)
                 office.Package(site, KitOf(site));
         }

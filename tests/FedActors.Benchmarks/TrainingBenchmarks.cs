@@ -50,9 +50,9 @@ public class TrainingBenchmarks
     public void Step()
     {
         var batches = new BatchOrder(_patients, Batch, 1, _order);
-        if (_model is IDescendingModel descending)
+        if (_model is ISgdModel descending)
         {
-            descending.Descend(_parameters, batches, Rows / Batch, 1e-3, 0);
+            descending.RunSgd(_parameters, batches, Rows / Batch, 1e-3, 0);
             return;
         }
         for (var step = 0; step < Rows / Batch; step++)

@@ -40,7 +40,7 @@ public static class NodeFile
             node.Report(FaultNumber.HubNeedsServer,
                 "A hub with several nodes needs a database server, because its nodes share one journal.",
                 "storage.provider", "Set provider = postgresql, with the same database for every node of the hub.");
-        if (plan.Hub is { Door: { } door } hub && hub.PortTakenTwice(door, path) is { } taken)
+        if (plan.Hub is { Address: { } address } hub && hub.PortTakenTwice(address, path) is { } taken)
             faults.Add(taken);
         var other = role == NodeRole.Hub ? "hospital" : "hub";
         if (!node.IsFaulty("role") && own.HasPath($"node.{other}"))
@@ -66,7 +66,7 @@ public static class NodeFile
                 ReadListen(reader), job.Length == 0 ? null : Resolve(path, job),
                 reader.Duration("patience", TimeSpan.FromSeconds(5), TimeSpan.FromDays(1)),
                 ReadManagement(reader.Section("management")),
-                reader.Text("door", "") is { Length: > 0 } door ? HostPort.Read(reader, "door", door) : null,
+                reader.Text("door", "") is { Length: > 0 } address ? HostPort.Read(reader, "door", address) : null,
                 ReadCluster(reader.Section("cluster")),
                 (int)reader.Integer("petabridge-port", 1, 65_535));
             reader.Done();

@@ -31,28 +31,28 @@ public sealed record NodePlan(
 /// <param name="Job">The job file to train at once, or null.</param>
 /// <param name="Patience">How long a hospital may be away before rounds continue without it.</param>
 /// <param name="Management">The management endpoint; null if it is off.</param>
-/// <param name="Door">This node's address for hospitals; null for the address in the kit.</param>
+/// <param name="Address">This node's address for hospitals; null for the address in the kit.</param>
 /// <param name="Cluster">The hub's cluster; null for a hub of one node without members.</param>
 /// <param name="PetabridgePort">The port for Petabridge.Cmd, in a node that was built with it.</param>
 public sealed record HubPlan(
-    string Listen, string? Job, TimeSpan Patience, ManagementPlan? Management, HostPort? Door, ClusterPlan? Cluster,
+    string Listen, string? Job, TimeSpan Patience, ManagementPlan? Management, HostPort? Address, ClusterPlan? Cluster,
     int PetabridgePort)
 {
     // On Linux, only root may listen on ports below this one.
     private const int FirstFreePort = 1024;
     private const int DefaultManagementPort = 7072;
 
-    /// <summary>The management port if hospitals connect to <paramref name="door"/>; 0 if it is off.</summary>
-    public int ManagementPortBeside(HostPort door) =>
-        Management is null ? 0 : Management.Port ?? (door.Port < FirstFreePort ? DefaultManagementPort : door.Port + 1);
+    /// <summary>The management port if hospitals connect to <paramref name="address"/>; 0 if it is off.</summary>
+    public int ManagementPortBeside(HostPort address) =>
+        Management is null ? 0 : Management.Port ?? (address.Port < FirstFreePort ? DefaultManagementPort : address.Port + 1);
 
     /// <summary>A fault if two services would use the same port; else null.</summary>
     /// <param name="file">The path of the node file, for the fault.</param>
-    public Fault? PortTakenTwice(HostPort door, string file)
+    public Fault? PortTakenTwice(HostPort address, string file)
     {
         (int Port, string Key)[] ports =
         [
-            (door.Port, "door"), (ManagementPortBeside(door), "management.port"),
+            (address.Port, "door"), (ManagementPortBeside(address), "management.port"),
             (Cluster?.Self.Port ?? 0, "cluster.self"),
         ];
         var taken = ports.GroupBy(one => one.Port, one => one.Key).FirstOrDefault(one => one.Key > 0 && one.Count() > 1);
@@ -62,8 +62,8 @@ public sealed record HubPlan(
             "Write another port. For the management port, auto is one above the hospitals' port, or 7072 if that is below 1024.");
     }
 
-    /// <summary>The address to listen on if hospitals connect to <paramref name="door"/>.</summary>
-    public string ListenBeside(HostPort door) => Listen.Length > 0 ? Listen : door.Host;
+    /// <summary>The address to listen on if hospitals connect to <paramref name="address"/>.</summary>
+    public string ListenBeside(HostPort address) => Listen.Length > 0 ? Listen : address.Host;
 }
 
 /// <param name="Listen">A loopback address, because the endpoint has no login.</param>

@@ -32,7 +32,7 @@ public sealed class Node : IAsyncDisposable
     private readonly List<ActorSystem> _systems = [];
     private ITrainer? _trainer;
     private HospitalPort? _hospitals;
-    private IHubConnection? _hub;
+    private IHubClient? _hub;
     private ITimer? _reminder;
 
     private Node(NodeIdentity identity, FileStream folder, LogFormat log)
@@ -48,8 +48,8 @@ public sealed class Node : IAsyncDisposable
 
     private Config Logging { get; }
 
-    /// <summary>The hub's job desk. Nobody at a hospital.</summary>
-    public IActorRef Desk { get; private set; } = ActorRefs.Nobody;
+    /// <summary>The hub's job scheduler. Nobody at a hospital.</summary>
+    public IActorRef Scheduler { get; private set; } = ActorRefs.Nobody;
 
     /// <summary>Starts what a node file describes.</summary>
     /// <param name="trainers">The kind of trainers that the node's program knows.</param>
@@ -135,7 +135,7 @@ public sealed class Node : IAsyncDisposable
 
     // Finds hospitals that the hub's node file or job file names, but that are not in the kit.
     private static IEnumerable<Fault> NotOfMembers(
-        NodePlan plan, HubPlan hub, JobDesk.Submit? job, Roster roster)
+        NodePlan plan, HubPlan hub, JobScheduler.Submit? job, Roster roster)
     {
         foreach (var stranger in hub.Cluster?.Hospitals.Where(one => !roster.Contains(one)) ?? [])
             yield return new Fault(FaultNumber.UnknownHospital,
@@ -149,7 +149,7 @@ public sealed class Node : IAsyncDisposable
     }
 
     private async Task StartHubAsync(
-        NodePlan plan, HubPlan hub, JobDesk.Submit? job, TrainerKind trainers, TimeProvider clock)
+        NodePlan plan, HubPlan hub, JobScheduler.Submit? job, TrainerKind trainers, TimeProvider clock)
     {
         var kit = _identity.Kit;
         var identity = new HubIdentity(_identity.SiteKey, () => kit.Roster);
@@ -164,7 +164,7 @@ public sealed class Node : IAsyncDisposable
             Operators = (aggregator, new OperatorHub(ActorRefs.Nobody, () => NodesOf(aggregator), clock));
             return;
         }
-        var address = hub.Door ?? kit.HubAddress;
+        var address = hub.Address ?? kit.HubAddress;
         if (hub.PortTakenTwice(address, plan.File) is { } taken)
             throw new FaultException(taken);
         var database = Database = StateDatabase.Open(plan.Storage, plan.Data);
@@ -196,20 +196,20 @@ public sealed class Node : IAsyncDisposable
         };
         if (hub.Cluster is null)
         {
-            Desk = system.ActorOf(HubLeader.Props(settings), "hub");
-            Desk.Tell(HubLeader.Lead.Instance);
+            Scheduler = system.ActorOf(HubLeader.Props(settings), "hub");
+            Scheduler.Tell(HubLeader.Lead.Instance);
         }
         else
         {
-            Desk = system.ActorOf(HubLeader.Props(settings with { Aggregator = () => AggregatorOf(system) }), "hub");
+            Scheduler = system.ActorOf(HubLeader.Props(settings with { Aggregator = () => AggregatorOf(system) }), "hub");
             if (hub.Cluster.Roles.Contains(ClusterRole.Aggregating))
                 system.ActorOf(AggregatorHost.Props(identity), HubCluster.AggregatorsName);
             var turns = ClusterSingletonManagerSettings.Create(system).WithRole(ClusterRole.Coordinating);
             system.ActorOf(
-                ClusterSingletonManager.Props(HubTurn.Props(Desk), HubLeader.Resign.Instance, turns), "turn");
+                ClusterSingletonManager.Props(HubTurn.Props(Scheduler), HubLeader.Resign.Instance, turns), "turn");
         }
         var alone = new HubNode($"{address}", [ClusterRole.Coordinating, ClusterRole.Aggregating], "up", IsLeader: true);
-        Operators = (system, new OperatorHub(Desk, () => hub.Cluster is null ? [alone] : NodesOf(system), clock)
+        Operators = (system, new OperatorHub(Scheduler, () => hub.Cluster is null ? [alone] : NodesOf(system), clock)
         {
             Storage = () => StorageTrouble.Of(system).Now,
         });
@@ -274,14 +274,14 @@ public sealed class Node : IAsyncDisposable
         _hub = new HubClient(
             kit, _identity.TlsKey, hospital.Hubs.IsEmpty ? [kit.HubAddress] : hospital.Hubs, hospital.Proxy, clock);
         if (hospital.Cluster is { Nodes: var nodes })
-            _hub = new ClusterConnection([.. nodes.Select(node => HubCluster.GatewayOf(node, edge))], _hub);
-        var settings = new Uplink.Settings(
+            _hub = new ClusterHubClient([.. nodes.Select(node => HubCluster.GatewayOf(node, edge))], _hub);
+        var settings = new HubConnection.Settings(
             me, _identity.SiteKey, () => kit.Roster, _hub, SecureRandomSource.Instance, clock)
         {
-            Mark = Path.Combine(plan.Data, Uplink.HeardMark),
+            Mark = Path.Combine(plan.Data, HubConnection.HeardMark),
         };
         var spool = new ModelSpool(Path.Combine(plan.Data, "models"));
-        var uplink = edge.ActorOf(Uplink.Props(settings, agent, models, spool), "uplink");
+        var uplink = edge.ActorOf(HubConnection.Props(settings, agent, models, spool), "uplink");
         edge.ActorOf(KitWatch.Props(kit, uplink), "kit");
     }
 
@@ -345,13 +345,13 @@ public sealed class Node : IAsyncDisposable
         return refused is not null;
     }
 
-    private static JobDesk.Submit SubmissionOf(string file, TrainerKind trainers)
+    private static JobScheduler.Submit SubmissionOf(string file, TrainerKind trainers)
     {
         var submission = JobSubmission.Of(
             HoconStructure.ReadFile(file, FaultNumber.JobFileMissing, "Check that this user may read the file."), file,
             trainers.VersionOf);
         FederationJob.Parse(submission.Text, file);
-        return new JobDesk.Submit(submission.Text, file, IsAtStart: true) { Start = submission.Start };
+        return new JobScheduler.Submit(submission.Text, file, IsAtStart: true) { Start = submission.Start };
     }
 
     private static FileStream HoldFolder(string folder)

@@ -92,13 +92,13 @@ public sealed class NodeHealth : IDisposable
     private async Task<IEnumerable<Fault>> CheckHubAsync(OperatorHub hub, Fault? trouble, CancellationToken cancel)
     {
         var faults = new List<Fault>();
-        var port = (_plan.Hub!.Door ?? _node.Kit.HubAddress).Port;
+        var port = (_plan.Hub!.Address ?? _node.Kit.HubAddress).Port;
         // A node that is only an aggregator has no port for hospitals.
-        if (!_node.Desk.IsNobody()
+        if (!_node.Scheduler.IsNobody()
             && !IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Any(one => one.Port == port))
             faults.Add(new Fault(FaultNumber.HubNotReady, $"Hospitals cannot connect: port {port} is closed.", "",
                 "Start the node again."));
-        // Without its database, the job desk does not answer.
+        // Without its database, the job scheduler does not answer.
         if (trouble is not null)
         {
             _hospitals = [];
@@ -106,7 +106,7 @@ public sealed class NodeHealth : IDisposable
         }
         try
         {
-            var view = await hub.AskAsync<JobDesk.View>(new JobDesk.ViewWanted(), cancel);
+            var view = await hub.AskAsync<JobScheduler.View>(new JobScheduler.ViewWanted(), cancel);
             _hospitals = [.. view.Hospitals.Select(one => ($"{one.Hospital}", IsConnected(one, view.Patience)))];
         }
         catch (FaultException e)
@@ -120,7 +120,7 @@ public sealed class NodeHealth : IDisposable
     }
 
     // A suspended hospital is not attached to any round, but it can be connected.
-    private bool IsConnected(JobDesk.HospitalView hospital, TimeSpan patience) => hospital.IsAttached
+    private bool IsConnected(JobScheduler.HospitalView hospital, TimeSpan patience) => hospital.IsAttached
         || hospital.Suspended is not null && _clock.GetUtcNow() - hospital.LastHeard <= patience;
 
     private IEnumerable<Fault> CheckHospital(Fault? trouble)
@@ -144,7 +144,7 @@ public sealed class NodeHealth : IDisposable
     {
         get
         {
-            var mark = new FileInfo(Path.Combine(_plan.Data, Uplink.HeardMark));
+            var mark = new FileInfo(Path.Combine(_plan.Data, HubConnection.HeardMark));
             return mark.Exists ? mark.LastWriteTimeUtc : DateTimeOffset.UnixEpoch;
         }
     }

@@ -259,13 +259,13 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         var mayLead = hub.Cluster is null || hub.Cluster.Roles.Contains(ClusterRole.Coordinating);
         if (kit is not null)
         {
-            var door = hub.Door ?? kit.HubAddress;
-            if (mayLead && hub.PortTakenTwice(door, plan.File) is { } taken)
+            var address = hub.Address ?? kit.HubAddress;
+            if (mayLead && hub.PortTakenTwice(address, plan.File) is { } taken)
                 Check("ports", () => throw new FaultException(taken));
             if (mayLead)
-                CheckPort("hospitals' port", hub.ListenBeside(door), door.Port, isRunning);
+                CheckPort("hospitals' port", hub.ListenBeside(address), address.Port, isRunning);
             if (hub.Management is { } management)
-                CheckPort("management port", management.Listen.ToString(), hub.ManagementPortBeside(door),
+                CheckPort("management port", management.Listen.ToString(), hub.ManagementPortBeside(address),
                     isRunning, "node.hub.management.port to another port");
         }
         if (mayLead && hub.Job is { } job)
@@ -329,7 +329,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             CheckPort("management port", management.Listen.ToString(), management.Port!.Value, isRunning,
                 "node.hospital.management.port to another port");
         if (isRunning)
-            CheckLine(Path.Combine(plan.Data, Uplink.HeardMark));
+            CheckLine(Path.Combine(plan.Data, HubConnection.HeardMark));
         // Problems with the kit or the key were already reported above.
         if (kit is null || kit.Faults(null, clock.GetUtcNow()).Any() || KeyOf(plan) is not { } key)
             return;
@@ -344,10 +344,10 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         {
             using var client = new HubClient(kit, key, [hub], proxy, clock);
             var asked = clock.GetUtcNow();
-            var answer = await client.AskAsync(new LineProtocol.Hello(
+            var answer = await client.AskAsync(new SessionProtocol.Hello(
                 new HospitalId(kit.Manifest.Site), Digest.Of(Guid.NewGuid().ToByteArray())), Patience, CancellationToken.None);
             Add("access to the hub", $"{hub} is the hub and accepts this site");
-            if (answer is LineProtocol.Challenge { At: { } said })
+            if (answer is SessionProtocol.Challenge { At: { } said })
                 Compare("the hub's", Ahead(asked, said, clock.GetUtcNow()));
         }
         catch (HubException trouble) when (trouble.Fault.Number == FaultNumber.HubNotReady)

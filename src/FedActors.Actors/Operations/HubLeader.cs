@@ -14,9 +14,9 @@ namespace FedActors.Actors.Operations;
 
 /// <summary>
 /// Runs a hub's jobs while this node leads. It claims the lead in the database, opens the gateway for hospitals, and
-/// passes every request to the job desk. While another node leads, this actor refuses operators' requests: a request
+/// passes every request to the job scheduler. While another node leads, this actor refuses operators' requests: a request
 /// that waited here could run much later than its sender expects. The actor has already read the journal once, so that
-/// it can take over quickly. Parent: the hub. Children: blob store and job desk, only while this node leads.
+/// it can take over quickly. Parent: the hub. Children: blob store and job scheduler, only while this node leads.
 /// </summary>
 public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
 {
@@ -51,7 +51,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
     public sealed record Leading(long Epoch) : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// Leader → requester. The request was refused and changed nothing, because this node runs no job desk.
+    /// Leader → requester. The request was refused and changed nothing, because this node runs no job scheduler.
     /// </summary>
     /// <param name="IsBeginning">This node has the lead, but is still waiting for its database.</param>
     public sealed record NotLeading(bool IsBeginning) : INoSerializationVerificationNeeded;
@@ -61,7 +61,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
     /// <param name="Job">The job to train, or null.</param>
     /// <param name="Results">Folder for results.</param>
     public sealed record Settings(
-        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, JobDesk.Submit? Job,
+        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, JobScheduler.Submit? Job,
         string Results, TimeProvider Clock)
     {
         /// <inheritdoc cref="HubServices.Aggregator"/>
@@ -100,7 +100,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
     private bool _isClaiming;
     private Claimed? _claimed;
     private IActorRef _blobs = ActorRefs.Nobody;
-    private IActorRef _desk = ActorRefs.Nobody;
+    private IActorRef _scheduler = ActorRefs.Nobody;
 
     public HubLeader(Settings settings)
     {
@@ -158,9 +158,9 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         ReceiveAsync<Resign>(_ => ResignAsync());
         ReceiveAny(message =>
         {
-            if (!_desk.IsNobody())
-                ForwardToDesk(message);
-            else if (message is WhenLeading or JobDesk.WhenEnded || _isLeading && !_isLate)
+            if (!_scheduler.IsNobody())
+                ForwardToScheduler(message);
+            else if (message is WhenLeading or JobScheduler.WhenEnded || _isLeading && !_isLate)
                 Stash.Stash();
             else
                 Sender.Tell(new NotLeading(_isLeading));
@@ -178,12 +178,12 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
     private static void ReadJournal(string journal, Claimed? claimed) =>
         Context.Watch(Context.ActorOf(Akka.Actor.Props.Create<WarmUp>(journal, claimed)));
 
-    private void ForwardToDesk(object message)
+    private void ForwardToScheduler(object message)
     {
         if (message is WhenLeading)
             Sender.Tell(new Leading(_claimed!.Epoch));
         else
-            _desk.Forward(message);
+            _scheduler.Forward(message);
     }
 
     private void ClaimIfPossible()
@@ -251,13 +251,13 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
             Folder = _settings.Folder,
             Trainers = _settings.Trainers,
         };
-        // The job desk stops while its journal is full or unreachable. The supervisor restarts it, and it recovers from
+        // The job scheduler stops while its journal is full or unreachable. The supervisor restarts it, and it recovers from
         // its events.
-        _desk = Context.ActorOf(
+        _scheduler = Context.ActorOf(
             BackoffSupervisor.Props(Backoff.OnStop(
-                JobDesk.Props(services, hospitals, _settings.Results, _settings.Job), "desk", TimeSpan.FromSeconds(1),
+                JobScheduler.Props(services, hospitals, _settings.Results, _settings.Job), "scheduler", TimeSpan.FromSeconds(1),
                 TimeSpan.FromSeconds(15), 0.2, maxNrOfRetries: -1)),
-            "desk");
+            "scheduler");
         Stash.UnstashAll();
     }
 
@@ -265,10 +265,10 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
     {
         var sender = Sender;
         _isLeading = false;
-        var children = ((IActorRef[])[_desk, _blobs]).Where(actor => !actor.IsNobody());
+        var children = ((IActorRef[])[_scheduler, _blobs]).Where(actor => !actor.IsNobody());
         await Task.WhenAll(children.Select(actor => actor.GracefulStop(Patience)));
         await _settings.Gateway.Ask<HospitalGateway.Closed>(HospitalGateway.Close.Instance, Patience);
-        (_desk, _blobs, _claimed) = (ActorRefs.Nobody, ActorRefs.Nobody, null);
+        (_scheduler, _blobs, _claimed) = (ActorRefs.Nobody, ActorRefs.Nobody, null);
         Stash.UnstashAll();
         sender.Tell(Resigned.Instance);
     }

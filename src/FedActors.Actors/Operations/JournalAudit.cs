@@ -9,7 +9,7 @@ namespace FedActors.Actors.Operations;
 
 /// <summary>
 /// Reads a job's journal again from its first event and writes nothing. The actor stops after its answer. Parent: the
-/// job desk. Children: none.
+/// job scheduler. Children: none.
 /// </summary>
 internal sealed class JournalAudit : JournalingActor<FederationEvent>
 {
@@ -55,6 +55,6 @@ internal sealed class JournalAudit : JournalingActor<FederationEvent>
             $"Event {FailedAt(message)} was altered, or does not follow from the events before it: {reason.Message}",
             "Keep a copy of this database for the investigation. Then restore the last good backup."));
 
-    private JobDesk.Refused Refused(ExitCode exitCode, FaultNumber number, string what, string fix) =>
+    private JobScheduler.Refused Refused(ExitCode exitCode, FaultNumber number, string what, string fix) =>
         new(exitCode, [new Fault(number, what, $"journal of {PersistenceId}", fix)]);
 }

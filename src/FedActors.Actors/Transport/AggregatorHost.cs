@@ -32,9 +32,9 @@ public sealed class AggregatorHost : ReceiveActor
     {
         Span<byte> nonce = stackalloc byte[Digest.Size];
         SecureRandomSource.Instance.Fill(nonce);
-        var reception = new Reception(identity.Key, new Digest(nonce), epoch: 0);
-        Receive<LineProtocol.Hello>(hello => hello.Hospital == LineName, hello => Sender.Tell(reception.Answer(hello)));
-        Receive<LineProtocol.Envelope>(piece =>
+        var reception = new SessionAcceptor(identity.Key, new Digest(nonce), epoch: 0);
+        Receive<SessionProtocol.Hello>(hello => hello.Hospital == LineName, hello => Sender.Tell(reception.Answer(hello)));
+        Receive<SessionProtocol.Envelope>(piece =>
         {
             if (piece.Hospital == LineName
                 && reception.Begin(piece, identity.Key.Public, MessageBytes) is { } end)
@@ -57,21 +57,21 @@ public sealed class AggregatorHost : ReceiveActor
 
         private readonly ILoggingAdapter _log = Context.GetLogger();
         private readonly HubIdentity _identity;
-        private readonly PacedLine _line;
+        private readonly PacedSession _line;
         private IActorRef _aggregator = ActorRefs.Nobody;
         private SupervisionProtocol.BeginSession? _task;
         private bool _isPublished;
         private int _silent;
 
-        public Seat(HubIdentity identity, LineEnd end, IActorRef leader)
+        public Seat(HubIdentity identity, SessionEndpoint end, IActorRef leader)
         {
-            (_identity, _line) = (identity, new PacedLine(end, leader, Self));
-            Receive<LineProtocol.Pulse>(pulse =>
+            (_identity, _line) = (identity, new PacedSession(end, leader, Self));
+            Receive<SessionProtocol.Pulse>(pulse =>
             {
                 _silent = 0;
                 _line.Heard(pulse);
             });
-            Receive<LineProtocol.Envelope>(Take);
+            Receive<SessionProtocol.Envelope>(Take);
             Receive<HospitalGateway.Say>(say => Tell(say.Hospital, say.Message));
             // What it holds the hub publishes from the sum's bytes, which went before.
             Receive<SupervisionProtocol.SumOpened>(_ => { });
@@ -100,26 +100,26 @@ public sealed class AggregatorHost : ReceiveActor
             Timers.StartPeriodicTimer(nameof(Tick), Tick.Instance, Rhythm);
         }
 
-        private void Take(LineProtocol.Envelope piece)
+        private void Take(SessionProtocol.Envelope piece)
         {
             switch (_line.Open(piece))
             {
-                case LineStep.Whole whole:
+                case SessionStep.Whole whole:
                     Read(whole);
                     break;
-                case LineStep.Refused refused:
+                case SessionStep.Refused refused:
                     _log.Warning("A message of the hub's leader is refused: {Reason}", refused.Reason);
                     break;
-                case LineStep.Broken broken:
+                case SessionStep.Broken broken:
                     _log.Warning("The line to the hub's leader is broken: {Reason}", broken.Reason);
                     Context.Stop(Self);
                     break;
             }
         }
 
-        private void Read(LineStep.Whole whole)
+        private void Read(SessionStep.Whole whole)
         {
-            if (!PacedLine.TryRead(whole, out var message, out var reason))
+            if (!PacedSession.TryRead(whole, out var message, out var reason))
             {
                 _log.Warning("A message of the hub's leader cannot be read: {Reason}", reason);
                 return;

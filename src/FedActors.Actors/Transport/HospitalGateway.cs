@@ -19,7 +19,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     public sealed record Say(HospitalId Hospital, IWireMessage Message) : INoSerializationVerificationNeeded;
 
     /// <summary>Hub → gateway. This node leads the hub from now on. Before, and after <see cref="Close"/>, the gateway answers
-    /// every question with <see cref="LineProtocol.NotLeading"/>.</summary>
+    /// every question with <see cref="SessionProtocol.NotLeading"/>.</summary>
     /// <param name="Nonce">Random, new for each lead.</param>
     /// <param name="Epoch">The number of the lead.</param>
     public sealed record Open(RemoteHospitals Hospitals, ModelCache Models, Digest Nonce, long Epoch)
@@ -39,7 +39,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
     /// <summary>Hospitals' port → gateway. A connection of this hospital has ended.</summary>
     /// <param name="Question">The question that can no longer be answered; null if there is none.</param>
-    internal sealed record Disconnected(HospitalId Hospital, LineProtocol.IQuestion? Question)
+    internal sealed record Disconnected(HospitalId Hospital, SessionProtocol.IQuestion? Question)
         : INoSerializationVerificationNeeded;
 
     private sealed record Look : INoSerializationVerificationNeeded
@@ -64,7 +64,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     private readonly Dictionary<long, IActorRef> _askers = [];
     private long _lastConversation;
     private Open? _open;
-    private Reception? _reception;
+    private SessionAcceptor? _acceptor;
 
     /// <param name="leader">Where the leading node accepts hospitals, as host:port; empty if it is not known.</param>
     public HospitalGateway(HubIdentity identity, TimeProvider clock, HospitalFiles files, Func<string> leader)
@@ -73,15 +73,15 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         Receive<Open>(open =>
         {
             Forget();
-            (_open, _reception) = (open, new Reception(identity.Key, open.Nonce, open.Epoch));
+            (_open, _acceptor) = (open, new SessionAcceptor(identity.Key, open.Nonce, open.Epoch));
             files.Open(open.Models);
         });
         Receive<Close>(_ =>
         {
             foreach (var box in _boxes.Values)
-                box.Reply(new LineProtocol.NotLeading(leader()));
+                box.Reply(new SessionProtocol.NotLeading(leader()));
             Forget();
-            (_open, _reception) = (null, null);
+            (_open, _acceptor) = (null, null);
             Sender.Tell(Closed.Instance);
         });
         Receive<KitWatch.Changed>(OnMembersChanged);
@@ -89,10 +89,10 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         Receive<Look>(_ => LookForSilent());
         Receive<Say>(say => Tell(say.Hospital, ConversationOf(Sender), say.Message));
         Receive<Terminated>(ended => End(ended.ActorRef));
-        Receive<LineProtocol.IQuestion>(_ => _open is null, _ => Sender.Tell(new LineProtocol.NotLeading(leader())));
-        Receive<LineProtocol.Hello>(Answer);
-        Receive<LineProtocol.Posted>(Take);
-        Receive<LineProtocol.MailWanted>(HandOut);
+        Receive<SessionProtocol.IQuestion>(_ => _open is null, _ => Sender.Tell(new SessionProtocol.NotLeading(leader())));
+        Receive<SessionProtocol.Hello>(Answer);
+        Receive<SessionProtocol.Posted>(Take);
+        Receive<SessionProtocol.MailWanted>(HandOut);
     }
 
     public static Props Props(HubIdentity identity, TimeProvider clock, HospitalFiles files, Func<string>? leader = null) =>
@@ -104,7 +104,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
     protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Look), Look.Instance, Rhythm);
 
-    private void Answer(LineProtocol.Hello hello)
+    private void Answer(SessionProtocol.Hello hello)
     {
         if (!_identity.Roster.Contains(hello.Hospital))
         {
@@ -112,10 +112,10 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             return;
         }
         Hospitals.HearVersion(hello.Hospital, hello.Version);
-        Sender.Tell(_reception!.Answer(hello) with { At = _clock.GetUtcNow(), Version = SoftwareVersion.Text });
+        Sender.Tell(_acceptor!.Answer(hello) with { At = _clock.GetUtcNow(), Version = SoftwareVersion.Text });
     }
 
-    private void Take(LineProtocol.Posted posted)
+    private void Take(SessionProtocol.Posted posted)
     {
         if (_identity.Roster.KeyOf(posted.Hospital) is not { } key)
             return;
@@ -128,39 +128,39 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             {
                 if (!TryAttach(box, piece, key))
                 {
-                    Sender.Tell(new LineProtocol.Broken(piece.Session));
+                    Sender.Tell(new SessionProtocol.Broken(piece.Session));
                     return;
                 }
                 continue;
             }
             switch (box.End.Open(piece))
             {
-                case LineStep.Whole whole:
+                case SessionStep.Whole whole:
                     Hear(posted.Hospital, box);
                     HearKit(posted.Hospital, box, posted.Roster, posted.Kit);
                     Read(posted.Hospital, whole);
                     break;
-                case LineStep.Known:
+                case SessionStep.Known:
                     Hear(posted.Hospital, box);
                     break;
-                case LineStep.Refused refused:
+                case SessionStep.Refused refused:
                     _log.Warning("A message in the name of {Hospital} is refused: {Reason}", posted.Hospital, refused.Reason);
                     return;
-                case LineStep.Broken broken:
+                case SessionStep.Broken broken:
                     _log.Info("{Hospital} must start a new session: {Reason}", posted.Hospital, broken.Reason);
                     box.End = null;
-                    Sender.Tell(new LineProtocol.Broken(piece.Session));
+                    Sender.Tell(new SessionProtocol.Broken(piece.Session));
                     return;
             }
         }
-        Sender.Tell(new LineProtocol.Heard(box.End?.Heard ?? 0));
+        Sender.Tell(new SessionProtocol.Heard(box.End?.Heard ?? 0));
     }
 
-    private bool TryAttach(Mailbox box, LineProtocol.Envelope piece, SitePublicKey key)
+    private bool TryAttach(Mailbox box, SessionProtocol.Envelope piece, SitePublicKey key)
     {
-        if (_reception!.Begin(piece, key, MessageBytes) is not { } end)
+        if (_acceptor!.Begin(piece, key, MessageBytes) is not { } end)
             return false;
-        box.Reply(new LineProtocol.Mail([]));
+        box.Reply(new SessionProtocol.Mail([]));
         (box.End, box.IsAway) = (end, false);
         box.Ready.Clear();
         Hospitals.Hear(piece.Hospital);
@@ -169,7 +169,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         return true;
     }
 
-    private void Read(HospitalId hospital, LineStep.Whole whole)
+    private void Read(HospitalId hospital, SessionStep.Whole whole)
     {
         if (!WireSerializer.TryRead(whole, out var message, out var reason))
             _log.Warning("A message of {Hospital} cannot be read: {Reason}", hospital, reason);
@@ -179,14 +179,14 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             asker.Tell(message);
     }
 
-    private void HandOut(LineProtocol.MailWanted wanted)
+    private void HandOut(SessionProtocol.MailWanted wanted)
     {
         if (_identity.Roster.KeyOf(wanted.Hospital) is not { } key)
             return;
         var box = BoxOf(wanted.Hospital);
         if (box.End?.Session != wanted.Session)
         {
-            Sender.Tell(new LineProtocol.Broken(wanted.Session));
+            Sender.Tell(new SessionProtocol.Broken(wanted.Session));
             return;
         }
         if (!key.Verifies(wanted.Statement(), wanted.Signature))
@@ -202,7 +202,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         while (box.Ready.TryPeek(out var first) && first.Number <= wanted.Heard)
             box.Ready.Dequeue();
         // The newest question counts. An older one belongs to a connection that failed.
-        box.Reply(new LineProtocol.Mail([]));
+        box.Reply(new SessionProtocol.Mail([]));
         var wait = TimeSpan.FromTicks(Math.Min(wanted.Wait.Ticks, Hospitals.Patience.Ticks / 2));
         (box.Reader, box.Question, box.Until) = (Sender, wanted, _clock.GetUtcNow() + wait);
         SendReady(box);
@@ -211,13 +211,13 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     private void SendReady(Mailbox box)
     {
         if (box.Reader is not null && box.Ready.Count > 0)
-            SendMail(box, LineProtocol.Batch(box.Ready));
+            SendMail(box, SessionProtocol.Batch(box.Ready));
     }
 
-    private void SendMail(Mailbox box, ImmutableArray<LineProtocol.Envelope> messages)
+    private void SendMail(Mailbox box, ImmutableArray<SessionProtocol.Envelope> messages)
     {
         var roster = _identity.Roster;
-        box.Reply(new LineProtocol.Mail(messages) { Roster = roster.Hash, Kit = roster.Version });
+        box.Reply(new SessionProtocol.Mail(messages) { Roster = roster.Hash, Kit = roster.Version });
     }
 
     private void Tell(HospitalId hospital, long conversation, IWireMessage message)
@@ -298,7 +298,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             if (!_boxes.Remove(hospital, out var box))
                 continue;
             _log.Warning("{Hospital} is not a member any more, or has another key. The hub ends its connections", hospital);
-            box.Reply(new LineProtocol.NotLeading(""));
+            box.Reply(new SessionProtocol.NotLeading(""));
             HubCluster.PutOut(box.Address, Context.System);
             _files.Forget(hospital);
         }
@@ -345,15 +345,15 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         public Outbox Outbox => outbox;
 
         /// <summary>Signed messages of this session that the hospital has not confirmed.</summary>
-        public Queue<LineProtocol.Envelope> Ready { get; } = new();
+        public Queue<SessionProtocol.Envelope> Ready { get; } = new();
 
-        public LineEnd? End { get; set; }
+        public SessionEndpoint? End { get; set; }
 
         /// <summary>Waits for the next messages, until <see cref="Until"/>. Null if the hospital does not ask at the
         /// moment.</summary>
         public IActorRef? Reader { get; set; }
 
-        public LineProtocol.MailWanted? Question { get; set; }
+        public SessionProtocol.MailWanted? Question { get; set; }
 
         public DateTimeOffset Until { get; set; }
 

@@ -252,10 +252,10 @@ public sealed class HospitalPort : IAsyncDisposable
     {
         using var bytes = new MemoryStream();
         await context.Request.Body.CopyToAsync(bytes, context.RequestAborted);
-        LineProtocol.IQuestion? question;
+        SessionProtocol.IQuestion? question;
         try
         {
-            question = WireSerializer.Read($"{context.Request.Headers[KindHeader]}", bytes.ToArray()) as LineProtocol.IQuestion;
+            question = WireSerializer.Read($"{context.Request.Headers[KindHeader]}", bytes.ToArray()) as SessionProtocol.IQuestion;
         }
         catch (SerializationException)
         {

@@ -17,7 +17,7 @@ namespace FedActors.Actors.Transport;
 /// A hospital's HTTPS requests to its hub, through a proxy if there is one. <see cref="HospitalPort"/> answers them. If the
 /// hub has several nodes, the client finds the one that leads. Thread-safe.
 /// </summary>
-public sealed class HubClient : IHubConnection
+public sealed class HubClient : IHubClient
 {
     private const int PieceBytes = 1 << 18;
 
@@ -68,12 +68,12 @@ public sealed class HubClient : IHubConnection
 
     public void Dispose() => _http.Dispose();
 
-    public async Task<IWireMessage> AskAsync(LineProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+    public async Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
     {
         for (var asked = 0; ; asked++)
         {
             var answer = await ExchangeAsync(question, patience, stop);
-            if (answer is not LineProtocol.NotLeading other)
+            if (answer is not SessionProtocol.NotLeading other)
                 return answer;
             if (asked == 0 && _hubs.FirstOrDefault(hub => $"{hub}" == other.Leader) is { } leader)
             {
@@ -201,7 +201,7 @@ public sealed class HubClient : IHubConnection
     }
 
     private async Task<IWireMessage> ExchangeAsync(
-        LineProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(patience);

@@ -35,8 +35,8 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     private readonly RemoteNode _node;
     private readonly SupervisionProtocol.BeginSession _task;
     private readonly Digest _nonce;
-    private LineEnd? _end;
-    private PacedLine? _line;
+    private SessionEndpoint? _end;
+    private PacedSession? _line;
     private ImmutableArray<HospitalId> _survivors = [];
     private int _silent;
     private bool _isOver;
@@ -50,9 +50,9 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
         _nonce = new Digest(nonce);
         if (task.Journal.OfType<AggregationEvent.SurvivorSetFixed>().SingleOrDefault() is { } known)
             _survivors = known.Survivors;
-        Receive<LineProtocol.Challenge>(Attach);
-        Receive<LineProtocol.Pulse>(Heed);
-        Receive<LineProtocol.Envelope>(Take);
+        Receive<SessionProtocol.Challenge>(Attach);
+        Receive<SessionProtocol.Pulse>(OnPulse);
+        Receive<SessionProtocol.Envelope>(Take);
         Receive<Tick>(_ => Beat());
         Receive<SupervisionProtocol.OpenSum>(open => Say(new SupervisionProtocol.SessionDurable(open.Id)));
         Receive<SupervisionProtocol.ISessionMessage>(Say);
@@ -69,31 +69,31 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
 
     protected override void PreStart()
     {
-        _node.Host.Tell(new LineProtocol.Hello(AggregatorHost.LineName, _nonce), Self);
+        _node.Host.Tell(new SessionProtocol.Hello(AggregatorHost.LineName, _nonce), Self);
         Timers.StartPeriodicTimer(nameof(Tick), Tick.Instance, AggregatorHost.Rhythm);
     }
 
-    private void Attach(LineProtocol.Challenge challenge)
+    private void Attach(SessionProtocol.Challenge challenge)
     {
         var key = _hub.Identity!.Key;
         if (_end is not null || challenge.Hospital != AggregatorHost.LineName || challenge.Nonce != _nonce
             || !key.Public.Verifies(challenge.Statement(), challenge.Signature))
             return;
-        var session = LineProtocol.SessionOf(AggregatorHost.LineName, _nonce, challenge.HubNonce);
-        _end = new LineEnd(
+        var session = SessionProtocol.SessionOf(AggregatorHost.LineName, _nonce, challenge.HubNonce);
+        _end = new SessionEndpoint(
             session, AggregatorHost.LineName, isHospital: true, key, key.Public, AggregatorHost.MessageBytes);
-        foreach (var piece in WireSerializer.Seal(_end, 0, new LineProtocol.Attach(_nonce)))
+        foreach (var piece in WireSerializer.Seal(_end, 0, new SessionProtocol.Attach(_nonce)))
             _node.Host.Tell(piece, Self);
     }
 
-    private void Heed(LineProtocol.Pulse pulse)
+    private void OnPulse(SessionProtocol.Pulse pulse)
     {
         if (_end is null || !Sender.Path.Address.Equals(_node.Host.Path.Address))
             return;
         _silent = 0;
         if (_line is null)
         {
-            _line = new PacedLine(_end, Sender, Self);
+            _line = new PacedSession(_end, Sender, Self);
             _line.Say(0, _task);
             Stash.UnstashAll();
         }
@@ -108,25 +108,25 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
             _line.Say(0, message);
     }
 
-    private void Take(LineProtocol.Envelope piece)
+    private void Take(SessionProtocol.Envelope piece)
     {
         switch (_line?.Open(piece))
         {
-            case LineStep.Whole whole:
+            case SessionStep.Whole whole:
                 Read(whole);
                 break;
-            case LineStep.Refused refused:
+            case SessionStep.Refused refused:
                 _log.Warning("A message of the aggregator is refused: {Reason}", refused.Reason);
                 break;
-            case LineStep.Broken broken:
+            case SessionStep.Broken broken:
                 Lose(broken.Reason);
                 break;
         }
     }
 
-    private void Read(LineStep.Whole whole)
+    private void Read(SessionStep.Whole whole)
     {
-        if (!PacedLine.TryRead(whole, out var message, out var reason))
+        if (!PacedSession.TryRead(whole, out var message, out var reason))
             Lose(reason);
         else if (whole.Conversation > 0 && whole.Conversation <= _task.Spec.Cohort.Length)
             Pass(_task.Spec.Cohort[(int)whole.Conversation - 1], message);

@@ -1,6 +1,6 @@
 using FedActors.Actors.Storage;
 using static FedActors.Actors.Storage.RecordSchema;
-using static FedActors.Actors.Transport.LineProtocol;
+using static FedActors.Actors.Transport.SessionProtocol;
 
 namespace FedActors.Actors.Transport;
 

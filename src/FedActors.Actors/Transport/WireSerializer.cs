@@ -21,9 +21,9 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
 
     private static readonly FrozenSet<Type> Bare =
     [
-        typeof(LineProtocol.Hello), typeof(LineProtocol.Challenge), typeof(LineProtocol.Posted), typeof(LineProtocol.Heard),
-        typeof(LineProtocol.MailWanted), typeof(LineProtocol.Mail), typeof(LineProtocol.Broken),
-        typeof(LineProtocol.NotLeading), typeof(LineProtocol.Envelope), typeof(LineProtocol.Pulse),
+        typeof(SessionProtocol.Hello), typeof(SessionProtocol.Challenge), typeof(SessionProtocol.Posted), typeof(SessionProtocol.Heard),
+        typeof(SessionProtocol.MailWanted), typeof(SessionProtocol.Mail), typeof(SessionProtocol.Broken),
+        typeof(SessionProtocol.NotLeading), typeof(SessionProtocol.Envelope), typeof(SessionProtocol.Pulse),
     ];
 
     public override int Identifier => 4103;
@@ -56,7 +56,7 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
 
     /// <summary>The message in signed pieces, to be sent in this order.</summary>
     /// <exception cref="SerializationException">The schema does not list the message.</exception>
-    public static IReadOnlyList<LineProtocol.Envelope> Seal(LineEnd end, long conversation, IWireMessage message) =>
+    public static IReadOnlyList<SessionProtocol.Envelope> Seal(SessionEndpoint end, long conversation, IWireMessage message) =>
         end.Seal(conversation, ManifestOf(message), Write(message));
 
     /// <exception cref="SerializationException">An unknown manifest, or bytes that are not what
@@ -78,7 +78,7 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
     /// <summary>As <see cref="Read"/>, for bytes that a peer chose.</summary>
     /// <param name="reason">Why they cannot be read.</param>
     public static bool TryRead(
-        LineStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message, [NotNullWhen(false)] out string? reason)
+        SessionStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message, [NotNullWhen(false)] out string? reason)
     {
         try
         {

@@ -44,7 +44,7 @@ internal sealed class BinaryCounts : OutcomeCounts
             counts[ProbabilityAt + group] = Steps(probability[group], fractionBits);
     }
 
-    protected override Metrics? Follow(ReadOnlySpan<long> counts, double step)
+    protected override Metrics? MetricsOf(ReadOnlySpan<long> counts, double step)
     {
         var sick = counts.Slice(PositivesAt, ScoreHistogram.Bins);
         var healthy = counts.Slice(NegativesAt, ScoreHistogram.Bins);

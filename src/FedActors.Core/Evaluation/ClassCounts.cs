@@ -50,7 +50,7 @@ internal sealed class ClassCounts(int classes) : OutcomeCounts
             counts[ProbabilityAt + group] = Steps(probability[group], fractionBits);
     }
 
-    protected override Metrics? Follow(ReadOnlySpan<long> counts, double step)
+    protected override Metrics? MetricsOf(ReadOnlySpan<long> counts, double step)
     {
         var rightly = counts.Slice(RightAt, Groups);
         var (n, right) = (counts[PatientsAt], TensorPrimitives.Sum(rightly));

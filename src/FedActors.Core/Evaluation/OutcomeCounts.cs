@@ -29,12 +29,12 @@ internal abstract class OutcomeCounts
     public Metrics? Of(ReadOnlySpan<long> counts, int fractionBits) =>
         counts.ContainsAnyInRange(long.MinValue, -1L) || counts[HospitalsAt] < 1
             ? null
-            : Follow(counts, Math.ScaleB(1, -fractionBits));
+            : MetricsOf(counts, Math.ScaleB(1, -fractionBits));
 
     /// <summary>
     /// The same for counts that are all at least 0. Sums of reals are in units of <paramref name="step"/>.
     /// </summary>
-    protected abstract Metrics? Follow(ReadOnlySpan<long> counts, double step);
+    protected abstract Metrics? MetricsOf(ReadOnlySpan<long> counts, double step);
 
     protected static long Steps(double sum, int fractionBits) =>
         (long)Math.Round(Math.ScaleB(sum, fractionBits), MidpointRounding.ToEven);

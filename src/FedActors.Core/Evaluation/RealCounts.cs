@@ -43,7 +43,7 @@ internal sealed class RealCounts(double unit) : OutcomeCounts
         counts[SquaresAt] = Steps(squares, fractionBits);
     }
 
-    protected override Metrics? Follow(ReadOnlySpan<long> counts, double step)
+    protected override Metrics? MetricsOf(ReadOnlySpan<long> counts, double step)
     {
         var (hospitals, n, beyond) = (counts[HospitalsAt], counts[PatientsAt], counts[BeyondAt]);
         var off = hospitals * step / 2;

@@ -34,7 +34,7 @@ internal sealed class SurvivalCounts(int weightCap) : OutcomeCounts
         counts[LossAt] = Steps(hazards.Length * each, fractionBits);
     }
 
-    protected override Metrics? Follow(ReadOnlySpan<long> counts, double step)
+    protected override Metrics? MetricsOf(ReadOnlySpan<long> counts, double step)
     {
         var (n, events) = (counts[PatientsAt], counts[EventsAt]);
         var (pairs, halves) = (Joined(counts, PairsAt), Joined(counts, HalvesAt));

@@ -61,7 +61,7 @@ public static class JobProtocol
         public static LedgersWanted Instance { get; } = new();
     }
 
-    /// <summary>Coordinator → requester: the newest heads in the coordinator's journal. Desk → coordinator: heads that
+    /// <summary>Coordinator → requester: the newest heads in the coordinator's journal. Scheduler → coordinator: heads that
     /// hospitals sent after the job had begun.</summary>
     public sealed record LedgersSeen(ImmutableArray<SignedLedgerHead> Heads) : IJobMessage;
 

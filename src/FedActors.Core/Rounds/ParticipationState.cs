@@ -146,18 +146,18 @@ public readonly record struct ParticipationState
         var (plan, cohort) = (offer.Plan, offer.Cohort.Length);
         var isPrivate = plan.Privacy.Mode != PrivacyMode.Off;
         if ((facts.Policy is null ? facts.Updates : facts.Policy.Updates) is { } limits
-            && PolicyRules.Judge(limits, plan).FirstOrDefault(verdict => verdict.Refusal is not null) is { } broken)
+            && PolicyRules.Check(limits, plan).FirstOrDefault(verdict => verdict.Refusal is not null) is { } broken)
             return broken.Refusal;
         if (facts.Policy is not { } policy)
             return isPrivate ? new PrivacyRefusal.PolicyMissing()
                 : facts.WithoutNoise == WithoutNoise.Refuse ? new PrivacyRefusal.NoiseMissing()
-                : PolicyRules.Judge(facts.WithoutNoise, plan).Refusal;
+                : PolicyRules.Check(facts.WithoutNoise, plan).Refusal;
         if (isPrivate && plan.Privacy.PatientId is { } asked && asked != facts.PatientId)
             return new PrivacyRefusal.UnitMismatch(asked, facts.PatientId);
         // An honest hub never offers such a plan. Its noise may not protect anyone, even if the policy allows it.
         if (JobPrivacy.Faults(plan, cohort, "offer").FirstOrDefault() is { } fault)
             return new PrivacyRefusal.PlanFaulty(fault);
-        return PolicyRules.Judge(
+        return PolicyRules.Check(
                 policy, plan, offer.PlanHash, isPrivate ? JobPrivacy.Terms(plan, cohort) : null, cohort)
             .Select(verdict => verdict.Refusal).FirstOrDefault(refusal => refusal is not null);
     }

@@ -25,14 +25,14 @@ public static class PolicyRules
     /// <param name="planHash">The hash of <paramref name="plan"/>.</param>
     /// <param name="terms">The privacy cost of the plan; null for a plan without noise.</param>
     /// <param name="cohort">Hospitals invited; null before a round is opened.</param>
-    public static ImmutableArray<RuleVerdict> Judge(
+    public static ImmutableArray<RuleVerdict> Check(
         HospitalPolicy policy, JobPlan plan, Digest planHash, PrivacyTerms? terms, int? cohort = null)
     {
         var privacy = plan.Privacy;
         var rules = ImmutableArray.CreateBuilder<RuleVerdict>();
         if (privacy.Mode == PrivacyMode.Off)
         {
-            rules.Add(Judge(policy.WithoutNoise, plan));
+            rules.Add(Check(policy.WithoutNoise, plan));
         }
         else
         {
@@ -83,7 +83,7 @@ public static class PolicyRules
             FaultNumber.JobNotAllowed, $"plan {planHash}",
             policy.AllowedJobs is { } listed ? $"one of {listed.Length} plans" : "nothing");
         if (policy.Updates is { } limits)
-            rules.AddRange(Judge(limits, plan));
+            rules.AddRange(Check(limits, plan));
         return rules.ToImmutable();
 
         void Rule(string key, bool holds, FaultNumber number, string asked, string allowed) =>
@@ -92,7 +92,7 @@ public static class PolicyRules
 
     /// <summary>The rule about jobs without noise. A hospital without a policy file has the rule too.</summary>
     /// <param name="plan">Without noise.</param>
-    public static RuleVerdict Judge(WithoutNoise rule, JobPlan plan)
+    public static RuleVerdict Check(WithoutNoise rule, JobPlan plan)
     {
         // The hub decides which state of a hospital counts. It could repeat a round with another state for one
         // hospital. The difference of the two sums would reveal that hospital's update.
@@ -110,7 +110,7 @@ public static class PolicyRules
     }
 
     /// <summary>The rules about the settings that shape a hospital's update. They need no policy file.</summary>
-    public static ImmutableArray<RuleVerdict> Judge(UpdateLimits limits, JobPlan plan)
+    public static ImmutableArray<RuleVerdict> Check(UpdateLimits limits, JobPlan plan)
     {
         var (training, range, cap) =
             (plan.Training, plan.SecureAggregation.Range, plan.SecureAggregation.WeightCap);

@@ -6,10 +6,10 @@ using FedActors.Core.SecureAggregation;
 namespace FedActors.Core.Rounds;
 
 /// <summary>
-/// JobDesk ↔ HospitalAgent, before a job begins, and when an absent hospital returns. A hub with a new database can
+/// JobScheduler ↔ HospitalAgent, before a job begins, and when an absent hospital returns. A hub with a new database can
 /// learn this only from the hospitals:
 /// <code>
-///   desk                                hospital
+///   scheduler                                hospital
 ///      │ ── LedgersAsked ────────────────▶ │
 ///      │ ◀───────────── LedgersRemembered ─ │
 ///      │ ── SurvivorsAsked ──────────────▶ │   before a job without noise
@@ -18,22 +18,22 @@ namespace FedActors.Core.Rounds;
 /// </summary>
 public static class WitnessProtocol
 {
-    /// <summary>Desk → hospital. Asks for the last known heads of other hospitals' privacy ledgers.</summary>
+    /// <summary>Scheduler → hospital. Asks for the last known heads of other hospitals' privacy ledgers.</summary>
     /// <param name="Of">As <see cref="LedgerWitness.Watched"/> says.</param>
     public sealed record LedgersAsked(ImmutableArray<HospitalId> Of) : IWireMessage;
 
-    /// <summary>Hospital → desk. The newest heads that its journal holds, each signed by the ledger's
+    /// <summary>Hospital → scheduler. The newest heads that its journal holds, each signed by the ledger's
     /// hospital.</summary>
     public sealed record LedgersRemembered(HospitalId Hospital, ImmutableArray<SignedLedgerHead> Heads)
         : IFromHospital;
 
-    /// <summary>Desk → hospital. Asks which sums without noise the hospital takes part in.</summary>
+    /// <summary>Scheduler → hospital. Asks which sums without noise the hospital takes part in.</summary>
     public sealed record SurvivorsAsked : IWireMessage
     {
         public static SurvivorsAsked Instance { get; } = new();
     }
 
-    /// <summary>Hospital → desk.</summary>
+    /// <summary>Hospital → scheduler.</summary>
     /// <param name="Rule">The hospital's own rule for jobs without noise.</param>
     /// <param name="Last">The last survivor set that the hospital signed without noise, sorted. Empty if it signed
     /// none, or if its data officer cleared the set. Under <see cref="WithoutNoise.SameHospitals"/> the hospital signs

@@ -190,7 +190,7 @@ public sealed class AggregationSession
             return Refuse(AbortCode.WrongPhase, message.Hospital, "this session is over");
         if (_left.ContainsKey(message.Hospital))
             return Refuse(AbortCode.WrongPhase, message.Hospital, $"{message.Hospital} left this session");
-        return Judge(message, message switch
+        return ExcludeIfFaulty(message, message switch
         {
             Advertise advertise => Take(advertise),
             Shares shares => Take(shares),
@@ -215,12 +215,12 @@ public sealed class AggregationSession
         if (!HospitalSet.Holds(_u2, hospital))
             return Refuse(AbortCode.NotInvited, hospital, $"{hospital} did not share its secrets in time");
         if (!IsSigned(message))
-            return Judge(message,
+            return ExcludeIfFaulty(message,
                 Refuse(AbortCode.BadSignature, hospital, $"the upload of {hospital} is not signed by it"));
         if (_left.ContainsKey(hospital))
             return Refuse(AbortCode.WrongPhase, hospital, $"{hospital} left this session");
         if (message.KeysHash != _u1Hash || message.SharersHash != _u2Hash)
-            return Judge(message, Refuse(AbortCode.ViewMismatch, hospital,
+            return ExcludeIfFaulty(message, Refuse(AbortCode.ViewMismatch, hospital,
                 $"the masks of {hospital} are bound to another view of this session"));
         if (_masked.TryGetValue(hospital, out var before))
             return before == message.Vector
@@ -531,7 +531,7 @@ public sealed class AggregationSession
     // message without a valid signature never excludes a hospital, because anyone could have sent it. The hub's gateway
     // already checks the sender, but this class does not rely on that. The session then waits for a signed answer, at
     // most until the end of the phase, as for a silent hospital.
-    private SessionDecision Judge(FromHospital message, SessionDecision decision)
+    private SessionDecision ExcludeIfFaulty(FromHospital message, SessionDecision decision)
     {
         var hospital = message.Hospital;
         if (decision is not SessionDecision.Rejected { Why: var why } || !Awaits(hospital)

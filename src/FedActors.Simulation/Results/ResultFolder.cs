@@ -48,7 +48,7 @@ public sealed class ResultFolder(string path)
     /// file is written again.
     /// </summary>
     /// <param name="isFirst">Whether to start the file again.</param>
-    public void Follow(IEnumerable<RoundLine> rounds, bool isFirst)
+    public void AppendRounds(IEnumerable<RoundLine> rounds, bool isFirst)
     {
         try
         {

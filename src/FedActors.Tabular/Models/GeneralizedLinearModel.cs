@@ -37,7 +37,7 @@ public interface ILink
     static abstract Vector512<double> Answer(Vector512<double> scores);
 
     /// <summary>The losses, and their first and second derivatives by the score: residuals and curvatures.</summary>
-    static abstract (Vector512<double> Loss, Vector512<double> Residual, Vector512<double> Curvature) Judge(
+    static abstract (Vector512<double> Loss, Vector512<double> Residual, Vector512<double> Curvature) LossAndResidual(
         Vector512<double> scores, Vector512<double> labels);
 }
 
@@ -130,7 +130,7 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
         labels[residuals.Length..padded].Clear();
         Label(batch, start, labels[..residuals.Length]);
         Score(parameters, batch, start, scores[..residuals.Length]);
-        // The same residual as in Judge, but without the loss, which must stay private here.
+        // The same residual as in LossAndResidual, but without the loss, which must stay private here.
         for (var j = 0; j < padded; j += Lanes)
             (TLink.Answer(Load(scores, j)) - Load(labels, j)).CopyTo(scores[j..]);
         scores[..residuals.Length].CopyTo(residuals);
@@ -155,7 +155,7 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
             Score(parameters, batch, start, scores[..count]);
             for (var j = 0; j < count; j += Lanes)
             {
-                var (loss, residual, curvature) = TLink.Judge(Load(scores, j), Load(labels, j));
+                var (loss, residual, curvature) = TLink.LossAndResidual(Load(scores, j), Load(labels, j));
                 lossSum += loss;
                 residualSum += residual;
                 residual.CopyTo(scores[j..]);

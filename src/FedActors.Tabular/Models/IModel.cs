@@ -75,7 +75,7 @@ public interface IPerPatientModel : IModel
 
 /// <summary>A model that takes plain gradient steps in its own precision and memory. This saves conversions
 /// between the steps.</summary>
-public interface IDescendingModel : IModel
+public interface ISgdModel : IModel
 {
     /// <summary>
     /// Overwrites <paramref name="parameters"/> with the result of several steps:
@@ -83,5 +83,5 @@ public interface IDescendingModel : IModel
     /// </summary>
     /// <param name="parameters">As long as <see cref="IModel.Layout"/>.</param>
     /// <exception cref="ArgumentException">A length or the table's features do not fit the model.</exception>
-    void Descend(Span<double> parameters, BatchOrder batches, int steps, double rate, double decay);
+    void RunSgd(Span<double> parameters, BatchOrder batches, int steps, double rate, double decay);
 }

@@ -32,7 +32,7 @@ public readonly struct SquaredErrorLink : ILink
 
     /// <inheritdoc />
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static (Vector512<double> Loss, Vector512<double> Residual, Vector512<double> Curvature) Judge(
+    public static (Vector512<double> Loss, Vector512<double> Residual, Vector512<double> Curvature) LossAndResidual(
         Vector512<double> scores, Vector512<double> labels)
     {
         var error = scores - labels;

@@ -20,7 +20,7 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Tabular.Models;
 
 /// <summary>A network of dense layers.</summary>
-public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, IDescendingModel
+public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgdModel
 {
     private const int Chunk = 256;
 
@@ -130,7 +130,7 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, IDes
     }
 
     /// <inheritdoc />
-    public void Descend(Span<double> parameters, BatchOrder batches, int steps, double rate, double decay)
+    public void RunSgd(Span<double> parameters, BatchOrder batches, int steps, double rate, double decay)
     {
         var (keep, step) = ((float)(1 - rate * decay), (float)rate);
         for (var taken = 0; taken < steps; taken++)
@@ -148,8 +148,8 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, IDes
                 {
                     float* weights = memory.Weights + layer.Place, gradient = memory.Gradient + layer.Place;
                     var biases = layer.In * layer.Stride;
-                    ActivationKernels.Descend(weights, gradient, biases, keep, step);
-                    ActivationKernels.Descend(weights + biases, gradient + biases, layer.Stride, 1, step);
+                    ActivationKernels.Step(weights, gradient, biases, keep, step);
+                    ActivationKernels.Step(weights + biases, gradient + biases, layer.Stride, 1, step);
                 }
                 continue;
             }
@@ -195,7 +195,7 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, IDes
         for (var i = 0; i < rows.Count; i++)
         {
             ScoresOf(memory, i, scores);
-            loss += Judge(scores, labels[rows.RowAt(i)]);
+            loss += LossAndResidual(scores, labels[rows.RowAt(i)]);
             if (scale is not { } factor)
                 continue;
             var delta = memory.Deltas(last) + (nint)i * _layers[last].Stride;
@@ -206,7 +206,7 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, IDes
     }
 
     // Replaces scores by residuals and returns the loss.
-    private double Judge(Span<double> scores, double label)
+    private double LossAndResidual(Span<double> scores, double label)
     {
         switch (Layout.Outcome)
         {

@@ -82,7 +82,7 @@ public sealed class SoftmaxRegression : IPerPatientModel
                 continue;
             }
             var row = batch.RowAt(at);
-            Judge(parameters, batch.Patients, row, residuals);
+            LossAndResidual(parameters, batch.Patients, row, residuals);
             var norm = Math.Sqrt(EightLanes.Dot(residuals, residuals) * (batch.Patients.SquaredNorms[row] + 1));
             var factor = NormClipping.Factor(norm, clip, Layout.Length);
             for (var k = 0; k < _classes; k++)
@@ -96,7 +96,7 @@ public sealed class SoftmaxRegression : IPerPatientModel
         var rented = ArrayPool<double>.Shared.Rent(unit.Count * _classes);
         var residuals = rented.AsSpan(0, unit.Count * _classes);
         for (var i = 0; i < unit.Count; i++)
-            Judge(parameters, unit.Patients, unit.RowAt(i), residuals.Slice(i * _classes, _classes));
+            LossAndResidual(parameters, unit.Patients, unit.RowAt(i), residuals.Slice(i * _classes, _classes));
         ClippedUnit.Add(unit, residuals, clip, sum);
         ArrayPool<double>.Shared.Return(rented, clearArray: true);
     }
@@ -112,7 +112,7 @@ public sealed class SoftmaxRegression : IPerPatientModel
         for (var i = 0; i < batch.Count; i++)
         {
             var row = batch.RowAt(i);
-            loss += Judge(parameters, batch.Patients, row, residuals);
+            loss += LossAndResidual(parameters, batch.Patients, row, residuals);
             if (!gradient.IsEmpty)
                 AddGradient(batch.Patients.Row(row), residuals, gradient);
         }
@@ -120,7 +120,7 @@ public sealed class SoftmaxRegression : IPerPatientModel
         return loss / batch.Count;
     }
 
-    private double Judge(ReadOnlySpan<double> parameters, PatientTable patients, int row, Span<double> residuals)
+    private double LossAndResidual(ReadOnlySpan<double> parameters, PatientTable patients, int row, Span<double> residuals)
     {
         var truth = (int)patients.Labels[row];
         Score(parameters, patients.Row(row), residuals);

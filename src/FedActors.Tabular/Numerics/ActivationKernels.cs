@@ -105,7 +105,7 @@ internal static unsafe class ActivationKernels
     }
 
     /// <summary>weights = keep weights - rate gradient.</summary>
-    public static void Descend(float* weights, float* gradient, int count, float keep, float rate)
+    public static void Step(float* weights, float* gradient, int count, float keep, float rate)
     {
         for (var j = 0; j < count; j += Lanes)
             Vector512.FusedMultiplyAdd(Vector512.Load(gradient + j), Vector512.Create(-rate),

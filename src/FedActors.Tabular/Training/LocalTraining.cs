@@ -71,7 +71,7 @@ public static class LocalTraining
                 $"The update has {update.Length} coordinates instead of {LengthOf(plan, model)}.", nameof(update));
         var loss = plan.Algorithm == Algorithm.Newton
             ? Differentiate(model, parameters, patients, update)
-            : Descend(plan, totalPatients, model, parameters, patients, batchSeed, update, scratch, drift, onStep);
+            : RunSgd(plan, totalPatients, model, parameters, patients, batchSeed, update, scratch, drift, onStep);
         if (double.IsFinite(loss) && TensorPrimitives.IsFiniteAll<double>(update))
             return new LocalOutcome.Trained(loss);
         update.Clear();
@@ -144,7 +144,7 @@ public static class LocalTraining
         return secondOrder.LossGradientAndHessian(parameters, PatientBatch.All(patients), update[..d], update[d..]);
     }
 
-    private static double Descend(
+    private static double RunSgd(
         TrainingPlan plan,
         long totalPatients,
         IModel model,
@@ -160,10 +160,10 @@ public static class LocalTraining
         parameters.CopyTo(local);
         var batches = new BatchOrder(patients, plan.BatchSize, batchSeed, scratch.Order(patients.Rows), onStep);
         var incomingLoss = double.NaN;
-        if (model is IDescendingModel own && drift.IsEmpty && plan.Algorithm != Algorithm.FedProx)
+        if (model is ISgdModel own && drift.IsEmpty && plan.Algorithm != Algorithm.FedProx)
         {
             incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
-            own.Descend(local, batches, plan.LocalSteps, plan.LearningRate, plan.L2 / totalPatients);
+            own.RunSgd(local, batches, plan.LocalSteps, plan.LearningRate, plan.L2 / totalPatients);
         }
         else
         {

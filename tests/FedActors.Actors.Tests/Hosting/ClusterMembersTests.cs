@@ -98,9 +98,9 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var kit = Kit.Open(_federation.Office.KitOf("berlin"));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var training = hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), Patience);
+        var training = hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience);
         var madrid = new HospitalId("madrid");
-        var round = "/user/hub/desk/desk/coordinator-small/round-1-1";
+        var round = "/user/hub/scheduler/scheduler/coordinator-small/round-1-1";
         await using (var attacker = new Attacker(
             kit, _federation.Office.KeyOf("berlin"), new HostPort("127.0.0.1", int.Parse(_hub.Split(':')[1]))))
         {
@@ -200,7 +200,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, Node hub)
     {
-        var ended = await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), Patience);
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));

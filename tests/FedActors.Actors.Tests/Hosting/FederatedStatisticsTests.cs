@@ -170,11 +170,11 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
     private static SimulationOptions OptionsOf(string job) => new(job, null, null, [], Fresh: false);
 
-    private static Task<JobDesk.Ended> EndOf(Node hub) =>
-        hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(60));
+    private static Task<JobScheduler.Ended> EndOf(Node hub) =>
+        hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
 
-    private static Task<JobDesk.Accepted> Submit(Node hub, string job) => hub.Desk.Ask<JobDesk.Accepted>(
-        new JobDesk.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
+    private static Task<JobScheduler.Accepted> Submit(Node hub, string job) => hub.Scheduler.Ask<JobScheduler.Accepted>(
+        new JobScheduler.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
 
     // The same file is a job of the federation and of a simulation. A simulation also tests its model, here on two
     // patients of no hospital.

@@ -41,7 +41,7 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHub("job = small.conf");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var ended = await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
 
         var states = SmallFederation.Hospitals.Append("hub").Select(site => _federation.Office.PathOf(site, "state"));
@@ -69,7 +69,7 @@ public sealed class FederationTests : IAsyncDisposable
                 File.WriteAllText(file, File.ReadAllText(file).Replace(said, other, StringComparison.Ordinal));
             await _federation.StartAsync(file);
         }
-        var ended = await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
         Assert.That(ended.Reason, Does.Contain("paris").And.Contain("FA-4010").And.Contain(told));
     }
 
@@ -98,7 +98,7 @@ public sealed class FederationTests : IAsyncDisposable
         await Ended();
 
         await federation.StopAsync("rome");
-        while ((await hub.Desk.Ask<JobDesk.View>(new JobDesk.ViewWanted(), TimeSpan.FromSeconds(10)))
+        while ((await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(10)))
             .Hospitals.Any(one => $"{one.Hospital}" == "rome" && one.IsAttached))
             await Task.Yield();
         Assert.That((await Submit(second)).Notice,
@@ -107,12 +107,12 @@ public sealed class FederationTests : IAsyncDisposable
         await federation.StartHospital("rome", Rule);
         await Ended();
 
-        Task<JobDesk.Accepted> Submit(string job) => hub.Desk.Ask<JobDesk.Accepted>(
-            new JobDesk.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
+        Task<JobScheduler.Accepted> Submit(string job) => hub.Scheduler.Ask<JobScheduler.Accepted>(
+            new JobScheduler.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
 
         async Task Ended()
         {
-            var ended = await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(60));
+            var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
             Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         }
     }
@@ -126,7 +126,7 @@ public sealed class FederationTests : IAsyncDisposable
 
         var hub = await _federation.StartHub("job = small.conf");
 
-        var view = await hub.Desk.Ask<JobDesk.View>(new JobDesk.ViewWanted(), TimeSpan.FromSeconds(10));
+        var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(10));
         Assert.That(view.Jobs, Is.Empty);
     }
 
@@ -161,11 +161,11 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHub("job = small.conf");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
 
-        var submit = new JobDesk.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false);
-        await hub.Desk.Ask<JobDesk.Accepted>(submit, TimeSpan.FromSeconds(10));
-        await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(60));
+        var submit = new JobScheduler.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false);
+        await hub.Scheduler.Ask<JobScheduler.Accepted>(submit, TimeSpan.FromSeconds(10));
+        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
 
         var whole = _federation.WriteJob("whole", "training.rounds = 5");
         Assert.That(_federation.ResultOf("further"), Is.EqualTo(await SmallFederation.Simulated(whole)));
@@ -180,7 +180,7 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHub("job = small.conf");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
         await _federation.StopAsync("hub");
         SqliteConnection.ClearAllPools();
         var (database, copy) =
@@ -199,9 +199,9 @@ public sealed class FederationTests : IAsyncDisposable
 
         async Task<string> Train(string job, JobStage stage)
         {
-            await hub.Desk.Ask<JobDesk.Accepted>(
-                new JobDesk.Submit(await File.ReadAllTextAsync(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
-            var ended = await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(60));
+            await hub.Scheduler.Ask<JobScheduler.Accepted>(
+                new JobScheduler.Submit(await File.ReadAllTextAsync(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
+            var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
             Assert.That(ended.Stage, Is.EqualTo(stage), ended.Reason);
             return ended.Reason;
         }
@@ -216,8 +216,8 @@ public sealed class FederationTests : IAsyncDisposable
         var further = _federation.WriteJob("further", keys);
         var hub = await _federation.StartHub("job = small.conf");
 
-        var refused = await hub.Desk.Ask<JobDesk.Refused>(
-            new JobDesk.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false),
+        var refused = await hub.Scheduler.Ask<JobScheduler.Refused>(
+            new JobScheduler.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false),
             TimeSpan.FromSeconds(10));
 
         Assert.That(refused.Faults.Select(fault => fault.Number), Is.EqualTo(new[] { FaultNumber.NoModelToStartFrom }));
@@ -234,10 +234,10 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHub("job = small.conf");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital, heldOut: "nr % 2 = 0");
-        await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
 
-        var records = await hub.Desk.Ask<JobProtocol.JobRecords>(
-            new JobDesk.Ask("small", new JobProtocol.RecordsWanted()), TimeSpan.FromSeconds(10));
+        var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(
+            new JobScheduler.Ask("small", new JobProtocol.RecordsWanted()), TimeSpan.FromSeconds(10));
 
         var kept = SmallFederation.Hospitals
             .SelectMany(hospital => SmallFederation.Rows(hospital).Where((_, row) => row % 2 == 0)).ToArray();
@@ -337,7 +337,7 @@ public sealed class FederationTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, Node hub)
     {
-        var ended = await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf(Path.GetFileNameWithoutExtension(job)),

@@ -55,7 +55,7 @@ public sealed class HubClusterTests : IAsyncDisposable
             await leader.DisposeAsync();
             nodes.Remove(leader);
             var ended = await await Task.WhenAny(
-                nodes.Select(node => node.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), Patience)));
+                nodes.Select(node => node.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience)));
 
             Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
             Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(job)));
@@ -128,7 +128,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         foreach (var link in hub.Links)
             link.BytesPerSecond = 128_000;
 
-        var ended = await hub.Nodes[0].Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), Patience);
+        var ended = await hub.Nodes[0].Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
@@ -189,7 +189,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     private static async Task EndsWithoutTheFirst(LinkedHub hub, Postgres server)
     {
         var ended = await await Task.WhenAny(
-            hub.Nodes[1..].Select(node => node.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), Patience)));
+            hub.Nodes[1..].Select(node => node.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience)));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
@@ -230,7 +230,7 @@ public sealed class HubClusterTests : IAsyncDisposable
 
     private static async Task<Node> Leading(Node node)
     {
-        await node.Desk.Ask<HubLeader.Leading>(HubLeader.WhenLeading.Instance, Patience);
+        await node.Scheduler.Ask<HubLeader.Leading>(HubLeader.WhenLeading.Instance, Patience);
         return node;
     }
 }

@@ -233,7 +233,7 @@ public sealed class NodeFileTests
     public void Nodes_of_a_hub_meet_at_a_port_where_they_expect_nobody_else()
     {
         var hub = NodeFile.Read(Path.Combine(SampleData.Repository, "hocon", "member.conf")).Hub!;
-        var (hospitals, operators) = (hub.Door!.Port, hub.Door.Port + 1);
+        var (hospitals, operators) = (hub.Address!.Port, hub.Address.Port + 1);
 
         Assert.That(hub.Management!.Port, Is.Null, "The one after that which hospitals call.");
         Assert.That((int[])[hospitals, operators, hub.Cluster!.Self.Port], Is.Unique);

@@ -55,7 +55,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
             var section = $"{SmallFederation.PrivacySection}\n{Management(out port)}";
             hospitals.Add(await Open(await _federation.StartHospital(hospital, section), hospital, port));
         }
-        var ended = await node.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(120));
+        var ended = await node.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
 
         foreach (var at in hospitals.Append(hub))
@@ -86,7 +86,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         _federation.WritePolicy("bonn", hasLedger: false);
         var node = await _federation.StartHospital("bonn", $"{SmallFederation.PrivacySection}\n{Management(out var port)}");
         var at = await Open(node, "bonn", port);
-        var heard = _federation.Office.PathOf("bonn", "state", Uplink.HeardMark);
+        var heard = _federation.Office.PathOf("bonn", "state", HubConnection.HeardMark);
 
         var (status, reasons) = await Get(at, "readyz");
         Assert.That(status, Is.EqualTo(HttpStatusCode.ServiceUnavailable));
@@ -106,7 +106,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
 
         var plan = NodeFile.Read(_federation.Office.PathOf("hub", "node.conf"));
         var closed = new HostPort("127.0.0.1", SmallFederation.FreePort());
-        using var health = new NodeHealth(plan with { Hub = plan.Hub! with { Door = closed } }, node, TimeProvider.System);
+        using var health = new NodeHealth(plan with { Hub = plan.Hub! with { Address = closed } }, node, TimeProvider.System);
         Assert.That((await health.CheckAsync(default)).Single().What,
             Is.EqualTo($"Hospitals cannot connect: port {closed.Port} is closed."));
 

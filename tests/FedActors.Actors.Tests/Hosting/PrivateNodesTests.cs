@@ -110,8 +110,8 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         }
     }
 
-    private static Task<JobDesk.Ended> EndOf(Node hub) =>
-        hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(60));
+    private static Task<JobScheduler.Ended> EndOf(Node hub) =>
+        hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
 
     private Task<Node> StartHub(string keys)
     {

@@ -78,11 +78,11 @@ public sealed class RedTeamTests : IAsyncDisposable
             attacker => Steer(attacker, new DeathWatchNotification(attacker.Gateway, true, true)));
         yield return ("the hub's own answers", attacker =>
         {
-            attacker.Gateway.Tell(new LineProtocol.Broken(default));
-            attacker.Gateway.Tell(new LineProtocol.Challenge(Madrid, default, default, 0));
-            attacker.Gateway.Tell(new LineProtocol.Hello(new HospitalId("nobody"), default));
+            attacker.Gateway.Tell(new SessionProtocol.Broken(default));
+            attacker.Gateway.Tell(new SessionProtocol.Challenge(Madrid, default, default, 0));
+            attacker.Gateway.Tell(new SessionProtocol.Hello(new HospitalId("nobody"), default));
             // In the gateway's own name: whatever it answers, it answers itself.
-            attacker.Gateway.Tell(new LineProtocol.Hello(Madrid, default), attacker.Gateway);
+            attacker.Gateway.Tell(new SessionProtocol.Hello(Madrid, default), attacker.Gateway);
         }
         );
     }
@@ -120,7 +120,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         // And all of it once more, again and again, while the federation trains.
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var training = hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(90));
+        var training = hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(90));
         await using (var inside = Attack())
         {
             do
@@ -149,9 +149,9 @@ public sealed class RedTeamTests : IAsyncDisposable
         yield return ("a message signed by the wrong hospital", attacker =>
         {
             using var key = SiteKey.Own(ECDsa.Create(ECCurve.NamedCurves.nistP256));
-            var forger = new LineEnd(madrid.Sent[0].Session, Madrid, isHospital: true, key, key.Public, 1 << 20);
+            var forger = new SessionEndpoint(madrid.Sent[0].Session, Madrid, isHospital: true, key, key.Public, 1 << 20);
             IWireMessage[] forged =
-                [new LineProtocol.Attach(default), Declined(Madrid), new LineProtocol.Pulse(long.MaxValue)];
+                [new SessionProtocol.Attach(default), Declined(Madrid), new SessionProtocol.Pulse(long.MaxValue)];
             foreach (var message in forged)
                 Send(attacker, forger.Seal(1, WireSerializer.ManifestOf(message), WireSerializer.Write(message)));
         }
@@ -191,7 +191,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         if (kind == "revoked")
         {
             File.Move(office.KeyOf("berlin"), office.KeyOf("berlin") + ".old");
-            var request = FederationOffice.Request(office.PathOf("berlin"), "berlin");
+            var request = CertificateAuthority.Request(office.PathOf("berlin"), "berlin");
             office.Federation.Sign(request, isRotation: true, TimeSpan.FromDays(1));
             office.Federation.Package("hub", office.KitOf("hub"));
         }
@@ -241,7 +241,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
         _federation.WriteJob();
         await using var hub = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHub(WithAllPorts)), clock);
-        await hub.Desk.Ask<HubLeader.Leading>(HubLeader.WhenLeading.Instance, TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<HubLeader.Leading>(HubLeader.WhenLeading.Instance, TimeSpan.FromSeconds(60));
         using var certificate = CertificateOf(_federation.Office);
         await using var line = await SiteLine.Attach(_federation.Office, "berlin");
 
@@ -350,10 +350,10 @@ public sealed class RedTeamTests : IAsyncDisposable
     private static RoundProtocol.Declined Declined(HospitalId hospital) =>
         new(new RoundId("small", 1, 1), hospital, DropReason.Refused, "");
 
-    private static void Send(Attacker attacker, IEnumerable<LineProtocol.Envelope> pieces)
+    private static void Send(Attacker attacker, IEnumerable<SessionProtocol.Envelope> pieces)
     {
         foreach (var piece in pieces)
-            attacker.Gateway.Tell(new LineProtocol.Posted(piece.Hospital, [piece]));
+            attacker.Gateway.Tell(new SessionProtocol.Posted(piece.Hospital, [piece]));
     }
 
     private static void ToAll(Attacker attacker, object message, IActorRef? sender = null)

@@ -40,13 +40,13 @@ public sealed class HubLeaderTests : VirtualTimeTest
     [Test]
     public void A_command_at_a_node_that_does_not_lead_is_refused_at_once_and_never_carried_out()
     {
-        _leader.Tell(new JobDesk.Suspend("a", "new scanner"), TestActor);
+        _leader.Tell(new JobScheduler.Suspend("a", "new scanner"), TestActor);
         Assert.That(ExpectMsg<HubLeader.NotLeading>().IsBeginning, Is.False);
 
         _leader.Tell(HubLeader.Lead.Instance);
-        _leader.Tell(new JobDesk.ViewWanted(), TestActor);
+        _leader.Tell(new JobScheduler.ViewWanted(), TestActor);
 
-        Assert.That(ExpectMsg<JobDesk.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
+        Assert.That(ExpectMsg<JobScheduler.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
     }
 
     [Test]
@@ -55,7 +55,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         using var away = new ManualResetEventSlim();
         _claim = () => away.Wait(TimeSpan.FromMinutes(1));
         _leader.Tell(HubLeader.Lead.Instance);
-        _leader.Tell(new JobDesk.Suspend("a", "new scanner"), TestActor);
+        _leader.Tell(new JobScheduler.Suspend("a", "new scanner"), TestActor);
         await Received(_leader);
 
         Advance(OperatorHub.Patience);
@@ -63,8 +63,8 @@ public sealed class HubLeaderTests : VirtualTimeTest
         away.Set();
         await _leader.Ask<HubLeader.Leading>(HubLeader.WhenLeading.Instance, TimeSpan.FromSeconds(30));
 
-        _leader.Tell(new JobDesk.ViewWanted(), TestActor);
-        Assert.That(ExpectMsg<JobDesk.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
+        _leader.Tell(new JobScheduler.ViewWanted(), TestActor);
+        Assert.That(ExpectMsg<JobScheduler.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
     }
 
     [Test]
@@ -79,7 +79,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
 
         Advance(TimeSpan.FromMinutes(1));
 
-        _leader.Tell(new JobDesk.ViewWanted(), TestActor);
+        _leader.Tell(new JobScheduler.ViewWanted(), TestActor);
         Assert.That(ExpectMsg<HubLeader.NotLeading>().IsBeginning, Is.False);
         Assert.That(_claims, Is.EqualTo(1));
     }
@@ -104,7 +104,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         answer.Set();
 
         ExpectMsg<HubLeader.Resigned>();
-        _leader.Tell(new JobDesk.ViewWanted(), TestActor);
+        _leader.Tell(new JobScheduler.ViewWanted(), TestActor);
         Assert.That(ExpectMsg<HubLeader.NotLeading>().IsBeginning, Is.False);
     }
 
@@ -130,7 +130,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
             new HubNode("hub2.example.org:7074", ["coordinator"], "up", IsLeader: true),
         ], Clock);
 
-        foreach (var node in (OperatorHub[])[hub, hub with { Desk = ActorRefs.Nobody }])
+        foreach (var node in (OperatorHub[])[hub, hub with { Scheduler = ActorRefs.Nobody }])
         {
             var refused = Assert.ThrowsAsync<FaultException>(() => node.ViewAsync(CancellationToken.None))!;
             Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.NotReady));

@@ -13,7 +13,7 @@ using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Operations;
 
-/// <summary>A desk whose database is new asks its hospitals where the others' privacy ledgers stood.</summary>
+/// <summary>A scheduler whose database is new asks its hospitals where the others' privacy ledgers stood.</summary>
 public sealed class LedgerQuestionTests : VirtualTimeTest
 {
     private static readonly ImmutableArray<HospitalId> Hospitals =
@@ -22,7 +22,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of(Hospitals);
     private TestProbe _door = null!;
     private TestProbe _blobs = null!;
-    private IActorRef _desk = ActorRefs.Nobody;
+    private IActorRef _scheduler = ActorRefs.Nobody;
 
     [SetUp]
     public async Task BeginAJobWithNoise()
@@ -32,14 +32,14 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         hospitals.Open(_door);
         foreach (var hospital in Hospitals)
             hospitals.Hear(hospital);
-        _desk = Sys.ActorOf(JobDesk.Props(
+        _scheduler = Sys.ActorOf(JobScheduler.Props(
             new HubServices(hospitals, _blobs, new ModelCache(), Clock, ActorRefs.Nobody, _consortium.Hub),
             hospitals, "", null));
         var job = SmallFederation.JobText(
             "noisy", "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
-        _desk.Tell(new JobDesk.Submit(job, "noisy.conf", IsAtStart: false), TestActor);
-        ExpectMsg<JobDesk.Accepted>();
-        await Received(_desk);
+        _scheduler.Tell(new JobScheduler.Submit(job, "noisy.conf", IsAtStart: false), TestActor);
+        ExpectMsg<JobScheduler.Accepted>();
+        await Received(_scheduler);
         Advance(TimeSpan.FromSeconds(1));
         foreach (var hospital in Hospitals)
             Assert.That(Told<WitnessProtocol.LedgersAsked>(hospital).Of, Is.EquivalentTo(Hospitals.Remove(hospital)));
@@ -62,18 +62,18 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     {
         Answer(Hospitals[0]);
         Answer(Hospitals[1]);
-        await Received(_desk);
+        await Received(_scheduler);
         Advance(TimeSpan.FromSeconds(10));
         var first = _blobs.ExpectMsg<BlobStore.Put>();
 
         Answer(Hospitals[2], HeadOf(Hospitals[1], 7));
-        await Received(_desk);
+        await Received(_scheduler);
 
         Assert.That(OfferedTo(Hospitals[1], first).Ledgers.Single().Head.Sequence, Is.EqualTo(7));
     }
 
     private void Answer(HospitalId hospital, params SignedLedgerHead[] heads) =>
-        _desk.Tell(new WitnessProtocol.LedgersRemembered(hospital, [.. heads]), TestActor);
+        _scheduler.Tell(new WitnessProtocol.LedgersRemembered(hospital, [.. heads]), TestActor);
 
     private RoundProtocol.RoundOffered OfferedTo(HospitalId hospital, BlobStore.Put? first = null)
     {

@@ -7,7 +7,7 @@ using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Tests.Operations;
 
-/// <summary>Commands at a hub whose desk answers as the test says.</summary>
+/// <summary>Commands at a hub whose scheduler answers as the test says.</summary>
 public sealed class OperatorHubTests : ActorTest
 {
     private static readonly Fault Full = new(FaultNumber.DiskLow, "The disk is full.", "", "Free some space.");
@@ -15,10 +15,10 @@ public sealed class OperatorHubTests : ActorTest
     [Test]
     public async Task A_hub_whose_journal_fails_answers_from_memory_with_the_reason()
     {
-        var (hub, desk) = Hub(JobStage.Running, "");
+        var (hub, scheduler) = Hub(JobStage.Running, "");
         Assert.That(await Text(hub, "job", "list"), Does.Contain("running").And.Not.Contain("disk"));
 
-        desk.Tell(PoisonPill.Instance);
+        scheduler.Tell(PoisonPill.Instance);
         var failing = hub with { Storage = () => Full };
 
         Assert.That(await Text(failing, "job", "list"),
@@ -40,12 +40,12 @@ public sealed class OperatorHubTests : ActorTest
         Assert.That(failed.ToString(), Does.Contain("FA-4003").And.Contain("it cannot be trained"));
     }
 
-    private (OperatorHub Hub, IActorRef Desk) Hub(JobStage stage, string reason)
+    private (OperatorHub Hub, IActorRef Scheduler) Hub(JobStage stage, string reason)
     {
-        var job = new DeskJob("small", "", DateTimeOffset.UnixEpoch, JobStage.Waiting, reason, false);
-        var view = new JobDesk.View([new JobDesk.JobView(job, stage, Plans.Small())], []);
-        var desk = Sys.ActorOf(Props.Create<Desk>(view));
-        return (new OperatorHub(desk, () => [], TimeProvider.System), desk);
+        var job = new ScheduledJob("small", "", DateTimeOffset.UnixEpoch, JobStage.Waiting, reason, false);
+        var view = new JobScheduler.View([new JobScheduler.JobView(job, stage, Plans.Small())], []);
+        var scheduler = Sys.ActorOf(Props.Create<Scheduler>(view));
+        return (new OperatorHub(scheduler, () => [], TimeProvider.System), scheduler);
     }
 
     private static async Task<string> Text(
@@ -57,12 +57,12 @@ public sealed class OperatorHubTests : ActorTest
         return "";
     }
 
-    private sealed class Desk : ReceiveActor
+    private sealed class Scheduler : ReceiveActor
     {
-        public Desk(JobDesk.View view)
+        public Scheduler(JobScheduler.View view)
         {
-            Receive<JobDesk.ViewWanted>(_ => Sender.Tell(view));
-            Receive<JobDesk.Submit>(_ => Sender.Tell(new JobDesk.Accepted("small", WasNew: true)));
+            Receive<JobScheduler.ViewWanted>(_ => Sender.Tell(view));
+            Receive<JobScheduler.Submit>(_ => Sender.Tell(new JobScheduler.Accepted("small", WasNew: true)));
         }
     }
 }

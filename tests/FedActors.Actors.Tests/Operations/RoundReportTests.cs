@@ -41,7 +41,7 @@ public sealed class RoundReportTests
     {
         var job = Job("first", JobStage.Running) with
         {
-            Progress = new JobDesk.JobProgress(11, Now, TimeSpan.FromSeconds(2)),
+            Progress = new JobScheduler.JobProgress(11, Now, TimeSpan.FromSeconds(2)),
         };
         Assert.That(RoundReport.Progress(job, Now.AddMinutes(5)),
             Is.EqualTo("round 12 of 60 for 5 min, 2.0 s a round"));
@@ -100,10 +100,10 @@ public sealed class RoundReportTests
         Assert.That(text, Does.Contain("The hospital is away.").And.Contain("Start the hospital's node"));
     }
 
-    private static JobDesk.JobView Job(string name, JobStage stage, string reason = "") => new(
-        new DeskJob(name, "", Now, stage == JobStage.Running ? JobStage.Waiting : stage, reason, false), stage,
+    private static JobScheduler.JobView Job(string name, JobStage stage, string reason = "") => new(
+        new ScheduledJob(name, "", Now, stage == JobStage.Running ? JobStage.Waiting : stage, reason, false), stage,
         Plans.Small(rounds: 60, minimum: 2));
 
-    private static JobDesk.View View(ImmutableArray<JobDesk.JobView> jobs, bool attached, string? suspended = null) =>
+    private static JobScheduler.View View(ImmutableArray<JobScheduler.JobView> jobs, bool attached, string? suspended = null) =>
         new(jobs, [new(Berlin, attached, Now, null), new(Paris, attached, Now, suspended)]);
 }

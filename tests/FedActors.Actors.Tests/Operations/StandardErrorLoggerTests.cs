@@ -42,7 +42,7 @@ public sealed class StandardErrorLoggerTests : ActorTest
         for (var call = 0; call < 500; call++)
             logger.Tell(new Warning(source, @class, "The hub is away.\n  at Some.Method()"));
         for (var round = 0; round < 2; round++)
-            logger.Tell(new Info("hub", typeof(JobDesk), "The job rests."));
+            logger.Tell(new Info("hub", typeof(JobScheduler), "The job rests."));
         await logger.GracefulStop(TimeSpan.FromSeconds(20));
 
         Assert.That(output.ToString().TrimEnd().Split('\n').Select(line => line.TrimEnd()[24..]), Is.EqualTo((string[])
@@ -57,7 +57,7 @@ public sealed class StandardErrorLoggerTests : ActorTest
     {
         var output = new StringWriter();
         var logger = Sys.ActorOf(Props.Create(() => new StandardErrorLogger(output, LogFormat.Json)));
-        var log = new BusLogging(Sys.EventStream, "desk", typeof(JobDesk), Sys.Settings.LogFormatter);
+        var log = new BusLogging(Sys.EventStream, "scheduler", typeof(JobScheduler), Sys.Settings.LogFormatter);
         Sys.EventStream.Subscribe(logger, typeof(LogEvent));
 
         log.Warning(new IOException("The disk\nis \"full\"."), "Round {Round} of {Job} has loss {Loss} and noise {Noise}",
@@ -71,7 +71,7 @@ public sealed class StandardErrorLoggerTests : ActorTest
         line.Remove("time");
         var expected = JsonNode.Parse("""
             {
-              "level": "warning", "source": "desk",
+              "level": "warning", "source": "scheduler",
               "message": "Round 3 of small has loss NaN and noise 0.5 (IOException: The disk\nis \"full\".)",
               "values": { "Round": 3, "Job": "small", "Loss": "NaN", "Noise": 0.5 }
             }

@@ -22,7 +22,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     private RemoteHospitals _hospitals = null!;
     private TestProbe _door = null!;
     private TestProbe _blobs = null!;
-    private IActorRef _desk = ActorRefs.Nobody;
+    private IActorRef _scheduler = ActorRefs.Nobody;
 
     [SetUp]
     public void Start()
@@ -31,7 +31,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         _hospitals = new RemoteHospitals(() => _members, Patience, Clock);
         _hospitals.Open(_door);
         Hear();
-        _desk = Sys.ActorOf(JobDesk.Props(
+        _scheduler = Sys.ActorOf(JobScheduler.Props(
             new HubServices(_hospitals, _blobs, new ModelCache(), Clock, ActorRefs.Nobody, null), _hospitals, "",
             null));
     }
@@ -43,10 +43,10 @@ public sealed class WaitingJobTests : VirtualTimeTest
         foreach (var hospital in _members.Remove(Rome))
         {
             _door.FishForMessage<HospitalGateway.Say>(say => say.Message is WitnessProtocol.SurvivorsAsked);
-            _desk.Tell(new WitnessProtocol.SurvivorsRemembered(hospital, WithoutNoise.SameHospitals, _members));
+            _scheduler.Tell(new WitnessProtocol.SurvivorsRemembered(hospital, WithoutNoise.SameHospitals, _members));
         }
 
-        Assert.That(ExpectMsg<JobDesk.Accepted>().Notice, Does.Contain("rome (away)").And.Contain("Wait for rome")
+        Assert.That(ExpectMsg<JobScheduler.Accepted>().Notice, Does.Contain("rome (away)").And.Contain("Wait for rome")
             .And.Contain("job.privacy.mode").And.Contain("policy clear-hospitals"));
         await LookAsync();
         Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)"));
@@ -58,10 +58,10 @@ public sealed class WaitingJobTests : VirtualTimeTest
         Tell("small");
         foreach (var _ in _members.Remove(Rome))
             _door.FishForMessage<HospitalGateway.Say>(say => say.Message is WitnessProtocol.SurvivorsAsked);
-        await Received(_desk);
+        await Received(_scheduler);
 
         Advance(TimeSpan.FromSeconds(2));
-        Assert.That(ExpectMsg<JobDesk.Accepted>().Notice, Is.Null);
+        Assert.That(ExpectMsg<JobScheduler.Accepted>().Notice, Is.Null);
 
         await BeginsAsync("small");
     }
@@ -70,9 +70,9 @@ public sealed class WaitingJobTests : VirtualTimeTest
     public async Task A_job_whose_hospital_stays_away_lets_the_next_one_begin()
     {
         Tell("first", "secure-aggregation.enabled = off, cohort.require = [rome]");
-        Assert.That(ExpectMsg<JobDesk.Accepted>().Notice, Does.Contain("among them rome").And.Contain("rome (away)"));
+        Assert.That(ExpectMsg<JobScheduler.Accepted>().Notice, Does.Contain("among them rome").And.Contain("rome (away)"));
         Tell("second", "secure-aggregation.enabled = off");
-        ExpectMsg<JobDesk.Accepted>();
+        ExpectMsg<JobScheduler.Accepted>();
         await LookAsync();
         Assert.That(Jobs().Select(job => job.Stage), Is.All.EqualTo(JobStage.Waiting), "rome may come back");
 
@@ -86,7 +86,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     public async Task A_job_that_needs_a_revoked_hospital_ends_with_the_way_on()
     {
         Tell("small", "secure-aggregation.enabled = off, cohort.require = [rome]");
-        ExpectMsg<JobDesk.Accepted>();
+        ExpectMsg<JobScheduler.Accepted>();
 
         _members = _members.Remove(Rome);
         await LookAsync();
@@ -107,7 +107,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     private async Task LookAsync()
     {
         Advance(TimeSpan.FromSeconds(2));
-        await Received(_desk);
+        await Received(_scheduler);
     }
 
     private void Hear()
@@ -117,11 +117,11 @@ public sealed class WaitingJobTests : VirtualTimeTest
     }
 
     private void Tell(string job, string keys = "") =>
-        _desk.Tell(new JobDesk.Submit(SmallFederation.JobText(job, keys), $"{job}.conf", IsAtStart: false), TestActor);
+        _scheduler.Tell(new JobScheduler.Submit(SmallFederation.JobText(job, keys), $"{job}.conf", IsAtStart: false), TestActor);
 
-    private ImmutableArray<JobDesk.JobView> Jobs()
+    private ImmutableArray<JobScheduler.JobView> Jobs()
     {
-        _desk.Tell(new JobDesk.ViewWanted(), TestActor);
-        return ExpectMsg<JobDesk.View>().Jobs;
+        _scheduler.Tell(new JobScheduler.ViewWanted(), TestActor);
+        return ExpectMsg<JobScheduler.View>().Jobs;
     }
 }

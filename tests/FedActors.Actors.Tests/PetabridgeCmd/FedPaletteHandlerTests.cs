@@ -82,7 +82,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
         var asked = CreateTestProbe();
         var handler = Connect(Hub(JobStage.Waiting, asked));
         handler.Tell(new Command("rounds-watch", []), TestActor);
-        asked.ExpectMsg<JobDesk.ViewWanted>();
+        asked.ExpectMsg<JobScheduler.ViewWanted>();
         Assert.That(ExpectMsg<CommandResponse>().Msg, Does.Contain("waits for hospitals"));
 
         Watch(handler);
@@ -102,27 +102,27 @@ public sealed class FedPaletteHandlerTests : ActorTest
     }
 
     private OperatorHub Hub(JobStage stage, IActorRef? asked = null) =>
-        new(Sys.ActorOf(Props.Create<Desk>(stage, asked ?? ActorRefs.Nobody)), () => [], TimeProvider.System);
+        new(Sys.ActorOf(Props.Create<Scheduler>(stage, asked ?? ActorRefs.Nobody)), () => [], TimeProvider.System);
 
-    private sealed class Desk : ReceiveActor
+    private sealed class Scheduler : ReceiveActor
     {
-        public Desk(JobStage stage, IActorRef asked)
+        public Scheduler(JobStage stage, IActorRef asked)
         {
             var record = new RoundRecord(
                 new RoundId("small", 1, 1), [new HospitalId("berlin"), new HospitalId("paris")], [], Digest.Of("m"u8),
                     0.5, null, 16, 0, 9, 9,
                 TimeSpan.FromSeconds(1), Digest.Of("s"u8));
-            var job = new DeskJob("small", "", At, stage, stage == JobStage.Done ? "its model" : "", false);
-            Receive<JobDesk.ViewWanted>(wanted =>
+            var job = new ScheduledJob("small", "", At, stage, stage == JobStage.Done ? "its model" : "", false);
+            Receive<JobScheduler.ViewWanted>(wanted =>
             {
                 asked.Tell(wanted);
-                Sender.Tell(new JobDesk.View(
-                    [new JobDesk.JobView(job, stage, null)],
-                        [new JobDesk.HospitalView(new HospitalId("berlin"), false, null, null)]));
+                Sender.Tell(new JobScheduler.View(
+                    [new JobScheduler.JobView(job, stage, null)],
+                        [new JobScheduler.HospitalView(new HospitalId("berlin"), false, null, null)]));
             });
-            Receive<JobDesk.Ask>(ask => Sender.Tell(ask.Job == "small"
+            Receive<JobScheduler.Ask>(ask => Sender.Tell(ask.Job == "small"
                 ? new JobProtocol.JobRecords(stage == JobStage.Done ? [record] : [], [])
-                : new JobDesk.Refused(ExitCode.BadInput, [])));
+                : new JobScheduler.Refused(ExitCode.BadInput, [])));
         }
     }
 }

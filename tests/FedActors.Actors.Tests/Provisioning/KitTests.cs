@@ -144,7 +144,7 @@ public sealed class KitTests : IDisposable
     {
         var old = Kit.Open(_office.KitOf("berlin")).Certificate;
         File.Move(_office.KeyOf("berlin"), _office.KeyOf("berlin") + ".old");
-        _office.Federation.Sign(FederationOffice.Request(_office.PathOf("berlin"), "berlin"), isRotation: true,
+        _office.Federation.Sign(CertificateAuthority.Request(_office.PathOf("berlin"), "berlin"), isRotation: true,
             TimeSpan.FromDays(1));
         _office.Federation.Package("berlin", _office.KitOf("berlin"));
         var kit = Kit.Open(_office.KitOf("berlin"));
@@ -173,7 +173,7 @@ public sealed class KitTests : IDisposable
         Assert.That(() => _office.Federation.Sign(_office.PathOf("paris", "paris.csr"), isRotation: false, TimeSpan.FromDays(1)),
             Refused(FaultNumber.CertificateRevoked));
 
-        var other = FederationOffice.Request(_office.PathOf("new"), "paris");
+        var other = CertificateAuthority.Request(_office.PathOf("new"), "paris");
         Assert.That(_office.Federation.Sign(other, isRotation: false, TimeSpan.FromDays(1)), Is.EqualTo("paris"));
     }
 
@@ -194,7 +194,7 @@ public sealed class KitTests : IDisposable
         var hub = Kit.Open(_office.KitOf("hub"));
         var paris = Kit.Open(_office.KitOf("paris"));
         _office.Federation.Revoke("paris");
-        _office.Federation.Sign(FederationOffice.Request(_office.PathOf("rome"), "rome"), isRotation: false,
+        _office.Federation.Sign(CertificateAuthority.Request(_office.PathOf("rome"), "rome"), isRotation: false,
             TimeSpan.FromDays(1));
         _office.Federation.Package("hub", hub.Folder);
 
@@ -213,7 +213,7 @@ public sealed class KitTests : IDisposable
         _office.Federation.Sign(_office.PathOf("berlin", "berlin.csr"), isRotation: true, TimeSpan.FromDays(1));
         File.Move(_office.KeyOf("paris"), _office.KeyOf("paris") + ".old");
         _office.Federation.Sign(
-            FederationOffice.Request(_office.PathOf("paris"), "paris"), isRotation: true, TimeSpan.FromDays(1));
+            CertificateAuthority.Request(_office.PathOf("paris"), "paris"), isRotation: true, TimeSpan.FromDays(1));
         var before = hub.Roster;
         _office.Federation.Package("hub", hub.Folder);
 
@@ -245,7 +245,7 @@ public sealed class KitTests : IDisposable
         var paris = Kit.Open(_office.KitOf("paris"));
         File.Move(_office.KeyOf("paris"), _office.KeyOf("paris") + ".old");
         _office.Federation.Sign(
-            FederationOffice.Request(_office.PathOf("paris"), "paris"), isRotation: true, TimeSpan.FromDays(1));
+            CertificateAuthority.Request(_office.PathOf("paris"), "paris"), isRotation: true, TimeSpan.FromDays(1));
         _office.Federation.Package("paris", paris.Folder);
 
         Assert.That(paris.TakeUpMembers()?.Fix, Does.StartWith("Restart this node"));
@@ -299,9 +299,9 @@ public sealed class KitTests : IDisposable
     public void Neither_a_federation_nor_a_key_is_ever_overwritten()
     {
         Assert.That(() =>
-            FederationOffice.Init(_office.PathOf("office"), "demo", "hub", "h", 1, new FakeTimeProvider()),
+            CertificateAuthority.Init(_office.PathOf("office"), "demo", "hub", "h", 1, new FakeTimeProvider()),
             Refused(FaultNumber.FolderTaken));
-        Assert.That(() => FederationOffice.Request(_office.PathOf("berlin"), "berlin"),
+        Assert.That(() => CertificateAuthority.Request(_office.PathOf("berlin"), "berlin"),
             Refused(FaultNumber.FolderTaken));
     }
 

@@ -108,7 +108,7 @@ public sealed class GroupedProgramTests
             await federation.StartHospital(hospital, SmallFederation.PrivacySection
                 + $"\ntrainers.tiny {{ command = [{Python}, train.py], start = start.safetensors }}");
         }
-        var ended = await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(120));
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(Stopwatch.GetElapsedTime(since), Is.GreaterThan(TimeSpan.FromSeconds(groups.Length > 0 ? 8 : 0)));
         foreach (var hospital in SmallFederation.Hospitals)

@@ -57,7 +57,7 @@ public sealed class ChangedJournalTests
         }
     }
 
-    private sealed class Keeper : JournalingActor<DeskEvent>
+    private sealed class Keeper : JournalingActor<SchedulerEvent>
     {
         public sealed record Tell
         {
@@ -68,13 +68,13 @@ public sealed class ChangedJournalTests
 
         public Keeper()
         {
-            Command<string>(reason => Record([new DeskEvent.JobPaused(default, "job", reason)], () => { }));
+            Command<string>(reason => Record([new SchedulerEvent.JobPaused(default, "job", reason)], () => { }));
             Command<Tell>(_ => Sender.Tell(string.Join(", ", _reasons)));
         }
 
         public override string PersistenceId => "keeper";
 
-        protected override void Apply(DeskEvent @event) => _reasons.Add(((DeskEvent.JobPaused)@event).Reason);
+        protected override void Apply(SchedulerEvent @event) => _reasons.Add(((SchedulerEvent.JobPaused)@event).Reason);
 
         protected override void OnWriteRefused(string reason) { }
     }

@@ -114,9 +114,9 @@ public sealed class JournalSerializerTests : ActorTest
         (Judged(new Metrics { MacroAuroc = 0.9, Accuracy = 0.8, LogLoss = 0.3, N = 10 }), "round-committed/1"),
         (Judged(new Metrics { Rmse = 1.5, RSquared = 0.4, N = 11 }), "round-committed/1"),
         (Judged(new Metrics { CIndex = 0.7, N = 12, Events = 5 }), "round-committed/1"),
-        (new DeskEvent.JobSubmitted(At, "job", "job { name = job }"), "job-submitted/1"),
-        (new DeskEvent.AbortAsked(At, "job", "why"), "abort-asked/1"),
-        (new DeskEvent.JobEnded(At, "job", JobStage.Aborted, "why"), "job-ended/1"),
+        (new SchedulerEvent.JobSubmitted(At, "job", "job { name = job }"), "job-submitted/1"),
+        (new SchedulerEvent.AbortAsked(At, "job", "why"), "abort-asked/1"),
+        (new SchedulerEvent.JobEnded(At, "job", JobStage.Aborted, "why"), "job-ended/1"),
         (new FederationEvent.RoundCommitted(At,
             new RoundRecord(Id, [A], [], One, 0.25, null, 40, 0, 5, 6, TimeSpan.Zero, Two)) { Ledgers = [Head] },
             "round-committed/1"),
@@ -126,10 +126,10 @@ public sealed class JournalSerializerTests : ActorTest
             "keys-fixed/1"),
         (new MaskingEvent.MaskedReady(One, Spec, [A, B],
             new Masked(One, A, One, Two, One) { Signature = Signature }) { Ledgers = [Head] }, "masked-ready/1"),
-        (new DeskEvent.JobPaused(At, "job", "why"), "job-paused/1"),
-        (new DeskEvent.JobResumed(At, "job"), "job-resumed/1"),
-        (new DeskEvent.HospitalSuspended(At, A, "why"), "hospital-suspended/1"),
-        (new DeskEvent.HospitalResumed(At, A), "hospital-resumed/1"),
+        (new SchedulerEvent.JobPaused(At, "job", "why"), "job-paused/1"),
+        (new SchedulerEvent.JobResumed(At, "job"), "job-resumed/1"),
+        (new SchedulerEvent.HospitalSuspended(At, A, "why"), "hospital-suspended/1"),
+        (new SchedulerEvent.HospitalResumed(At, A), "hospital-resumed/1"),
         (new FederationEvent.AttemptFailed(At, Id, FaultNumber.TooFewHospitals, "few", [Gone]) { Opened = [A, B] },
             "attempt-failed/1"),
         (Counted(new Metrics
@@ -146,8 +146,8 @@ public sealed class JournalSerializerTests : ActorTest
         (new MaskingEvent.ModelKnown(One, 3, Two, One, IsComputed: true), "model-known/1"),
         (new MaskingEvent.SurvivorsCleared(), "survivors-cleared/1"),
         (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
-        (new DeskEvent.StartChosen(At, "job", One), "start-chosen/1"),
-        (new DeskEvent.JobPrepared(At, "job", "{\"column\":\"age\"}\n{\"column\":\"ill\"}", 2, 1000), "job-prepared/1"),
+        (new SchedulerEvent.StartChosen(At, "job", One), "start-chosen/1"),
+        (new SchedulerEvent.JobPrepared(At, "job", "{\"column\":\"age\"}\n{\"column\":\"ill\"}", 2, 1000), "job-prepared/1"),
     ];
 
     private JournalSerializer Serializer => new((ExtendedActorSystem)Sys);
@@ -276,7 +276,7 @@ public sealed class JournalSerializerTests : ActorTest
     public void Every_kind_of_event_has_a_manifest_and_a_golden_line()
     {
         var kinds = typeof(FederationEvent).GetNestedTypes().Concat(typeof(RoundEvent).GetNestedTypes())
-            .Concat(typeof(MaskingEvent).GetNestedTypes()).Concat(typeof(DeskEvent).GetNestedTypes());
+            .Concat(typeof(MaskingEvent).GetNestedTypes()).Concat(typeof(SchedulerEvent).GetNestedTypes());
 
         Assert.That(JournalSerializer.Manifests.Values, Is.EquivalentTo(kinds));
         Assert.That(Golden.Select(line => line.Event.GetType()).Distinct(), Is.EquivalentTo(kinds));

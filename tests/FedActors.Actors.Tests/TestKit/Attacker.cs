@@ -80,8 +80,8 @@ public sealed class Attacker : IAsyncDisposable
         {
             try
             {
-                await Gateway.Ask<LineProtocol.Challenge>(
-                    new LineProtocol.Hello(member, default), TimeSpan.FromMilliseconds(300));
+                await Gateway.Ask<SessionProtocol.Challenge>(
+                    new SessionProtocol.Hello(member, default), TimeSpan.FromMilliseconds(300));
                 return;
             }
             catch (AskTimeoutException)

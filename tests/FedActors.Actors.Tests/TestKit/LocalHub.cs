@@ -11,7 +11,7 @@ namespace FedActors.Actors.Tests.TestKit;
 /// A hospital's connection to a hub in the same process. Of a hundred questions, it can lose three, ask three twice, and lose
 /// the answers to three.
 /// </summary>
-internal sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId hospital) : IHubConnection
+internal sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId hospital) : IHubClient
 {
     private static readonly Fault Lost = new(FaultNumber.HubUnreachable, "The question or its answer is lost.", "", "");
 
@@ -29,9 +29,9 @@ internal sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalI
         return this;
     }
 
-    public async Task<IWireMessage> AskAsync(LineProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+    public async Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
     {
-        if (question is LineProtocol.MailWanted)
+        if (question is SessionProtocol.MailWanted)
             return await DisturbedAsync(question, stop);
         return await CountAsync(() => DisturbedAsync(question, stop));
     }
@@ -79,7 +79,7 @@ internal sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalI
         }
     }
 
-    private async Task<IWireMessage> DisturbedAsync(LineProtocol.IQuestion question, CancellationToken stop)
+    private async Task<IWireMessage> DisturbedAsync(SessionProtocol.IQuestion question, CancellationToken stop)
     {
         var fate = _random is null ? 100 : (int)(_random.NextUniform() * 100) / 3;
         if (fate < _disturbed.Length)

@@ -16,9 +16,9 @@ public sealed class Office : IDisposable
     public Office(TimeProvider clock, params string[] hospitals)
     {
         Port = SmallFederation.FreePort();
-        Federation = FederationOffice.Init(PathOf("office"), "demo", "hub", "127.0.0.1", Port, clock);
+        Federation = CertificateAuthority.Init(PathOf("office"), "demo", "hub", "127.0.0.1", Port, clock);
         foreach (var site in hospitals.Prepend("hub"))
-            Federation.Sign(FederationOffice.Request(PathOf(site), site), isRotation: false, TimeSpan.FromDays(90));
+            Federation.Sign(CertificateAuthority.Request(PathOf(site), site), isRotation: false, TimeSpan.FromDays(90));
         foreach (var site in hospitals.Prepend("hub"))
             Federation.Package(site, KitOf(site));
     }
@@ -27,7 +27,7 @@ public sealed class Office : IDisposable
 
     public int Port { get; }
 
-    public FederationOffice Federation { get; }
+    public CertificateAuthority Federation { get; }
 
     public string PathOf(params string[] parts) => Path.Combine([Folder, .. parts]);
 

@@ -15,14 +15,14 @@ internal sealed class SiteLine : IAsyncDisposable
     private readonly HubClient _hub;
     private readonly ECDsa _tlsKey;
     private readonly SiteKey _key;
-    private readonly LineEnd _end;
+    private readonly SessionEndpoint _end;
     private readonly HospitalId _hospital;
 
-    private SiteLine(HubClient hub, ECDsa tlsKey, SiteKey key, LineEnd end, HospitalId hospital) =>
+    private SiteLine(HubClient hub, ECDsa tlsKey, SiteKey key, SessionEndpoint end, HospitalId hospital) =>
         (_hub, _tlsKey, _key, _end, _hospital) = (hub, tlsKey, key, end, hospital);
 
     /// <summary>Every message that was sent, as a listener would have it.</summary>
-    public List<LineProtocol.Envelope> Sent { get; } = [];
+    public List<SessionProtocol.Envelope> Sent { get; } = [];
 
     public static async Task<SiteLine> Attach(Office office, string site)
     {
@@ -31,11 +31,11 @@ internal sealed class SiteLine : IAsyncDisposable
         var (tlsKey, key) = (PrivateFile.Read(office.KeyOf(site)), SiteKey.Own(PrivateFile.Read(office.KeyOf(site))));
         var hub = new HubClient(kit, tlsKey, [kit.HubAddress], ProxyPlan.OfSystem, TimeProvider.System);
         var nonce = Digest.Of(Guid.NewGuid().ToByteArray());
-        var challenge = (LineProtocol.Challenge)await hub.AskAsync(new LineProtocol.Hello(me, nonce), Patience, default);
-        var session = LineProtocol.SessionOf(me, nonce, challenge.HubNonce);
-        var end = new LineEnd(session, me, isHospital: true, key, kit.Roster.Coordinator, 1 << 20);
+        var challenge = (SessionProtocol.Challenge)await hub.AskAsync(new SessionProtocol.Hello(me, nonce), Patience, default);
+        var session = SessionProtocol.SessionOf(me, nonce, challenge.HubNonce);
+        var end = new SessionEndpoint(session, me, isHospital: true, key, kit.Roster.Coordinator, 1 << 20);
         var line = new SiteLine(hub, tlsKey, key, end, me);
-        var attach = new LineProtocol.Attach(nonce);
+        var attach = new SessionProtocol.Attach(nonce);
         await line.Say(WireSerializer.ManifestOf(attach), WireSerializer.Write(attach));
         return line;
     }
@@ -44,10 +44,10 @@ internal sealed class SiteLine : IAsyncDisposable
     /// hospital.</summary>
     public async Task ProveAlive(string afterWhat)
     {
-        var wanted = new LineProtocol.MailWanted(_hospital, _end.Session, _end.Heard, TimeSpan.Zero);
+        var wanted = new SessionProtocol.MailWanted(_hospital, _end.Session, _end.Heard, TimeSpan.Zero);
         var answer = await _hub.AskAsync(
             wanted with { Signature = _key.Sign(wanted.Statement()) }, Patience, CancellationToken.None);
-        Assert.That(answer, Is.InstanceOf<LineProtocol.Mail>(), $"after {afterWhat}");
+        Assert.That(answer, Is.InstanceOf<SessionProtocol.Mail>(), $"after {afterWhat}");
     }
 
     /// <summary>Signs and sends these bytes, whatever they are.</summary>
@@ -55,7 +55,7 @@ internal sealed class SiteLine : IAsyncDisposable
     {
         var pieces = _end.Seal(0, manifest, bytes);
         Sent.AddRange(pieces);
-        await _hub.AskAsync(new LineProtocol.Posted(_hospital, [.. pieces]), Patience, CancellationToken.None);
+        await _hub.AskAsync(new SessionProtocol.Posted(_hospital, [.. pieces]), Patience, CancellationToken.None);
     }
 
     public ValueTask DisposeAsync()

@@ -31,7 +31,7 @@ public sealed class AggregatorHostTests : ActorTest
     {
         _caller.Send(_host, Attach(Call(), _hub.Key));
 
-        Assert.That(_caller.ExpectMsg<LineProtocol.Pulse>().Heard, Is.EqualTo(1));
+        Assert.That(_caller.ExpectMsg<SessionProtocol.Pulse>().Heard, Is.EqualTo(1));
         Assert.That(_caller.LastSender.Path.Parent, Is.EqualTo(_host.Path));
     }
 
@@ -49,13 +49,13 @@ public sealed class AggregatorHostTests : ActorTest
     {
         var attach = Attach(Call(), _hub.Key);
         _caller.Send(_host, attach);
-        _caller.ExpectMsg<LineProtocol.Pulse>();
+        _caller.ExpectMsg<SessionProtocol.Pulse>();
         var other = CreateTestProbe();
 
         other.Send(_host, attach);
 
-        other.Send(_host, new LineProtocol.Hello(AggregatorHost.LineName, Nonce));
-        other.ExpectMsg<LineProtocol.Challenge>();
+        other.Send(_host, new SessionProtocol.Hello(AggregatorHost.LineName, Nonce));
+        other.ExpectMsg<SessionProtocol.Challenge>();
         other.ExpectNoMsg(TimeSpan.FromMilliseconds(20));
     }
 
@@ -83,32 +83,32 @@ public sealed class AggregatorHostTests : ActorTest
     public void What_hostile_bytes_name_is_not_made_under_the_hubs_own_signature_either_and_the_line_goes_on()
     {
         var end = EndOf(Call(), _hub.Key);
-        _caller.Send(_host, WireSerializer.Seal(end, 0, new LineProtocol.Attach(Nonce)).Single());
-        _caller.ExpectMsg<LineProtocol.Pulse>();
+        _caller.Send(_host, WireSerializer.Seal(end, 0, new SessionProtocol.Attach(Nonce)).Single());
+        _caller.ExpectMsg<SessionProtocol.Pulse>();
         var seat = _caller.LastSender;
 
         foreach (var piece in ControlSerializerTests.HostilePayloads.SelectMany(
             payload => end.Seal(0, ControlSerializer.Manifest, payload)))
             _caller.Send(seat, piece);
 
-        _caller.FishForMessage<LineProtocol.Pulse>(pulse => pulse.Heard == end.Sent);
+        _caller.FishForMessage<SessionProtocol.Pulse>(pulse => pulse.Heard == end.Sent);
         Assert.That(ControlSerializerTests.Gadget.Effects, Is.Zero);
     }
 
     [Test]
     public void Another_name_than_the_lines_own_gets_no_answer()
     {
-        _caller.Send(_host, new LineProtocol.Hello(new HospitalId("berlin"), Nonce));
+        _caller.Send(_host, new SessionProtocol.Hello(new HospitalId("berlin"), Nonce));
 
         ExpectNothing();
     }
 
     private Digest Call()
     {
-        _caller.Send(_host, new LineProtocol.Hello(AggregatorHost.LineName, Nonce));
-        var challenge = _caller.ExpectMsg<LineProtocol.Challenge>();
+        _caller.Send(_host, new SessionProtocol.Hello(AggregatorHost.LineName, Nonce));
+        var challenge = _caller.ExpectMsg<SessionProtocol.Challenge>();
         Assert.That(_hub.Key.Public.Verifies(challenge.Statement(), challenge.Signature), Is.True);
-        return LineProtocol.SessionOf(AggregatorHost.LineName, Nonce, challenge.HubNonce);
+        return SessionProtocol.SessionOf(AggregatorHost.LineName, Nonce, challenge.HubNonce);
     }
 
     // The host has read all that came before when it answers a call.
@@ -118,12 +118,12 @@ public sealed class AggregatorHostTests : ActorTest
         _caller.ExpectNoMsg(TimeSpan.FromMilliseconds(20));
     }
 
-    private static LineEnd EndOf(Digest session, SiteKey key) =>
+    private static SessionEndpoint EndOf(Digest session, SiteKey key) =>
         new(session, AggregatorHost.LineName, isHospital: true, key, key.Public, 1 << 20);
 
-    private static LineProtocol.Envelope Attach(Digest session, SiteKey key)
+    private static SessionProtocol.Envelope Attach(Digest session, SiteKey key)
     {
-        var attach = new LineProtocol.Attach(Nonce);
+        var attach = new SessionProtocol.Attach(Nonce);
         return EndOf(session, key).Seal(0, WireSerializer.ManifestOf(attach), WireSerializer.Write(attach)).Single();
     }
 }

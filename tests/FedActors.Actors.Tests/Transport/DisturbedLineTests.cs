@@ -59,10 +59,10 @@ public sealed class DisturbedLineTests : VirtualTimeTest
             var agent = Sys.ActorOf(HospitalAgent.Props(site.WithTrainer() with { Security = security }, cache));
             var line = new LocalHub(gateway, files, site.Hospital).Disturb((ulong)(10 * seed + index), disturbed);
             lines.Add(line);
-            var settings = new Uplink.Settings(
+            var settings = new HubConnection.Settings(
                 site.Hospital, security.Key, () => consortium.Hub.Roster, line, SecureRandomSource.Instance, Clock);
             var spool = new ModelSpool(Path.Combine(_folder, $"{site.Hospital}"));
-            actors.AddRange([agent, Sys.ActorOf(Uplink.Props(settings, agent, cache, spool))]);
+            actors.AddRange([agent, Sys.ActorOf(HubConnection.Props(settings, agent, cache, spool))]);
         }
 
         var told = await FollowAsync(
@@ -98,7 +98,7 @@ public sealed class DisturbedLineTests : VirtualTimeTest
                 told.Add(message);
                 if (message is JobProtocol.JobFinished or JobProtocol.JobFailed)
                     return told;
-                // As the hub's desk does: a job waits for its hospitals.
+                // As the hub's scheduler does: a job waits for its hospitals.
                 if (message is JobProtocol.JobWaits)
                     actors[0].Tell(start, TestActor);
             }

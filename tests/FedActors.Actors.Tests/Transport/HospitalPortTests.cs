@@ -86,7 +86,7 @@ public sealed class HospitalPortTests : ActorTest
     public async Task A_hospital_cannot_ask_in_the_name_of_another()
     {
         await using var berlin = await Connect("berlin");
-        var hello = WireSerializer.Write(new LineProtocol.Hello(new HospitalId("paris"), default));
+        var hello = WireSerializer.Write(new SessionProtocol.Hello(new HospitalId("paris"), default));
 
         await berlin.WriteAsync(Encoding.ASCII.GetBytes(
             $"POST /v1/messages HTTP/1.1\r\nHost: hub\r\nMessage: hello/1\r\nContent-Length: {hello.Length}\r\n\r\n"));
@@ -147,7 +147,7 @@ public sealed class HospitalPortTests : ActorTest
             try
             {
                 await client.AskAsync(
-                    new LineProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromSeconds(20), CancellationToken.None);
+                    new SessionProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromSeconds(20), CancellationToken.None);
                 return "";
             }
             catch (HubException refused)

@@ -60,7 +60,7 @@ public sealed class OutboxTests
         Assert.That(Again(_hub), Is.EqualTo((long[])[3, 4, 5, 6, 7]));
     }
 
-    private static LineProtocol.Pulse Say(long what) => new(what);
+    private static SessionProtocol.Pulse Say(long what) => new(what);
 
     // Numbers them from 1, as a new session does.
     private static long[] Again(Outbox outbox)
@@ -68,7 +68,7 @@ public sealed class OutboxTests
         var said = new List<long>();
         outbox.Resend((_, message) =>
         {
-            said.Add(((LineProtocol.Pulse)message).Heard);
+            said.Add(((SessionProtocol.Pulse)message).Heard);
             return said.Count;
         });
         return [.. said];

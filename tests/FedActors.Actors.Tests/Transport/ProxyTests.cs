@@ -94,7 +94,7 @@ public sealed class ProxyTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, Node hub, string name = "small")
     {
-        var ended = await hub.Desk.Ask<JobDesk.Ended>(new JobDesk.WhenEnded(), TimeSpan.FromSeconds(120));
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf(name), Is.EqualTo(await SmallFederation.Simulated(job)));
     }

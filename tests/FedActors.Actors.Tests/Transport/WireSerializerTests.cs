@@ -26,7 +26,7 @@ public sealed class WireSerializerTests : ActorTest
 
     private static readonly Type[] Messages =
     [
-        .. typeof(IWireMessage).Assembly.GetTypes().Concat(typeof(LineProtocol).Assembly.GetTypes())
+        .. typeof(IWireMessage).Assembly.GetTypes().Concat(typeof(SessionProtocol).Assembly.GetTypes())
             .Where(type => type is { IsAbstract: false, IsInterface: false }
                 && typeof(IWireMessage).IsAssignableFrom(type))
             .Where(type => !WithinTheHub.Contains(type.DeclaringType)
@@ -204,7 +204,7 @@ public sealed class WireSerializerTests : ActorTest
     public void A_missing_property_that_no_constructor_takes_has_its_default()
     {
         // Both have a session as field 1, and only one of them has a signature.
-        var unsigned = WireSerializer.Write(new LineProtocol.Broken(Digest.Of([1])));
+        var unsigned = WireSerializer.Write(new SessionProtocol.Broken(Digest.Of([1])));
 
         Assert.That(WireSerializer.Read("masked-wanted/1", unsigned),
             Is.EqualTo(new SecureAggregationProtocol.MaskedWanted(Digest.Of([1]))));
@@ -221,7 +221,7 @@ public sealed class WireSerializerTests : ActorTest
             output.WriteTag(900, WireFormat.WireType.LengthDelimited);
             output.WriteString("later");
         }
-        Assert.That(WireSerializer.Read("pulse/1", stream.ToArray()), Is.EqualTo(new LineProtocol.Pulse(7)));
+        Assert.That(WireSerializer.Read("pulse/1", stream.ToArray()), Is.EqualTo(new SessionProtocol.Pulse(7)));
     }
 
     [Test]
@@ -241,7 +241,7 @@ public sealed class WireSerializerTests : ActorTest
 
         Assert.That(() => serializer.ToBinary(sum),
             Throws.InstanceOf<SerializationException>().With.Message.Contains("in pieces"));
-        Assert.That(serializer.ToBinary(sum with { Residues = [.. new byte[LineProtocol.PieceBytes]] }),
+        Assert.That(serializer.ToBinary(sum with { Residues = [.. new byte[SessionProtocol.PieceBytes]] }),
             Has.Length.LessThan(128_000));
     }
 

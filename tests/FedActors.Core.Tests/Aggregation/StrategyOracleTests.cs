@@ -86,7 +86,7 @@ public class StrategyOracleTests
             var (moved, controls) = (new double[D], new double[D]);
             foreach (var h in present)
             {
-                var y = Descend(w, Hospitals[h], (gradient, _, _) =>
+                var y = RunSgd(w, Hospitals[h], (gradient, _, _) =>
                 {
                     for (var i = 0; i < D; i++)
                         gradient[i] += c[i] - own[h][i];
@@ -133,7 +133,7 @@ public class StrategyOracleTests
             for (var h = 0; h < 3; h++)
             {
                 double[] start = [.. w[..Features], bias[h]];
-                var y = Descend(start, Hospitals[h], (_, _, _) => { });
+                var y = RunSgd(start, Hospitals[h], (_, _, _) => { });
                 for (var i = 0; i < Features; i++)
                     next[i] += Hospitals[h].Rows / patients * y[i];
                 bias[h] = y[Features];
@@ -201,7 +201,7 @@ public class StrategyOracleTests
             var update = new double[D];
             foreach (var hospital in Hospitals)
             {
-                var y = Descend(w, hospital, (gradient, local, start) =>
+                var y = RunSgd(w, hospital, (gradient, local, start) =>
                 {
                     for (var i = 0; i < D; i++)
                         gradient[i] += pull * (local[i] - start[i]);
@@ -215,7 +215,7 @@ public class StrategyOracleTests
     }
 
     // Gradient descent with a correction; the gradient itself from finite sums, not from the model.
-    private static double[] Descend(double[] start, PatientTable patients, Action<double[], double[], double[]> correct)
+    private static double[] RunSgd(double[] start, PatientTable patients, Action<double[], double[], double[]> correct)
     {
         var w = start.ToArray();
         var total = (double)Hospitals.Sum(hospital => hospital.Rows);

@@ -71,7 +71,7 @@ public unsafe class MatrixProductTests
             var model = new MultilayerPerceptron(19, [33, 6], Activation.Tanh, OutcomeKind.Binary, 2, form);
             var parameters = new double[model.Layout.Length];
             model.Layout.Start(3).CopyTo(parameters);
-            model.Descend(parameters, new BatchOrder(patients, 50, 1, new int[300]), 40, 0.2, 1e-3);
+            model.RunSgd(parameters, new BatchOrder(patients, 50, 1, new int[300]), 40, 0.2, 1e-3);
             return parameters;
         }).ToArray();
         Assert.That(results, Is.All.EqualTo(results[0]));

@@ -130,7 +130,7 @@ public sealed class PolicyRulesTests
         };
 
         Assert.That(Refused(Policy with { WithoutNoise = rule }, plan), isAllowed ? Is.Empty : Has.Length.EqualTo(1));
-        Assert.That(PolicyRules.Judge(rule, plan).Refusal, isAllowed ? Is.Null : Is.Not.Null, "without a policy file");
+        Assert.That(PolicyRules.Check(rule, plan).Refusal, isAllowed ? Is.Null : Is.Not.Null, "without a policy file");
     }
 
     [Test]
@@ -160,7 +160,7 @@ public sealed class PolicyRulesTests
 
     [Test]
     public void A_job_whose_price_nobody_worked_out_is_refused() =>
-        Assert.That(PolicyRules.Judge(Policy, Plan, PlanHash.Of(Plan), terms: null)
+        Assert.That(PolicyRules.Check(Policy, Plan, PlanHash.Of(Plan), terms: null)
             .Where(verdict => verdict.Refusal is not null).Select(verdict => verdict.Rule),
             Does.Contain("epsilon-per-job").And.Contain("minimum-noise-multiplier"));
 
@@ -172,19 +172,19 @@ public sealed class PolicyRulesTests
     [Test]
     public void A_cohort_smaller_than_the_policy_asks_for_is_refused_whatever_the_plan_says() =>
         Assert.That(
-            PolicyRules.Judge(Policy, Plan, PlanHash.Of(Plan), TermsOf(Plan), cohort: 3)
+            PolicyRules.Check(Policy, Plan, PlanHash.Of(Plan), TermsOf(Plan), cohort: 3)
                 .Single(verdict => verdict.Refusal is not null).Rule,
             Is.EqualTo("minimum-cohort"));
 
     [Test]
     public void Every_rule_is_told_whatever_the_others_say() =>
         Assert.That(
-            PolicyRules.Judge(Policy with { Modes = [] },
+            PolicyRules.Check(Policy with { Modes = [] },
                 Plan with { Patients = 1, Privacy = Shared with { MinimumSurvivors = 2 } }, default, null),
             Has.Length.EqualTo(12 + 10));
 
     private static RuleVerdict[] Refused(HospitalPolicy policy, JobPlan plan) =>
-        [.. PolicyRules.Judge(policy, plan, PlanHash.Of(plan), TermsOf(plan))
+        [.. PolicyRules.Check(policy, plan, PlanHash.Of(plan), TermsOf(plan))
             .Where(verdict => verdict.Refusal is not null)];
 
     private static PrivacyTerms? TermsOf(JobPlan plan) =>

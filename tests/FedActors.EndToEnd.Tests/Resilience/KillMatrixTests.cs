@@ -31,11 +31,11 @@ public sealed class KillMatrixTests
         "SurvivorSetFixed", "SurvivorSetSigned", "SharesReleased", "ModelKnown", "RoundCommitted",
     ];
 
-    // A simulation has no job desk, no members that change, and no data officer. With plain sums, simulated hospitals have
+    // A simulation has no job scheduler, no members that change, and no data officer. With plain sums, simulated hospitals have
     // no keys to sign their ledgers with. ProcessMatrixTests has the other events.
     [Test]
     public void The_matrix_holds_every_event_of_rounds_and_hospitals() => Assert.That(Events, Is.EquivalentTo(
-        JournalSerializer.Manifests.Where(pair => !typeof(DeskEvent).IsAssignableFrom(pair.Value)
+        JournalSerializer.Manifests.Where(pair => !typeof(SchedulerEvent).IsAssignableFrom(pair.Value)
                 && pair.Value != typeof(MaskingEvent.LedgersWitnessed)
                 && pair.Value != typeof(MaskingEvent.SurvivorsCleared)
                 && pair.Value != typeof(FederationEvent.RosterChanged))

@@ -128,7 +128,7 @@ public sealed class ProcessFederation(
     public void Join(string hospital)
     {
         Office.Federation.Sign(
-            FederationOffice.Request(Office.PathOf(hospital), hospital), isRotation: false, TimeSpan.FromDays(30));
+            CertificateAuthority.Request(Office.PathOf(hospital), hospital), isRotation: false, TimeSpan.FromDays(30));
         Office.Federation.Package(hospital, Office.KitOf(hospital));
         _nodes[hospital] = _files.WriteHospital(hospital, StorageOf(hospital));
         _hospitals = [.. _hospitals, hospital];

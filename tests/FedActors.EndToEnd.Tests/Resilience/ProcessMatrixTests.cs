@@ -25,7 +25,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 
     // In the order in which they come to pass. What an operator wishes comes while the hub waits for hospitals; a round
     // is aborted where a hospital has lost the secrets of its session.
-    private static readonly string[] OfTheDesk =
+    private static readonly string[] OfTheScheduler =
         ["JobSubmitted", "AbortAsked", "HospitalSuspended", "HospitalResumed", "JobPaused", "JobResumed"];
     private static readonly string[] OfARound =
         ["JobAccepted", "RoundOpened", "KeysFixed", "SharesFixed", "SurvivorSetFixed", "RoundCommitted"];
@@ -60,7 +60,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
     {
         string[] all =
         [
-            .. OfTheDesk, .. OfARound, Failpoint.Charge, .. OfAHospital, .. OfTheNextModel, .. OfPlainSums,
+            .. OfTheScheduler, .. OfARound, Failpoint.Charge, .. OfAHospital, .. OfTheNextModel, .. OfPlainSums,
             .. OfAFailedRound, .. OfTheEnd, .. OfOtherJobs,
         ];
         Assert.That(all, Is.EquivalentTo(Failpoint.Events));
@@ -78,7 +78,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         Open(storage, Rounds);
 
         // What an operator asks for again changes nothing unless the wish before it was kept.
-        foreach (var place in bothWays ? Places(OfTheDesk) : OfTheDesk.Select(name => $"after:{name}"))
+        foreach (var place in bothWays ? Places(OfTheScheduler) : OfTheScheduler.Select(name => $"after:{name}"))
             await DiesAsync("hub", place, () => WishAsync(place.Split(':')[1]));
         foreach (var hospital in ProcessFederation.Hospitals)
             _federation.Start(hospital);
@@ -248,8 +248,8 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         const int Rounds = 60;
         Open("sqlite", Rounds);
 
-        _federation.Start("hub", Failpoints([.. OfTheDesk, .. OfARound, .. OfAFailedRound, .. OfTheEnd], "fail"));
-        foreach (var one in OfTheDesk)
+        _federation.Start("hub", Failpoints([.. OfTheScheduler, .. OfARound, .. OfAFailedRound, .. OfTheEnd], "fail"));
+        foreach (var one in OfTheScheduler)
             await WishAsync(one);
         foreach (var hospital in ProcessFederation.Hospitals)
             _federation.Start(hospital);
@@ -269,8 +269,8 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         const int Rounds = 8;
         Open("sqlite", Rounds);
 
-        _federation.Start("hub", Failpoints([.. OfTheDesk, .. OfARound, .. OfAFailedRound, .. OfTheEnd], "stop"));
-        foreach (var one in OfTheDesk)
+        _federation.Start("hub", Failpoints([.. OfTheScheduler, .. OfARound, .. OfAFailedRound, .. OfTheEnd], "stop"));
+        foreach (var one in OfTheScheduler)
             await Task.WhenAll(WishAsync(one), GoesOnAtEachAsync("hub", [one]));
         // A hospital that cannot write gives its session up, and the attempt with it.
         _federation.Start(Berlin, Failpoints(OfAHospital, "stop") + ",before:MaskedReady=fail");

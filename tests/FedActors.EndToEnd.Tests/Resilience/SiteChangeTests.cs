@@ -48,7 +48,7 @@ public sealed class SiteChangeTests
         {
             File.Move(office.KeyOf(site), office.KeyOf(site) + ".old");
             office.Federation.Sign(
-                FederationOffice.Request(office.PathOf(site), site), isRotation: true, TimeSpan.FromDays(30));
+                CertificateAuthority.Request(office.PathOf(site), site), isRotation: true, TimeSpan.FromDays(30));
         }
         federation.LayKits();
         foreach (var site in changed)

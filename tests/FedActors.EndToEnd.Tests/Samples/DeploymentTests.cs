@@ -90,7 +90,7 @@ public sealed partial class DeploymentTests
             .And.Contain("\"--config\", \"/etc/fedactors/node.conf\""));
         foreach (var mount in (string[])[":/etc/fedactors:ro", ":/var/lib/fedactors"])
             Assert.That(compose.Split(mount), Has.Length.EqualTo(3), mount);
-        Assert.That(compose, Does.Contain($"/var/lib/fedactors/{Uplink.HeardMark} "), "What its health check finds.");
+        Assert.That(compose, Does.Contain($"/var/lib/fedactors/{HubConnection.HeardMark} "), "What its health check finds.");
         Assert.That(compose, Does.Not.Contain("7072"), "The management endpoint stays on loopback.");
     }
 

@@ -9,10 +9,10 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Operations.Palette;
 
 /// <summary>Gives operator commands access to their hub.</summary>
-/// <param name="Desk">The hub's job desk, or the actor that forwards requests to it. Nobody at a node that never
+/// <param name="Scheduler">The hub's job scheduler, or the actor that forwards requests to it. Nobody at a node that never
 /// leads.</param>
 /// <param name="Nodes">Returns the current nodes of the hub.</param>
-public sealed record OperatorHub(IActorRef Desk, Func<ImmutableArray<HubNode>> Nodes, TimeProvider Clock)
+public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNode>> Nodes, TimeProvider Clock)
 {
     /// <summary>How long a command waits for its answer.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -25,12 +25,12 @@ public sealed record OperatorHub(IActorRef Desk, Func<ImmutableArray<HubNode>> N
     /// <summary>The current fault of the hub's database, or null.</summary>
     public Func<Fault?> Storage { get; init; } = () => null;
 
-    /// <summary>The hub's jobs and hospitals. If the job desk does not answer, the last known state.</summary>
-    public async Task<JobDesk.View> ViewAsync(CancellationToken cancel)
+    /// <summary>The hub's jobs and hospitals. If the job scheduler does not answer, the last known state.</summary>
+    public async Task<JobScheduler.View> ViewAsync(CancellationToken cancel)
     {
         try
         {
-            return _memory.View = await AskAsync<JobDesk.View>(new JobDesk.ViewWanted(), cancel);
+            return _memory.View = await AskAsync<JobScheduler.View>(new JobScheduler.ViewWanted(), cancel);
         }
         catch (FaultException e) when (e.Faults[0].Number == FaultNumber.HubNotReady && _memory.View is not null)
         {
@@ -39,7 +39,7 @@ public sealed record OperatorHub(IActorRef Desk, Func<ImmutableArray<HubNode>> N
     }
 
     /// <summary>The job with this name. Without a name: the first job that has not ended, else the last job.</summary>
-    public async Task<JobDesk.JobView> JobAsync(string? name, CancellationToken cancel)
+    public async Task<JobScheduler.JobView> JobAsync(string? name, CancellationToken cancel)
     {
         var jobs = (await ViewAsync(cancel)).Jobs;
         var found = name is not null
@@ -52,34 +52,34 @@ public sealed record OperatorHub(IActorRef Desk, Func<ImmutableArray<HubNode>> N
     }
 
     public Task<JobProtocol.JobRecords> RecordsAsync(string job, CancellationToken cancel) =>
-        AskAsync<JobProtocol.JobRecords>(new JobDesk.Ask(job, new JobProtocol.RecordsWanted()), cancel);
+        AskAsync<JobProtocol.JobRecords>(new JobScheduler.Ask(job, new JobProtocol.RecordsWanted()), cancel);
 
     /// <summary>The model of the job's final round. If <paramref name="round"/> is null, the newest model.</summary>
-    public async Task<GlobalModel> ModelAsync(JobDesk.JobView job, int? round, CancellationToken cancel)
+    public async Task<GlobalModel> ModelAsync(JobScheduler.JobView job, int? round, CancellationToken cancel)
     {
         var found = await AskAsync<BlobStore.Found>(
-            new JobDesk.Ask(job.Job.Name, new JobProtocol.ModelWanted(round)), cancel);
-        return JobDesk.ModelOf(job.Plan!, found.Bytes);
+            new JobScheduler.Ask(job.Job.Name, new JobProtocol.ModelWanted(round)), cancel);
+        return JobScheduler.ModelOf(job.Plan!, found.Bytes);
     }
 
     /// <summary>The state of the job's open round, or null if no round is open.</summary>
-    public async Task<JobProtocol.RoundStatus?> RoundAsync(JobDesk.JobView job, CancellationToken cancel)
+    public async Task<JobProtocol.RoundStatus?> RoundAsync(JobScheduler.JobView job, CancellationToken cancel)
     {
         if (job.Stage != JobStage.Running)
             return null;
-        var question = new JobDesk.Ask(job.Job.Name, new JobProtocol.RoundStatusWanted());
+        var question = new JobScheduler.Ask(job.Job.Name, new JobProtocol.RoundStatusWanted());
         return await AskAsync<JobProtocol.IJobMessage>(question, cancel) as JobProtocol.RoundStatus;
     }
 
-    /// <exception cref="FaultException">The job desk refused the request or did not answer.</exception>
+    /// <exception cref="FaultException">The job scheduler refused the request or did not answer.</exception>
     public async Task<T> AskAsync<T>(object question, CancellationToken cancel)
     {
         object answer;
         try
         {
-            answer = Desk.IsNobody()
+            answer = Scheduler.IsNobody()
                 ? new HubLeader.NotLeading(IsBeginning: false)
-                : await Desk.Ask<object>(
+                : await Scheduler.Ask<object>(
                     question, _memory.IsSilent || Storage() is not null ? ShortPatience : Patience, cancel);
             _memory.IsSilent = false;
         }
@@ -97,9 +97,9 @@ public sealed record OperatorHub(IActorRef Desk, Func<ImmutableArray<HubNode>> N
                 "", "Restore the hub's database from a backup.")),
             BlobStore.Failed failed => throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JournalFailed,
                 $"The model cannot be read: {failed.Reason}", "", "Check that the hub's database is running.")),
-            JobDesk.Refused refused => throw new FaultException(refused.ExitCode, refused.Faults),
+            JobScheduler.Refused refused => throw new FaultException(refused.ExitCode, refused.Faults),
             T wanted => wanted,
-            _ => throw new InvalidOperationException($"The desk answered a {answer.GetType().Name}."),
+            _ => throw new InvalidOperationException($"The scheduler answered a {answer.GetType().Name}."),
         };
     }
 
@@ -112,7 +112,7 @@ public sealed record OperatorHub(IActorRef Desk, Func<ImmutableArray<HubNode>> N
     // Two commands may write here at the same time. Either value is correct.
     private sealed class Memory
     {
-        public JobDesk.View? View { get; set; }
+        public JobScheduler.View? View { get; set; }
 
         public bool IsSilent { get; set; }
     }

@@ -65,7 +65,7 @@ public static class OperatorPalette
             Arguments = [NameOfJob, Reason],
             IsChange = true,
             Run = (request, cancel) => Once(ChangeAsync(request,
-                new JobDesk.Abort(request.Get("name")!, ReasonOf(request)),
+                new JobScheduler.Abort(request.Get("name")!, ReasonOf(request)),
                 job => $"Job '{job}' will end as soon as its open round is closed.",
                 job => $"Job '{job}' has already ended or is about to end. Nothing was changed.", cancel)),
         },
@@ -77,7 +77,7 @@ public static class OperatorPalette
             Arguments = [NameOfJob, Reason],
             IsChange = true,
             Run = (request, cancel) => Once(ChangeAsync(request,
-                new JobDesk.Pause(request.Get("name")!, ReasonOf(request)),
+                new JobScheduler.Pause(request.Get("name")!, ReasonOf(request)),
                 job => $"Job '{job}' will pause as soon as its open round is closed.",
                 job => $"Job '{job}' is already paused. Nothing was changed.", cancel)),
         },
@@ -86,7 +86,7 @@ public static class OperatorPalette
         {
             Arguments = [NameOfJob],
             IsChange = true,
-            Run = (request, cancel) => Once(ChangeAsync(request, new JobDesk.Resume(request.Get("name")!),
+            Run = (request, cancel) => Once(ChangeAsync(request, new JobScheduler.Resume(request.Get("name")!),
                 job => $"Job '{job}' is resumed.", job => $"Job '{job}' is not paused. Nothing was changed.", cancel)),
         },
         new("job", "export",
@@ -149,7 +149,7 @@ public static class OperatorPalette
             Arguments = [NameOfHospital, Reason],
             IsChange = true,
             Run = (request, cancel) => Once(ChangeAsync(request,
-                new JobDesk.Suspend(request.Get("name")!, ReasonOf(request)),
+                new JobScheduler.Suspend(request.Get("name")!, ReasonOf(request)),
                 hospital => $"'{hospital}' is suspended. No round will invite it.",
                 hospital => $"'{hospital}' is already suspended. Nothing was changed.", cancel)),
         },
@@ -157,7 +157,7 @@ public static class OperatorPalette
         {
             Arguments = [NameOfHospital],
             IsChange = true,
-            Run = (request, cancel) => Once(ChangeAsync(request, new JobDesk.Suspend(request.Get("name")!, null),
+            Run = (request, cancel) => Once(ChangeAsync(request, new JobScheduler.Suspend(request.Get("name")!, null),
                 hospital => $"'{hospital}' is resumed. The next round can invite it.",
                 hospital => $"'{hospital}' is not suspended. Nothing was changed.", cancel)),
         },
@@ -192,7 +192,7 @@ public static class OperatorPalette
     private static async Task<OperatorReply> SubmitAsync(OperatorRequest request, CancellationToken cancel)
     {
         var where = request.Get(OperatorRequest.PathOf("file")) ?? "job file";
-        var accepted = await request.Hub.AskAsync<JobDesk.Accepted>(new JobDesk.Submit(request.Get("file")!, where,
+        var accepted = await request.Hub.AskAsync<JobScheduler.Accepted>(new JobScheduler.Submit(request.Get("file")!, where,
             false), cancel);
         if (accepted is { WasNew: true, Notice: null })
             await ThrowIfFailedAsync(request.Hub, accepted.Job, cancel);
@@ -229,11 +229,11 @@ public static class OperatorPalette
         OperatorRequest request, object asked, Func<string, string> done, Func<string, string> known,
         CancellationToken cancel)
     {
-        var accepted = await request.Hub.AskAsync<JobDesk.Accepted>(asked, cancel);
+        var accepted = await request.Hub.AskAsync<JobScheduler.Accepted>(asked, cancel);
         return new OperatorReply(
             new JsonObject
             {
-                [asked is JobDesk.Suspend ? "hospital" : "job"] = accepted.Job,
+                [asked is JobScheduler.Suspend ? "hospital" : "job"] = accepted.Job,
                 ["new"] = accepted.WasNew,
             },
             accepted.WasNew ? done(accepted.Job) : known(accepted.Job));
@@ -255,7 +255,7 @@ public static class OperatorPalette
         // While the job runs, the newest model may belong to a later round than the records above.
         round = kept ?? (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed
             .Last(record => record.Model == model.Hash).Id.Round;
-        var document = JobDesk.ResultOf(plan, round, model.Hash, [.. model.Parameters]);
+        var document = JobScheduler.ResultOf(plan, round, model.Hash, [.. model.Parameters]);
         return new OperatorReply(document, document.ToJsonString());
     }
 
@@ -266,7 +266,7 @@ public static class OperatorPalette
         if (link is not null && !Digest.TryParse(link, out _))
             throw new FaultException(new Fault(FaultNumber.Usage, $"'{link}' is not a link.", "--link",
                 "Write the 64 hex digits that 'audit verify' printed."));
-        var links = (await request.Hub.AskAsync<JournalAudit.Audited>(new JobDesk.AuditWanted(job), cancel)).Links;
+        var links = (await request.Hub.AskAsync<JournalAudit.Audited>(new JobScheduler.AuditWanted(job), cancel)).Links;
         var noted = link is null
             ? links.Length - 1
             : links.ToList().FindIndex(one => link.Equals($"{one}", StringComparison.OrdinalIgnoreCase));
@@ -277,7 +277,7 @@ public static class OperatorPalette
                     + "Compare the journal with a backup."));
         if (links.Length > 1)
             await request.Hub.AskAsync<BlobStore.Found>(
-                new JobDesk.Ask(job, new JobProtocol.ModelWanted(null)), cancel);
+                new JobScheduler.Ask(job, new JobProtocol.ModelWanted(null)), cancel);
         return new OperatorReply(
             new JsonObject
             {
@@ -363,7 +363,7 @@ public static class OperatorPalette
             },
             jobs.IsEmpty ? "There is no job." : table);
 
-        string ReasonOf(JobDesk.JobView job) => RoundReport.Reason(view, job, storage);
+        string ReasonOf(JobScheduler.JobView job) => RoundReport.Reason(view, job, storage);
     }
 
     private static async Task<OperatorReply> ShowAsync(OperatorRequest request, CancellationToken cancel)
@@ -449,7 +449,7 @@ public static class OperatorPalette
                 [one.Hospital.ToString(), State(one), RoundReport.Ago(one.LastHeard, now), one.Version])));
     }
 
-    private static JsonObject Document(JobDesk.HospitalView one) => new()
+    private static JsonObject Document(JobScheduler.HospitalView one) => new()
     {
         ["hospital"] = one.Hospital.ToString(),
         ["attached"] = one.IsAttached,
@@ -458,7 +458,7 @@ public static class OperatorPalette
         ["version"] = one.Version,
     };
 
-    private static string State(JobDesk.HospitalView one) =>
+    private static string State(JobScheduler.HospitalView one) =>
         one.Suspended is not null ? "suspended" : one.IsAttached ? "attached" : "away";
 
     private static OperatorReply Cluster(OperatorRequest request)
@@ -549,7 +549,7 @@ public static class OperatorPalette
         yield return await reply;
     }
 
-    private static JsonObject Document(JobDesk.JobView job) => new()
+    private static JsonObject Document(JobScheduler.JobView job) => new()
     {
         ["job"] = job.Job.Name,
         ["stage"] = Word(job.Stage),

@@ -35,14 +35,14 @@ internal static class RoundReport
 
     /// <summary>The job's open round, or the reason why the job waits.</summary>
     public static OperatorReply Now(
-        JobDesk.View view, JobDesk.JobView job, JobProtocol.RoundStatus? open, Fault? storage) =>
+        JobScheduler.View view, JobScheduler.JobView job, JobProtocol.RoundStatus? open, Fault? storage) =>
         open is not null
             ? new(Document(open), $"Round {open.Id.Round}, attempt {open.Id.Attempt} is {RoundWords.Of(open.Phase)}"
                 + $": {open.Ready.Length} of {open.Cohort.Length} trained, {open.Dropped.Length} out")
             : Blocked(view, job, storage);
 
     /// <summary>The reason why a job waits.</summary>
-    public static OperatorReply Blocked(JobDesk.View view, JobDesk.JobView job, Fault? storage)
+    public static OperatorReply Blocked(JobScheduler.View view, JobScheduler.JobView job, Fault? storage)
     {
         var reason = Waiting(view, job, storage);
         return new(new JsonObject { ["job"] = job.Job.Name, ["waiting"] = true, ["reason"] = reason }, reason);
@@ -50,7 +50,7 @@ internal static class RoundReport
 
     /// <param name="isLast">Show only the last failed attempt.</param>
     public static OperatorReply Explain(
-        JobDesk.View view, JobDesk.JobView job, int round, JobProtocol.JobRecords records,
+        JobScheduler.View view, JobScheduler.JobView job, int round, JobProtocol.JobRecords records,
             JobProtocol.RoundStatus? open, DateTimeOffset now, bool isLast)
     {
         var lines = new List<string>();
@@ -201,7 +201,7 @@ internal static class RoundReport
                 .SequenceEqual(other.Dropped.Select(drop => (drop.Hospital, drop.Reason)));
     }
 
-    private static IEnumerable<string> Out(Dropout drop, JobDesk.View view)
+    private static IEnumerable<string> Out(Dropout drop, JobScheduler.View view)
     {
         var (what, fix) = RoundWords.Of(drop.Reason);
         if (drop.Reason == DropReason.Silent)
@@ -222,14 +222,14 @@ internal static class RoundReport
 
     /// <summary>Why a job waits or how it ended. Empty while the job trains without problems.</summary>
     /// <param name="storage">The fault of the hub's database, or null.</param>
-    public static string Reason(JobDesk.View view, JobDesk.JobView job, Fault? storage) =>
+    public static string Reason(JobScheduler.View view, JobScheduler.JobView job, Fault? storage) =>
         job.Stage.IsOver() || (job.Stage == JobStage.Running && storage is null)
             ? job.Job.Reason
             : Waiting(view, job, storage);
 
     /// <summary>Why a job does not train now, and what to do.</summary>
     /// <param name="storage">The fault of the hub's database, or null.</param>
-    public static string Waiting(JobDesk.View view, JobDesk.JobView job, Fault? storage)
+    public static string Waiting(JobScheduler.View view, JobScheduler.JobView job, Fault? storage)
     {
         var name = job.Job.Name;
         if (job.Stage == JobStage.Paused)
@@ -259,7 +259,7 @@ internal static class RoundReport
     /// The job's committed rounds, the time spent on the open round, and the usual time per round. Empty if that is
     /// unknown.
     /// </summary>
-    public static string Progress(JobDesk.JobView job, DateTimeOffset now)
+    public static string Progress(JobScheduler.JobView job, DateTimeOffset now)
     {
         if (job is not { Progress: { } progress, Plan.LastRound: var last })
             return "";
@@ -278,7 +278,7 @@ internal static class RoundReport
         _ => $"{(long)time.TotalHours} h",
     };
 
-    private static string State(JobDesk.View view, HospitalId hospital, DateTimeOffset now) =>
+    private static string State(JobScheduler.View view, HospitalId hospital, DateTimeOffset now) =>
         view.Hospitals.FirstOrDefault(one => one.Hospital == hospital) is { } known
             ? known.IsAttached
                 ? $"which is attached, last heard {Ago(known.LastHeard, now)}"

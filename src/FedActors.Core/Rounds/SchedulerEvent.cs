@@ -3,41 +3,41 @@ using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Rounds;
 
-/// <summary>An event in the journal of the job desk. New kinds may be added; existing kinds never change.</summary>
-public abstract record DeskEvent(DateTimeOffset At)
+/// <summary>An event in the journal of the job scheduler. New kinds may be added; existing kinds never change.</summary>
+public abstract record SchedulerEvent(DateTimeOffset At)
 {
     /// <summary>A job waits for its turn. It is new, or it ended and was submitted again.</summary>
     /// <param name="Text">The job file as it was submitted.</param>
-    public sealed record JobSubmitted(DateTimeOffset At, string Job, string Text) : DeskEvent(At);
+    public sealed record JobSubmitted(DateTimeOffset At, string Job, string Text) : SchedulerEvent(At);
 
     /// <summary>An operator ended the job. Its open round ends before another job begins.</summary>
-    public sealed record AbortAsked(DateTimeOffset At, string Job, string Reason) : DeskEvent(At);
+    public sealed record AbortAsked(DateTimeOffset At, string Job, string Reason) : SchedulerEvent(At);
 
     /// <summary>An operator paused the job. It keeps its turn.</summary>
-    public sealed record JobPaused(DateTimeOffset At, string Job, string Reason) : DeskEvent(At);
+    public sealed record JobPaused(DateTimeOffset At, string Job, string Reason) : SchedulerEvent(At);
 
     /// <summary>An operator resumed the job.</summary>
-    public sealed record JobResumed(DateTimeOffset At, string Job) : DeskEvent(At);
+    public sealed record JobResumed(DateTimeOffset At, string Job) : SchedulerEvent(At);
 
     /// <summary>The job starts from an earlier job's model, which the earlier job may still change.</summary>
     /// <param name="Start">As <see cref="JobPlan.Start"/> says.</param>
-    public sealed record StartChosen(DateTimeOffset At, string Job, Digest Start) : DeskEvent(At);
+    public sealed record StartChosen(DateTimeOffset At, string Job, Digest Start) : SchedulerEvent(At);
 
     /// <summary>Statistics over all hospitals decided what the job had left open.</summary>
     /// <param name="Meaning">The lines of <see cref="ModelPlan.Meaning"/>, one a line.</param>
     /// <param name="Sums">As <see cref="ModelPlan.Sums"/>.</param>
     /// <param name="Patients">As <see cref="JobPlan.Patients"/>.</param>
     public sealed record JobPrepared(DateTimeOffset At, string Job, string Meaning, int Sums, long Patients)
-        : DeskEvent(At);
+        : SchedulerEvent(At);
 
     /// <summary>Rounds do not invite this hospital until an operator resumes it.</summary>
-    public sealed record HospitalSuspended(DateTimeOffset At, HospitalId Hospital, string Reason) : DeskEvent(At);
+    public sealed record HospitalSuspended(DateTimeOffset At, HospitalId Hospital, string Reason) : SchedulerEvent(At);
 
     /// <summary>Rounds invite the hospital again.</summary>
-    public sealed record HospitalResumed(DateTimeOffset At, HospitalId Hospital) : DeskEvent(At);
+    public sealed record HospitalResumed(DateTimeOffset At, HospitalId Hospital) : SchedulerEvent(At);
 
     /// <summary>The job is done, failed or aborted. Its committed rounds stay.</summary>
-    public sealed record JobEnded(DateTimeOffset At, string Job, JobStage Stage, string Reason) : DeskEvent(At);
+    public sealed record JobEnded(DateTimeOffset At, string Job, JobStage Stage, string Reason) : SchedulerEvent(At);
 }
 
 public static class JobStages
@@ -46,7 +46,7 @@ public static class JobStages
     public static bool IsOver(this JobStage stage) => stage is JobStage.Done or JobStage.Failed or JobStage.Aborted;
 }
 
-/// <summary>The stage of a job. The numbers are frozen because the desk's journal holds them.</summary>
+/// <summary>The stage of a job. The numbers are frozen because the scheduler's journal holds them.</summary>
 public enum JobStage
 {
     /// <summary>The job waits for its turn or for enough hospitals.</summary>

@@ -19,13 +19,13 @@ namespace FedActors.Actors.Transport;
 /// messages to the agent, and the agent's answers to the hub. It fetches a model before it passes on the offer that needs it.
 /// Parent: the site. Children: a relay for each of the hub's actors that asked something.
 /// </summary>
-public sealed class Uplink : ReceiveActor, IWithTimers
+public sealed class HubConnection : ReceiveActor, IWithTimers
 {
     /// <summary>The settings of an uplink.</summary>
     /// <param name="Roster">The current list of members.</param>
     /// <param name="Hub">How the hub is reached.</param>
     public sealed record Settings(
-        HospitalId Hospital, SiteKey Key, Func<Roster> Roster, IHubConnection Hub, IRandomSource Random, TimeProvider Clock)
+        HospitalId Hospital, SiteKey Key, Func<Roster> Roster, IHubClient Hub, IRandomSource Random, TimeProvider Clock)
     {
         /// <summary>A file whose time of change says when the hub last answered; null if nobody asks for it.</summary>
         public string? Mark { get; init; }
@@ -50,10 +50,10 @@ public sealed class Uplink : ReceiveActor, IWithTimers
     private static readonly TimeSpan MarkEvery = TimeSpan.FromSeconds(1);
 
     /// <param name="Reply">Null if there is none.</param>
-    private sealed record Answered(LineProtocol.IQuestion Question, IWireMessage? Reply, Exception? Failure)
+    private sealed record Answered(SessionProtocol.IQuestion Question, IWireMessage? Reply, Exception? Failure)
         : INoSerializationVerificationNeeded;
 
-    private sealed record AskAgain(LineProtocol.IQuestion Question) : INoSerializationVerificationNeeded;
+    private sealed record AskAgain(SessionProtocol.IQuestion Question) : INoSerializationVerificationNeeded;
 
     private sealed record Answer(long Conversation, IWireMessage Message) : INoSerializationVerificationNeeded;
 
@@ -69,13 +69,13 @@ public sealed class Uplink : ReceiveActor, IWithTimers
     private readonly ModelSpool _spool;
     private readonly CancellationTokenSource _stopped = new();
     private readonly Outbox _outbox = new(keepsLast: false, OutboxLimit);
-    private readonly Queue<LineProtocol.Envelope> _unsent = new();
+    private readonly Queue<SessionProtocol.Envelope> _unsent = new();
     private readonly Dictionary<long, IActorRef> _relays = [];
     private readonly Queue<(long Conversation, IWireMessage Message)> _waiting = new();
-    private LineProtocol.Hello? _hello;
-    private LineProtocol.Posted? _posted;
-    private LineProtocol.MailWanted? _wanted;
-    private LineEnd? _end;
+    private SessionProtocol.Hello? _hello;
+    private SessionProtocol.Posted? _posted;
+    private SessionProtocol.MailWanted? _wanted;
+    private SessionEndpoint? _end;
     private Digest? _hubNonce;
     private long _epoch;
     private TimeSpan _pause = Pause;
@@ -85,7 +85,7 @@ public sealed class Uplink : ReceiveActor, IWithTimers
     private CancellationTokenSource? _fetch;
     private CancellationTokenSource? _upload;
 
-    public Uplink(Settings settings, IActorRef agent, ModelCache models, ModelSpool spool)
+    public HubConnection(Settings settings, IActorRef agent, ModelCache models, ModelSpool spool)
     {
         (_settings, _agent, _models, _spool) = (settings, agent, models, spool);
         Receive<Answered>(OnAnswered);
@@ -112,7 +112,7 @@ public sealed class Uplink : ReceiveActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(Settings settings, IActorRef agent, ModelCache models, ModelSpool spool) =>
-        Akka.Actor.Props.Create<Uplink>(settings, agent, models, spool);
+        Akka.Actor.Props.Create<HubConnection>(settings, agent, models, spool);
 
     protected override void PreStart() => Connect();
 
@@ -124,18 +124,18 @@ public sealed class Uplink : ReceiveActor, IWithTimers
         _settings.Random.Fill(nonce);
         (_end, _posted, _wanted) = (null, null, null);
         _unsent.Clear();
-        Ask(_hello = new LineProtocol.Hello(_settings.Hospital, new Digest(nonce)) { Version = SoftwareVersion.Text });
+        Ask(_hello = new SessionProtocol.Hello(_settings.Hospital, new Digest(nonce)) { Version = SoftwareVersion.Text });
     }
 
-    private void Ask(LineProtocol.IQuestion question)
+    private void Ask(SessionProtocol.IQuestion question)
     {
-        var patience = question is LineProtocol.MailWanted ? Wait + Patience : Patience;
+        var patience = question is SessionProtocol.MailWanted ? Wait + Patience : Patience;
         _settings.Hub.AskAsync(question, patience, _stopped.Token).PipeTo(Self,
             success: reply => new Answered(question, reply, null), failure: e => new Answered(question, null, e));
     }
 
     // Answers to questions of an earlier session no longer count.
-    private bool IsOpen(LineProtocol.IQuestion question) => ReferenceEquals(question, _hello)
+    private bool IsOpen(SessionProtocol.IQuestion question) => ReferenceEquals(question, _hello)
         || ReferenceEquals(question, _posted) || ReferenceEquals(question, _wanted);
 
     private void OnAnswered(Answered answered)
@@ -151,7 +151,7 @@ public sealed class Uplink : ReceiveActor, IWithTimers
         MarkHeard();
         switch (answered.Reply)
         {
-            case LineProtocol.Challenge challenge when ReferenceEquals(answered.Question, _hello):
+            case SessionProtocol.Challenge challenge when ReferenceEquals(answered.Question, _hello):
                 if (RefusalOf(challenge) is { } refusal)
                 {
                     Log(refusal);
@@ -160,7 +160,7 @@ public sealed class Uplink : ReceiveActor, IWithTimers
                 }
                 Attach(challenge);
                 break;
-            case LineProtocol.Heard heard when ReferenceEquals(answered.Question, _posted):
+            case SessionProtocol.Heard heard when ReferenceEquals(answered.Question, _posted):
                 _posted = null;
                 _outbox.Heard(heard.Number);
                 while (_unsent.TryPeek(out var first) && first.Number <= heard.Number)
@@ -169,14 +169,14 @@ public sealed class Uplink : ReceiveActor, IWithTimers
                 if (_wanted is null)
                     AskForMail();
                 break;
-            case LineProtocol.Mail mail when ReferenceEquals(answered.Question, _wanted):
+            case SessionProtocol.Mail mail when ReferenceEquals(answered.Question, _wanted):
                 CompareKits(mail);
                 if (mail.Messages.All(Take))
                     AskForMail();
                 else
                     Connect();
                 break;
-            case LineProtocol.Broken:
+            case SessionProtocol.Broken:
                 Connect();
                 return;
             default:
@@ -190,7 +190,7 @@ public sealed class Uplink : ReceiveActor, IWithTimers
     }
 
     // Many hospitals lose their hub at the same moment. They must not all return at the same moment.
-    private void AskLater(LineProtocol.IQuestion question)
+    private void AskLater(SessionProtocol.IQuestion question)
     {
         Span<byte> random = stackalloc byte[1];
         _settings.Random.Fill(random);
@@ -210,7 +210,7 @@ public sealed class Uplink : ReceiveActor, IWithTimers
         _logged = fault.Number;
     }
 
-    private Fault? RefusalOf(LineProtocol.Challenge challenge)
+    private Fault? RefusalOf(SessionProtocol.Challenge challenge)
     {
         var now = _settings.Clock.GetUtcNow();
         if (challenge.Hospital != _settings.Hospital || challenge.Nonce != _hello!.Nonce
@@ -228,19 +228,19 @@ public sealed class Uplink : ReceiveActor, IWithTimers
             : null;
     }
 
-    private void Attach(LineProtocol.Challenge challenge)
+    private void Attach(SessionProtocol.Challenge challenge)
     {
         _epoch = challenge.Epoch;
         // Another start of the hub: the actors that asked are gone. The new ones ask again.
         if (_hubNonce != challenge.HubNonce)
             Forget();
         _hubNonce = challenge.HubNonce;
-        var session = LineProtocol.SessionOf(_settings.Hospital, challenge.Nonce, challenge.HubNonce);
-        _end = new LineEnd(
+        var session = SessionProtocol.SessionOf(_settings.Hospital, challenge.Nonce, challenge.HubNonce);
+        _end = new SessionEndpoint(
             session, _settings.Hospital, isHospital: true, _settings.Key, _settings.Roster().Coordinator, MessageBytes);
         _log.Info("{Hospital} is attached to its hub", _settings.Hospital);
         _hello = null;
-        Seal(0, new LineProtocol.Attach(challenge.Nonce));
+        Seal(0, new SessionProtocol.Attach(challenge.Nonce));
         _outbox.Resend(Seal);
         Post();
     }
@@ -269,7 +269,7 @@ public sealed class Uplink : ReceiveActor, IWithTimers
         if (_end is null || _posted is not null || _unsent.Count == 0)
             return;
         var roster = _settings.Roster();
-        Ask(_posted = new LineProtocol.Posted(_settings.Hospital, LineProtocol.Batch(_unsent))
+        Ask(_posted = new SessionProtocol.Posted(_settings.Hospital, SessionProtocol.Batch(_unsent))
         {
             Roster = roster.Hash,
             Kit = roster.Version,
@@ -279,7 +279,7 @@ public sealed class Uplink : ReceiveActor, IWithTimers
     private void AskForMail()
     {
         var roster = _settings.Roster();
-        var wanted = new LineProtocol.MailWanted(_settings.Hospital, _end!.Session, _end.Heard, Wait)
+        var wanted = new SessionProtocol.MailWanted(_settings.Hospital, _end!.Session, _end.Heard, Wait)
         {
             Roster = roster.Hash,
             Kit = roster.Version,
@@ -288,7 +288,7 @@ public sealed class Uplink : ReceiveActor, IWithTimers
         Ask(_wanted = wanted with { Signature = _settings.Key.Sign(wanted.Statement()) });
     }
 
-    private void CompareKits(LineProtocol.Mail mail)
+    private void CompareKits(SessionProtocol.Mail mail)
     {
         if (mail is not { Roster: { } roster, Kit: { } version })
             return;
@@ -319,21 +319,21 @@ public sealed class Uplink : ReceiveActor, IWithTimers
     }
 
     /// <summary>False if only a new session can help.</summary>
-    private bool Take(LineProtocol.Envelope piece)
+    private bool Take(SessionProtocol.Envelope piece)
     {
         switch (_end!.Open(piece))
         {
-            case LineStep.Whole whole when WireSerializer.TryRead(whole, out var message, out var reason):
+            case SessionStep.Whole whole when WireSerializer.TryRead(whole, out var message, out var reason):
                 _waiting.Enqueue((whole.Conversation, message));
                 PassOn();
                 return true;
-            case LineStep.Whole:
+            case SessionStep.Whole:
                 _log.Warning("A message of the hub cannot be read. Does it have a newer version?");
                 return true;
-            case LineStep.Refused refused:
+            case SessionStep.Refused refused:
                 _log.Warning("A message in the name of the hub is refused: {Reason}", refused.Reason);
                 return false;
-            case LineStep.Broken broken:
+            case SessionStep.Broken broken:
                 _log.Warning("{Hospital} starts a new session with its hub: {Reason}", _settings.Hospital, broken.Reason);
                 return false;
             default:

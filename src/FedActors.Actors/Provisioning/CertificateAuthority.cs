@@ -13,7 +13,7 @@ namespace FedActors.Actors.Provisioning;
 /// issued certificates. Keep the folder on a machine without a network connection. Private keys of sites never come
 /// here.
 /// </summary>
-public sealed class FederationOffice
+public sealed class CertificateAuthority
 {
     private const string StateFile = "federation.json";
     private const string IssuedFolder = "issued";
@@ -23,12 +23,12 @@ public sealed class FederationOffice
     private readonly TimeProvider _clock;
     private State _state;
 
-    private FederationOffice(string folder, State state, TimeProvider clock) =>
+    private CertificateAuthority(string folder, State state, TimeProvider clock) =>
         (_folder, _state, _clock) = (folder, state, clock);
 
     /// <summary>Creates a federation in an empty or new folder.</summary>
     /// <exception cref="FaultException">FA-7024: the folder already holds a federation.</exception>
-    public static FederationOffice Init(
+    public static CertificateAuthority Init(
         string folder, string federation, string hub, string host, int port, TimeProvider clock)
     {
         if (File.Exists(Path.Combine(folder, StateFile)))
@@ -45,18 +45,18 @@ public sealed class FederationOffice
             using var root = Certificates.NewRoot($"{federation} {what}", key, now, RootLifetime);
             File.WriteAllText(Path.Combine(folder, file), root.ExportCertificatePem() + "\n");
         }
-        var office = new FederationOffice(folder, new State(federation, 1, new Place(hub, host, port), [], []), clock);
+        var office = new CertificateAuthority(folder, new State(federation, 1, new Place(hub, host, port), [], []), clock);
         office.Save();
         return office;
     }
 
     /// <exception cref="FaultException">FA-7012: there is no federation in the folder.</exception>
-    public static FederationOffice Open(string folder, TimeProvider clock)
+    public static CertificateAuthority Open(string folder, TimeProvider clock)
     {
         try
         {
             var state = File.ReadAllText(Path.Combine(folder, StateFile));
-            return new FederationOffice(folder, JsonSerializer.Deserialize<State>(state, KitManifest.Json)!, clock);
+            return new CertificateAuthority(folder, JsonSerializer.Deserialize<State>(state, KitManifest.Json)!, clock);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {

@@ -6,12 +6,12 @@ using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Simulation;
-using static FedActors.Actors.Transport.LineProtocol;
+using static FedActors.Actors.Transport.SessionProtocol;
 
 namespace FedActors.Actors.Tests.Transport;
 
 /// <summary>Which nodes a hospital accepts as its hub. The test plays the hub's nodes.</summary>
-public sealed class UplinkTests : VirtualTimeTest
+public sealed class HubConnectionTests : VirtualTimeTest
 {
     private static readonly HospitalId Berlin = new("berlin");
 
@@ -51,17 +51,17 @@ public sealed class UplinkTests : VirtualTimeTest
 
     private void Connect()
     {
-        var settings = new Uplink.Settings(
+        var settings = new HubConnection.Settings(
             Berlin, _consortium.SecurityOf(Berlin, new MemorySpool()).Key, () => _consortium.Hub.Roster, _hub,
             SecureRandomSource.Instance, Clock);
-        Sys.ActorOf(Uplink.Props(settings, TestActor, new ModelCache(), new ModelSpool("nothing is fetched")));
+        Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCache(), new ModelSpool("nothing is fetched")));
     }
 
-    private Reception LedBy(string node, long epoch) =>
+    private SessionAcceptor LedBy(string node, long epoch) =>
         new(_consortium.Hub.Key, Digest.Of(System.Text.Encoding.UTF8.GetBytes(node)), epoch);
 
     /// <summary>Lets the test answer each question.</summary>
-    private sealed class PlayedHub : IHubConnection
+    private sealed class PlayedHub : IHubClient
     {
         private readonly Channel<(IQuestion Question, TaskCompletionSource<IWireMessage> Reply)> _asked =
             Channel.CreateUnbounded<(IQuestion, TaskCompletionSource<IWireMessage>)>();

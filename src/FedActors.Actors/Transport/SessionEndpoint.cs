@@ -1,6 +1,6 @@
 using System.Buffers;
 using FedActors.Core.Identity;
-using static FedActors.Actors.Transport.LineProtocol;
+using static FedActors.Actors.Transport.SessionProtocol;
 
 namespace FedActors.Actors.Transport;
 
@@ -8,7 +8,7 @@ namespace FedActors.Actors.Transport;
 /// One end of a line within one session: cuts messages into pieces, numbers and signs them; checks what comes, and puts
 /// it together again. Of what is not signed by the other end, nothing is kept.
 /// </summary>
-public sealed class LineEnd
+public sealed class SessionEndpoint
 {
     private readonly Digest _session;
     private readonly HospitalId _hospital;
@@ -21,7 +21,7 @@ public sealed class LineEnd
 
     /// <param name="isHospital">Which end this is.</param>
     /// <param name="cap">Most bytes of a message from the other end.</param>
-    public LineEnd(Digest session, HospitalId hospital, bool isHospital, SiteKey key, SitePublicKey peer, int cap) =>
+    public SessionEndpoint(Digest session, HospitalId hospital, bool isHospital, SiteKey key, SitePublicKey peer, int cap) =>
         (_session, _hospital, _isHospital, _key, _peer, _cap) = (session, hospital, isHospital, key, peer, cap);
 
     public Digest Session => _session;
@@ -51,50 +51,50 @@ public sealed class LineEnd
     }
 
     /// <summary>What a piece that came adds.</summary>
-    public LineStep Open(Envelope piece)
+    public SessionStep Open(Envelope piece)
     {
         if (piece.Session != _session || piece.Hospital != _hospital || piece.IsUp == _isHospital)
-            return new LineStep.Refused("It belongs to another session.");
+            return new SessionStep.Refused("It belongs to another session.");
         if (!_peer.Verifies(piece.Statement(), piece.Signature))
-            return new LineStep.Refused("Its signature is not that of the other end.");
+            return new SessionStep.Refused("Its signature is not that of the other end.");
         if (piece.Number <= Heard)
-            return LineStep.Known.Instance;
+            return SessionStep.Known.Instance;
         if (piece.Number != Heard + 1)
-            return new LineStep.Broken($"Pieces {Heard + 1} to {piece.Number - 1} did not arrive.");
+            return new SessionStep.Broken($"Pieces {Heard + 1} to {piece.Number - 1} did not arrive.");
         Heard = piece.Number;
         if (piece.Part != _nextPart || piece.Part >= piece.Parts || piece.Bytes.Length > PieceBytes)
-            return new LineStep.Broken($"Piece {piece.Part} of {piece.Parts} came where piece {_nextPart} was due.");
+            return new SessionStep.Broken($"Piece {piece.Part} of {piece.Parts} came where piece {_nextPart} was due.");
         if (_whole.WrittenCount + piece.Bytes.Length > _cap)
-            return new LineStep.Broken($"The message is longer than {_cap} bytes.");
+            return new SessionStep.Broken($"The message is longer than {_cap} bytes.");
         if (piece.Parts == 1)
-            return new LineStep.Whole(piece.Conversation, piece.Manifest, piece.Bytes.Span.ToArray());
+            return new SessionStep.Whole(piece.Conversation, piece.Manifest, piece.Bytes.Span.ToArray());
         _whole.Write(piece.Bytes.Span);
         if (++_nextPart < piece.Parts)
-            return LineStep.Known.Instance;
+            return SessionStep.Known.Instance;
         var bytes = _whole.WrittenSpan.ToArray();
         _whole.ResetWrittenCount();
         _nextPart = 0;
-        return new LineStep.Whole(piece.Conversation, piece.Manifest, bytes);
+        return new SessionStep.Whole(piece.Conversation, piece.Manifest, bytes);
     }
 }
 
 /// <summary>What follows from a piece.</summary>
-public abstract record LineStep
+public abstract record SessionStep
 {
-    private LineStep() { }
+    private SessionStep() { }
 
     /// <summary>A message is whole.</summary>
-    public sealed record Whole(long Conversation, string Manifest, byte[] Bytes) : LineStep;
+    public sealed record Whole(long Conversation, string Manifest, byte[] Bytes) : SessionStep;
 
     /// <summary>Known already, or more pieces are to come.</summary>
-    public sealed record Known : LineStep
+    public sealed record Known : SessionStep
     {
         public static Known Instance { get; } = new();
     }
 
     /// <summary>Not from the other end of this session: dropped, and nothing else changes.</summary>
-    public sealed record Refused(string Reason) : LineStep;
+    public sealed record Refused(string Reason) : SessionStep;
 
     /// <summary>From the other end, but not what was due: only a new session mends that.</summary>
-    public sealed record Broken(string Reason) : LineStep;
+    public sealed record Broken(string Reason) : SessionStep;
 }

@@ -5,11 +5,11 @@ using FedActors.Core.Identity;
 namespace FedActors.Actors.Transport;
 
 /// <summary>How a hospital reaches its hub. Each method throws <see cref="HubException"/> if it cannot.</summary>
-public interface IHubConnection : IDisposable
+public interface IHubClient : IDisposable
 {
     /// <summary>Asks the hub a question.</summary>
     /// <param name="patience">How long the answer may take.</param>
-    Task<IWireMessage> AskAsync(LineProtocol.IQuestion question, TimeSpan patience, CancellationToken stop);
+    Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop);
 
     /// <summary>Reads a file of the hub. After an interruption, continues with the first missing byte.</summary>
     /// <param name="name">The SHA-256 of the file.</param>

@@ -13,11 +13,11 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Operations;
 
 // How a job ends. The result of a statistics job decides how the next job prepares its inputs.
-public sealed partial class JobDesk
+public sealed partial class JobScheduler
 {
     private void Finish(JobProtocol.JobFinished finished)
     {
-        DeskEvent.JobPrepared? prepared;
+        SchedulerEvent.JobPrepared? prepared;
         try
         {
             WriteResult(finished);
@@ -38,7 +38,7 @@ public sealed partial class JobDesk
 
     // What these statistics decide about the job that needs them; null if no job does. The event is written together
     // with the end of the statistics job. So a hub that starts again has the same plan.
-    private DeskEvent.JobPrepared? PreparedBy(JobProtocol.JobFinished finished)
+    private SchedulerEvent.JobPrepared? PreparedBy(JobProtocol.JobFinished finished)
     {
         var open = FederationJob.Parse(Turn!.Text, finished.Job);
         if (open.Name == finished.Job)
@@ -50,7 +50,7 @@ public sealed partial class JobDesk
             faults.AddRange(FederationJob.Faults(plan, _hospitals.Members, open.Name));
         if (faults.Count > 0)
             throw new FaultException(faults);
-        return new DeskEvent.JobPrepared(_hub.Clock.GetUtcNow(), open.Name, string.Join('\n', plan.Model.Meaning),
+        return new SchedulerEvent.JobPrepared(_hub.Clock.GetUtcNow(), open.Name, string.Join('\n', plan.Model.Meaning),
             plan.Model.Sums, plan.Patients);
     }
 
@@ -61,7 +61,7 @@ public sealed partial class JobDesk
             : null;
 
     // A statistics job has the text of the job that needs it.
-    private JobPlan PlanOf(DeskJob job)
+    private JobPlan PlanOf(ScheduledJob job)
     {
         var plan = FederationJob.Parse(job.Text, job.Name);
         if (job.Prepared is { } decided)
@@ -109,15 +109,15 @@ public sealed partial class JobDesk
         return GlobalModel.FromBytes(bytes.AsSpan(), layout.Length, layout.Element);
     }
 
-    private void End(JobStage stage, string reason, DeskEvent? before = null)
+    private void End(JobStage stage, string reason, SchedulerEvent? before = null)
     {
         if (Turn is { Stage: JobStage.Waiting } job)
             EndJob(job, stage, reason, before);
     }
 
-    private void EndJob(DeskJob job, JobStage stage, string reason, DeskEvent? before = null)
+    private void EndJob(ScheduledJob job, JobStage stage, string reason, SchedulerEvent? before = null)
     {
-        var decision = (Decision<DeskEvent>.Accepted)_state.DecideEnd(job.Name, stage, reason, _hub.Clock.GetUtcNow());
+        var decision = (Decision<SchedulerEvent>.Accepted)_state.DecideEnd(job.Name, stage, reason, _hub.Clock.GetUtcNow());
         Record(before is null ? decision.Events : [before, .. decision.Events], () =>
         {
             _waits.Remove(job.Name);

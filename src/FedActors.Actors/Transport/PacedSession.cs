@@ -9,12 +9,12 @@ namespace FedActors.Actors.Transport;
 /// One end of a line between two nodes of a hub. What is said goes out in pieces, a window of them at a time: a long
 /// vector must not delay the cluster's heartbeats, which go the same way.
 /// </summary>
-internal sealed class PacedLine(LineEnd end, IActorRef peer, IActorRef self)
+internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRef self)
 {
     private const int WindowPieces = 32;
     private const int PulseEvery = 8;
 
-    private readonly Queue<LineProtocol.Envelope> _due = new();
+    private readonly Queue<SessionProtocol.Envelope> _due = new();
     private long _heardThere;
     private long _pulsed;
 
@@ -28,7 +28,7 @@ internal sealed class PacedLine(LineEnd end, IActorRef peer, IActorRef self)
         Flow();
     }
 
-    public LineStep Open(LineProtocol.Envelope piece)
+    public SessionStep Open(SessionProtocol.Envelope piece)
     {
         var step = end.Open(piece);
         if (end.Heard - _pulsed >= PulseEvery)
@@ -39,7 +39,7 @@ internal sealed class PacedLine(LineEnd end, IActorRef peer, IActorRef self)
     /// <summary>Reads what the other node said.</summary>
     /// <param name="reason">Why it cannot be read.</param>
     public static bool TryRead(
-        LineStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message, [NotNullWhen(false)] out string? reason) =>
+        SessionStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message, [NotNullWhen(false)] out string? reason) =>
         whole.Manifest == ControlSerializer.Manifest
             ? ControlSerializer.TryRead(whole.Bytes, out message, out reason)
             : WireSerializer.TryRead(whole, out message, out reason);
@@ -48,10 +48,10 @@ internal sealed class PacedLine(LineEnd end, IActorRef peer, IActorRef self)
     public void Pulse()
     {
         _pulsed = end.Heard;
-        peer.Tell(new LineProtocol.Pulse(end.Heard), self);
+        peer.Tell(new SessionProtocol.Pulse(end.Heard), self);
     }
 
-    public void Heard(LineProtocol.Pulse pulse)
+    public void Heard(SessionProtocol.Pulse pulse)
     {
         _heardThere = Math.Max(_heardThere, pulse.Heard);
         Flow();

@@ -16,19 +16,19 @@ namespace FedActors.Actors.Operations;
 
 /// <summary>
 /// Keeps a hub's jobs and runs one job at a time. A job begins when enough hospitals are attached. If the journal
-/// fails, the desk tries again later. The result of a job is written to a file. If a job waits for longer than the
+/// fails, the scheduler tries again later. The result of a job is written to a file. If a job waits for longer than the
 /// hub's patience, the next job may begin.
-/// Before a job with noise, the desk collects the last known states of the hospitals' privacy ledgers, from the
+/// Before a job with noise, the scheduler collects the last known states of the hospitals' privacy ledgers, from the
 /// journals of all other jobs and from the hospitals. Before a job with secure sums and no noise, it asks the hospitals
 /// which sums they take part in.
 /// A job that leaves the preparation of its inputs open gets a statistics job, which has the same text and runs first.
 /// An operator's command to the job also applies to its statistics job.
-/// Parent: the hub. Children: a Coordinator for each job, created when it is first needed. Persistence id: <c>desk</c>.
+/// Parent: the hub. Children: a Coordinator for each job, created when it is first needed. Persistence id: <c>scheduler</c>.
 /// </summary>
-public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
+public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWithTimers
 {
     /// <summary>
-    /// Operator → desk. Submits a job, or continues it. Answered by <see cref="Accepted"/> or <see cref="Refused"/>.
+    /// Operator → scheduler. Submits a job, or continues it. Answered by <see cref="Accepted"/> or <see cref="Refused"/>.
     /// </summary>
     /// <param name="Text">The text of a job file.</param>
     /// <param name="Where">The path of the job file, for error messages.</param>
@@ -39,30 +39,30 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
         public GlobalModel? Start { get; init; }
     }
 
-    /// <summary>Operator → desk. Stores the weights that a job will start from. Answered by
+    /// <summary>Operator → scheduler. Stores the weights that a job will start from. Answered by
     /// <see cref="BlobStore.Stored"/> or <see cref="BlobStore.Failed"/>.</summary>
     public sealed record KeepStart(Digest Name, ImmutableArray<byte> Weights) : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// Operator → desk. Aborts a job. The job ends after its open round. Answered like <see cref="Submit"/>.
+    /// Operator → scheduler. Aborts a job. The job ends after its open round. Answered like <see cref="Submit"/>.
     /// </summary>
     public sealed record Abort(string Job, string Reason) : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// Operator → desk. Pauses a job. Its open round ends without a sum. Answered like <see cref="Submit"/>.
+    /// Operator → scheduler. Pauses a job. Its open round ends without a sum. Answered like <see cref="Submit"/>.
     /// </summary>
     public sealed record Pause(string Job, string Reason) : INoSerializationVerificationNeeded;
 
-    /// <summary>Operator → desk. Continues a paused job. Answered like <see cref="Submit"/>.</summary>
+    /// <summary>Operator → scheduler. Continues a paused job. Answered like <see cref="Submit"/>.</summary>
     public sealed record Resume(string Job) : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// Operator → desk. Leaves a hospital out of the rounds. If the reason is null, includes the hospital again.
+    /// Operator → scheduler. Leaves a hospital out of the rounds. If the reason is null, includes the hospital again.
     /// Answered like <see cref="Submit"/>.
     /// </summary>
     public sealed record Suspend(string Hospital, string? Reason) : INoSerializationVerificationNeeded;
 
-    /// <summary>Desk → operator. The journal holds the change.</summary>
+    /// <summary>Scheduler → operator. The journal holds the change.</summary>
     /// <param name="Job">The name of the job or hospital.</param>
     /// <param name="WasNew">False if the command changed nothing.</param>
     public sealed record Accepted(string Job, bool WasNew) : INoSerializationVerificationNeeded
@@ -71,13 +71,13 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
         public string? Notice { get; init; }
     }
 
-    /// <summary>Desk → operator. The command was refused and changed nothing.</summary>
+    /// <summary>Scheduler → operator. The command was refused and changed nothing.</summary>
     public sealed record Refused(ExitCode ExitCode, ImmutableArray<Fault> Faults) : INoSerializationVerificationNeeded;
 
-    /// <summary>Anyone → desk. Asks for all jobs and hospitals. Answered by <see cref="View"/>.</summary>
+    /// <summary>Anyone → scheduler. Asks for all jobs and hospitals. Answered by <see cref="View"/>.</summary>
     public sealed record ViewWanted : INoSerializationVerificationNeeded;
 
-    /// <summary>Desk → requester. The current state of all jobs and hospitals.</summary>
+    /// <summary>Scheduler → requester. The current state of all jobs and hospitals.</summary>
     public sealed record View(ImmutableArray<JobView> Jobs, ImmutableArray<HospitalView> Hospitals)
         : INoSerializationVerificationNeeded
     {
@@ -88,7 +88,7 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
     /// <param name="Job">The job. If it waits for hospitals or for the database, its reason says so. While it trains,
     /// its reason names the attached hospitals that it leaves out.</param>
     /// <param name="Plan">Null if this version cannot read the job's text.</param>
-    public sealed record JobView(DeskJob Job, JobStage Stage, JobPlan? Plan)
+    public sealed record JobView(ScheduledJob Job, JobStage Stage, JobPlan? Plan)
     {
         /// <summary>Null if the job has not trained since the hub's start.</summary>
         public JobProgress? Progress { get; init; }
@@ -120,23 +120,23 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
     }
 
     /// <summary>
-    /// Anyone → desk. Forwards a question to the job's Coordinator, which answers it. Answered by <see cref="Refused"/>
+    /// Anyone → scheduler. Forwards a question to the job's Coordinator, which answers it. Answered by <see cref="Refused"/>
     /// if there is no such job.
     /// </summary>
     public sealed record Ask(string Job, JobProtocol.IJobMessage Question) : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// Operator → desk. Reads the job's journal again from its first event, and checks that it is consistent. Answered
+    /// Operator → scheduler. Reads the job's journal again from its first event, and checks that it is consistent. Answered
     /// by <see cref="JournalAudit.Audited"/> or <see cref="Refused"/>.
     /// </summary>
     public sealed record AuditWanted(string Job) : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// Anyone → desk. Answered by <see cref="Ended"/> as soon as all jobs have ended.
+    /// Anyone → scheduler. Answered by <see cref="Ended"/> as soon as all jobs have ended.
     /// </summary>
     public sealed record WhenEnded : INoSerializationVerificationNeeded;
 
-    /// <summary>Desk → requester. How the last job ended.</summary>
+    /// <summary>Scheduler → requester. How the last job ended.</summary>
     public sealed record Ended(JobStage Stage, string Reason) : INoSerializationVerificationNeeded;
 
     private sealed record Look : INoSerializationVerificationNeeded
@@ -157,7 +157,7 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
     // Akka hangs if the callback of a write starts another write. So this message starts the second write.
     private sealed record Conclude(string Job) : INoSerializationVerificationNeeded;
 
-    // How often the desk looks for newly attached hospitals. A planned hand-over waits until all are attached again.
+    // How often the scheduler looks for newly attached hospitals. A planned hand-over waits until all are attached again.
     private static readonly TimeSpan Rhythm = TimeSpan.FromMilliseconds(200);
 
     // How long to wait for the ledger states that hospitals remember. A hospital with an older version never answers.
@@ -195,7 +195,7 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
     private ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> _remembered = None;
     private DateTimeOffset _survivorsAskedAt;
     private LedgerWitness _witness = LedgerWitness.Empty;
-    private DeskState _state = DeskState.Empty;
+    private SchedulerState _state = SchedulerState.Empty;
     private JobPlan? _plan;
     private Digest? _start;                                                     // hash of the first model
     private bool _isRunning;
@@ -204,8 +204,8 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
     private TimeSpan _pause = FirstPause;
     private Ended? _ended;
 
-    /// <param name="own">The hub's own job, which the desk submits at every start. Null if there is none.</param>
-    public JobDesk(HubServices hub, RemoteHospitals hospitals, string results, Submit? own)
+    /// <param name="own">The hub's own job, which the scheduler submits at every start. Null if there is none.</param>
+    public JobScheduler(HubServices hub, RemoteHospitals hospitals, string results, Submit? own)
     {
         (_hub, _hospitals, _results, _own, JournalPluginId) = (hub, hospitals, results, own, hub.Journal);
         Command<Submit>(TakeIn);
@@ -319,29 +319,30 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
         Command<Terminated>(OnTerminated);
     }
 
+    // Journals of earlier versions use this name.
     public override string PersistenceId => "desk";
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(HubServices hub, RemoteHospitals hospitals, string results, Submit? own) =>
-        Akka.Actor.Props.Create<JobDesk>(hub, hospitals, results, own);
+        Akka.Actor.Props.Create<JobScheduler>(hub, hospitals, results, own);
 
-    protected override void Apply(DeskEvent @event)
+    protected override void Apply(SchedulerEvent @event)
     {
         _state = _state.Apply(@event);
-        if (@event is DeskEvent.JobEnded ended)
+        if (@event is SchedulerEvent.JobEnded ended)
             _ended = new Ended(ended.Stage, ended.Reason);
-        else if (@event is DeskEvent.JobPrepared prepared)
+        else if (@event is SchedulerEvent.JobPrepared prepared)
         {
             _plans.Remove(prepared.Job);
             _fits.Remove(prepared.Job);
         }
-        else if (@event is DeskEvent.HospitalSuspended or DeskEvent.HospitalResumed)
+        else if (@event is SchedulerEvent.HospitalSuspended or SchedulerEvent.HospitalResumed)
             _hospitals.Suspended = [.. _state.Suspended.Keys];
     }
 
     protected override void OnWriteRefused(string reason) =>
-        _log.Error("The desk's journal refused a write: {Reason}", reason);
+        _log.Error("The scheduler's journal refused a write: {Reason}", reason);
 
     protected override void OnReplaySuccess()
     {
@@ -386,7 +387,7 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
             Begin(_plan.Model.Layout.Start(_plan.Seed));
     }
 
-    // While the desk waited for answers, an operator may have aborted or paused the job. The Coordinator cannot know.
+    // While the scheduler waited for answers, an operator may have aborted or paused the job. The Coordinator cannot know.
     private void Begin(ImmutableArray<double> initial)
     {
         if (Turn is { IsToEnd: true } ended)
@@ -396,7 +397,7 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
         else if (_plan!.StartFrom is not null && Turn!.Start is null)
         {
             var start = GlobalModel.Of(initial.AsSpan(), element: _plan.Model.Element);
-            Record([new DeskEvent.StartChosen(_hub.Clock.GetUtcNow(), _plan.Name, start.Hash)], () => Start(initial));
+            Record([new SchedulerEvent.StartChosen(_hub.Clock.GetUtcNow(), _plan.Name, start.Hash)], () => Start(initial));
         }
         else
             Start(initial);
@@ -464,9 +465,9 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
     private bool IsCurrent(string job) => _isRunning && _plan?.Name == job;
 
     // The job that trains, or that trained last.
-    private DeskJob? Turn => _plan is null ? null : _state.Find(_plan.Name);
+    private ScheduledJob? Turn => _plan is null ? null : _state.Find(_plan.Name);
 
-    private JobView ViewOf(DeskJob job) => new(
+    private JobView ViewOf(ScheduledJob job) => new(
         job.Reason.Length > 0 ? job
             : IsCurrent(job.Name) ? job with { Reason = _leftOut.GetValueOrDefault(job.Name, "") }
             : _waits.TryGetValue(job.Name, out var wait) ? job with { Reason = wait.Reason }
@@ -477,7 +478,7 @@ public sealed partial class JobDesk : JournalingActor<DeskEvent>, IWithTimers
     };
 
     // Parses each job only once. Its text never changes, and a console that watches asks eight times a second.
-    private JobPlan? ShownPlanOf(DeskJob job)
+    private JobPlan? ShownPlanOf(ScheduledJob job)
     {
         if (_plans.TryGetValue(job.Name, out var known))
             return known;

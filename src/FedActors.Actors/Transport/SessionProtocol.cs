@@ -20,7 +20,7 @@ namespace FedActors.Actors.Transport;
 /// TLS proves that a peer belongs to the federation. The signature proves who sent a message, on any connection. Two nodes
 /// of a hub use the same envelopes, and confirm them with <see cref="Pulse"/>.
 /// </summary>
-public static class LineProtocol
+public static class SessionProtocol
 {
     /// <summary>Most bytes of a message in one <see cref="Envelope"/>: Akka drops frames over 128,000 bytes, and arrays
     /// above 85,000 are slow to collect.</summary>

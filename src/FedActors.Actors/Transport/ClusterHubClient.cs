@@ -11,16 +11,16 @@ namespace FedActors.Actors.Transport;
 /// </summary>
 /// <param name="gateways">The hospital gateways of the nodes that may lead.</param>
 /// <param name="files">Reaches the hub's port for hospitals.</param>
-public sealed class ClusterConnection(ImmutableArray<IActorRef> gateways, IHubConnection files) : IHubConnection
+public sealed class ClusterHubClient(ImmutableArray<IActorRef> gateways, IHubClient files) : IHubClient
 {
     private int _asked;
 
-    public async Task<IWireMessage> AskAsync(LineProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+    public async Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
     {
         var gateway = gateways[_asked % gateways.Length];
         try
         {
-            if (await gateway.Ask<IWireMessage>(question, patience, stop) is var answer and not LineProtocol.NotLeading)
+            if (await gateway.Ask<IWireMessage>(question, patience, stop) is var answer and not SessionProtocol.NotLeading)
                 return answer;
         }
         catch (AskTimeoutException)

@@ -8,8 +8,8 @@ using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Operations;
 
-// What an operator asks of the desk: submit, abort, pause, resume and suspend.
-public sealed partial class JobDesk
+// What an operator asks of the scheduler: submit, abort, pause, resume and suspend.
+public sealed partial class JobScheduler
 {
     private void TakeIn(Submit submit)
     {
@@ -30,14 +30,14 @@ public sealed partial class JobDesk
         var job = plan.Name;
         switch (DecideSubmit(plan, submit))
         {
-            case Decision<DeskEvent>.Rejected rejected:
+            case Decision<SchedulerEvent>.Rejected rejected:
                 Refuse(ExitCode.BadInput,
                 [
                     new Fault(FaultNumber.JobNameTaken, rejected.Reason, submit.Where,
                         "Give the changed job another name. The existing job and its models stay unchanged."),
                 ]);
                 break;
-            case Decision<DeskEvent>.Accepted { Events: { IsEmpty: false } events }:
+            case Decision<SchedulerEvent>.Accepted { Events: { IsEmpty: false } events }:
                 var sender = Sender;
                 Record(events, () =>
                 {
@@ -56,19 +56,19 @@ public sealed partial class JobDesk
 
     // A job that leaves something open needs a statistics job, which gets an earlier turn. If the job starts from an
     // earlier job's model, it needs that job's inputs instead.
-    private Decision<DeskEvent> DecideSubmit(JobPlan plan, Submit submit)
+    private Decision<SchedulerEvent> DecideSubmit(JobPlan plan, Submit submit)
     {
         var now = _hub.Clock.GetUtcNow();
         var decision = _state.DecideSubmit(plan.Name, submit.Text, submit.IsAtStart, now);
-        if (decision is not Decision<DeskEvent>.Accepted { Events: { IsEmpty: false } events }
+        if (decision is not Decision<SchedulerEvent>.Accepted { Events: { IsEmpty: false } events }
             || _hub.Trainers?.Needed(plan) is not { } statistics)
             return decision;
         if (plan.StartFrom is { } earlier)
-            return Decision<DeskEvent>.Accept(
+            return Decision<SchedulerEvent>.Accept(
                 [.. events, _state.Find(earlier)!.Prepared! with { At = now, Job = plan.Name }]);
         var first = _state.DecideSubmit(statistics.Name, submit.Text, submit.IsAtStart, now);
-        return first is Decision<DeskEvent>.Accepted accepted
-            ? Decision<DeskEvent>.Accept([.. accepted.Events, .. events])
+        return first is Decision<SchedulerEvent>.Accepted accepted
+            ? Decision<SchedulerEvent>.Accept([.. accepted.Events, .. events])
             : first;
     }
 
@@ -135,14 +135,14 @@ public sealed partial class JobDesk
 
     // Nobody needs the statistics of a job that ended. So the command also applies to them.
     private void OfJob(
-        string job, Func<string, DateTimeOffset, Decision<DeskEvent>> decide, string fix, Action<string> then) =>
+        string job, Func<string, DateTimeOffset, Decision<SchedulerEvent>> decide, string fix, Action<string> then) =>
         IfKnown(job, () =>
         {
             var (now, statistics) = (_hub.Clock.GetUtcNow(), OpenStatisticsOf(job));
             var decision = decide(job, now);
-            if (statistics is not null && decision is Decision<DeskEvent>.Accepted { Events: var events }
-                && decide(statistics, now) is Decision<DeskEvent>.Accepted { Events: var more })
-                decision = Decision<DeskEvent>.Accept([.. events, .. more]);
+            if (statistics is not null && decision is Decision<SchedulerEvent>.Accepted { Events: var events }
+                && decide(statistics, now) is Decision<SchedulerEvent>.Accepted { Events: var more })
+                decision = Decision<SchedulerEvent>.Accept([.. events, .. more]);
             Decide(decision, job, job, FaultNumber.JobIsOver, fix, () =>
             {
                 then(job);
@@ -161,15 +161,15 @@ public sealed partial class JobDesk
 
     // Sends the answer only after the write.
     private void Decide(
-        Decision<DeskEvent> decision, string job, string where, FaultNumber number, string fix, Action then)
+        Decision<SchedulerEvent> decision, string job, string where, FaultNumber number, string fix, Action then)
     {
         var sender = Sender;
         switch (decision)
         {
-            case Decision<DeskEvent>.Rejected rejected:
+            case Decision<SchedulerEvent>.Rejected rejected:
                 Refuse(ExitCode.BadInput, [new Fault(number, rejected.Reason, where, fix)]);
                 break;
-            case Decision<DeskEvent>.Accepted accepted:
+            case Decision<SchedulerEvent>.Accepted accepted:
                 Record(accepted.Events, () =>
                 {
                     sender.Tell(new Accepted(job, !accepted.Events.IsEmpty));

@@ -13,8 +13,8 @@ using FedActors.Tabular;
 
 namespace FedActors.Actors.Tests.Operations;
 
-/// <summary>The desk and its Coordinators, with hospitals that are attached and never say a word.</summary>
-public sealed class JobDeskTests : ActorTest
+/// <summary>The scheduler and its Coordinators, with hospitals that are attached and never say a word.</summary>
+public sealed class JobSchedulerTests : ActorTest
 {
     // A job that leaves its inputs open needs statistics. No hospital answers, so they do not end by themselves.
     private const string Open = "inputs { x { scale = auto } }";
@@ -23,7 +23,7 @@ public sealed class JobDeskTests : ActorTest
         [.. SmallFederation.Hospitals.Select(name => new HospitalId(name))];
 
     private TestProbe _blobs = null!;
-    private IActorRef _desk = ActorRefs.Nobody;
+    private IActorRef _scheduler = ActorRefs.Nobody;
     private Func<IActorRef> _open = null!;
 
     [SetUp]
@@ -37,8 +37,8 @@ public sealed class JobDeskTests : ActorTest
         {
             Trainers = TabularTrainer.Kind,
         };
-        _open = () => Sys.ActorOf(JobDesk.Props(hub, hospitals, "", null));
-        _desk = _open();
+        _open = () => Sys.ActorOf(JobScheduler.Props(hub, hospitals, "", null));
+        _scheduler = _open();
     }
 
     [Test]
@@ -46,23 +46,23 @@ public sealed class JobDeskTests : ActorTest
     {
         var read = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var isAsked = Journal.HoldReading("coordinator-former", read.Task);
-        Accepted(new JobDesk.Suspend("berlin", "so that no job begins"));
+        Accepted(new JobScheduler.Suspend("berlin", "so that no job begins"));
         Submit("former");
-        Accepted(new JobDesk.Abort("former", "a trial"));
+        Accepted(new JobScheduler.Abort("former", "a trial"));
         Submit("noisy", "privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
-        Accepted(new JobDesk.Suspend("berlin", null));
+        Accepted(new JobScheduler.Suspend("berlin", null));
         await isAsked.WaitAsync(TimeSpan.FromSeconds(30));
 
-        Accepted(new JobDesk.Pause("noisy", "maintenance"));
+        Accepted(new JobScheduler.Pause("noisy", "maintenance"));
         read.SetResult();
 
         // Each of the three answers comes after what it was told before.
-        Ask<JobProtocol.JobRecords>(new JobDesk.Ask("former", new JobProtocol.RecordsWanted()));
-        Assert.That(Ask<JobDesk.View>(new JobDesk.ViewWanted()).Jobs[1].Stage, Is.EqualTo(JobStage.Paused));
-        Ask<JobProtocol.JobRecords>(new JobDesk.Ask("noisy", new JobProtocol.RecordsWanted()));
+        Ask<JobProtocol.JobRecords>(new JobScheduler.Ask("former", new JobProtocol.RecordsWanted()));
+        Assert.That(Ask<JobScheduler.View>(new JobScheduler.ViewWanted()).Jobs[1].Stage, Is.EqualTo(JobStage.Paused));
+        Ask<JobProtocol.JobRecords>(new JobScheduler.Ask("noisy", new JobProtocol.RecordsWanted()));
         Assert.That(_blobs.HasMessages, Is.False, "Nobody keeps its first model.");
 
-        Accepted(new JobDesk.Resume("noisy"));
+        Accepted(new JobScheduler.Resume("noisy"));
         _blobs.ExpectMsg<BlobStore.Put>();
     }
 
@@ -70,13 +70,13 @@ public sealed class JobDeskTests : ActorTest
     public async Task A_hub_that_starts_again_knows_how_far_a_paused_job_is()
     {
         Submit("small");
-        Accepted(new JobDesk.Pause("small", "maintenance"));
-        await _desk.GracefulStop(TimeSpan.FromSeconds(30));
+        Accepted(new JobScheduler.Pause("small", "maintenance"));
+        await _scheduler.GracefulStop(TimeSpan.FromSeconds(30));
 
-        _desk = _open();
+        _scheduler = _open();
 
-        // The Coordinator answers the desk before it answers this question.
-        Ask<JobProtocol.JobRecords>(new JobDesk.Ask("small", new JobProtocol.RecordsWanted()));
+        // The Coordinator answers the scheduler before it answers this question.
+        Ask<JobProtocol.JobRecords>(new JobScheduler.Ask("small", new JobProtocol.RecordsWanted()));
         Assert.That(Jobs()[0].Progress?.Committed, Is.EqualTo(0));
     }
 
@@ -85,10 +85,10 @@ public sealed class JobDeskTests : ActorTest
     {
         Submit("small");
 
-        var first = Ask<JobDesk.View>(new JobDesk.ViewWanted()).Jobs[0].Plan;
+        var first = Ask<JobScheduler.View>(new JobScheduler.ViewWanted()).Jobs[0].Plan;
 
         Assert.That(first, Is.Not.Null);
-        Assert.That(Ask<JobDesk.View>(new JobDesk.ViewWanted()).Jobs[0].Plan, Is.SameAs(first));
+        Assert.That(Ask<JobScheduler.View>(new JobScheduler.ViewWanted()).Jobs[0].Plan, Is.SameAs(first));
     }
 
     [Test]
@@ -100,17 +100,17 @@ public sealed class JobDeskTests : ActorTest
         Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Running, JobStage.Waiting }));
         Assert.That(Jobs()[1].Job.Reason, Is.EqualTo("Job small.statistics comes first."));
 
-        Accepted(new JobDesk.Pause("small", "maintenance"));
+        Accepted(new JobScheduler.Pause("small", "maintenance"));
         _blobs.Reply(new BlobStore.Stored(start.Name));
         Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Paused, JobStage.Paused }));
 
-        Accepted(new JobDesk.Resume("small"));
+        Accepted(new JobScheduler.Resume("small"));
         _blobs.ExpectMsg<BlobStore.Get>();
-        Accepted(new JobDesk.Abort("small", "a trial"));
+        Accepted(new JobScheduler.Abort("small", "a trial"));
         _blobs.Reply(new BlobStore.Missing(start.Name));
 
-        Assert.That(Ask<JobDesk.Ended>(new JobDesk.WhenEnded()),
-            Is.EqualTo(new JobDesk.Ended(JobStage.Aborted, "a trial")));
+        Assert.That(Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded()),
+            Is.EqualTo(new JobScheduler.Ended(JobStage.Aborted, "a trial")));
         Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Aborted, JobStage.Aborted }));
     }
 
@@ -121,7 +121,7 @@ public sealed class JobDeskTests : ActorTest
         var start = _blobs.ExpectMsg<BlobStore.Put>();
         _blobs.Reply(new BlobStore.Missing(start.Name));
 
-        var ended = Ask<JobDesk.Ended>(new JobDesk.WhenEnded());
+        var ended = Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded());
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
         Assert.That(ended.Reason, Does.StartWith(FaultNumber.BlobDamaged.Code()));
@@ -134,21 +134,21 @@ public sealed class JobDeskTests : ActorTest
 
         var text = SmallFederation.JobText("small", Open);
 
-        Assert.That(Ask<JobDesk.Refused>(new JobDesk.Submit(text, "small.conf", IsAtStart: false)).Faults.Single().What, Does.Contain("'small.statistics'"));
+        Assert.That(Ask<JobScheduler.Refused>(new JobScheduler.Submit(text, "small.conf", IsAtStart: false)).Faults.Single().What, Does.Contain("'small.statistics'"));
     }
 
     private void Submit(string job, string keys = "") =>
-        Accepted(new JobDesk.Submit(SmallFederation.JobText(job, keys), $"{job}.conf", IsAtStart: false));
+        Accepted(new JobScheduler.Submit(SmallFederation.JobText(job, keys), $"{job}.conf", IsAtStart: false));
 
-    private void Accepted(object command) => Assert.That(Ask<JobDesk.Accepted>(command).WasNew, Is.True);
+    private void Accepted(object command) => Assert.That(Ask<JobScheduler.Accepted>(command).WasNew, Is.True);
 
-    private ImmutableArray<JobDesk.JobView> Jobs() => Ask<JobDesk.View>(new JobDesk.ViewWanted()).Jobs;
+    private ImmutableArray<JobScheduler.JobView> Jobs() => Ask<JobScheduler.View>(new JobScheduler.ViewWanted()).Jobs;
 
     private IEnumerable<JobStage> Stages() => Jobs().Select(job => job.Stage);
 
     private T Ask<T>(object question)
     {
-        _desk.Tell(question, TestActor);
+        _scheduler.Tell(question, TestActor);
         return ExpectMsg<T>();
     }
 }

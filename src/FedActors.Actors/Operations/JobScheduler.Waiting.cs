@@ -10,7 +10,7 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Operations;
 
 // What a job waits for before it begins: hospitals, their ledgers and their last sums.
-public sealed partial class JobDesk
+public sealed partial class JobScheduler
 {
     // Tries the jobs in the order of submission. If a job waits for longer than the hub's patience, tries the next one.
     private void BeginIfPossible()
@@ -52,7 +52,7 @@ public sealed partial class JobDesk
     }
 
     // Returns the job's plan. If the remaining hospitals can never train the job, ends the job and returns null.
-    private JobPlan? FitOf(DeskJob job)
+    private JobPlan? FitOf(ScheduledJob job)
     {
         try
         {
