@@ -31,6 +31,14 @@ Task("Test").IsDependentOn("Lint").IsDependentOn("Build").Does(() =>
     Test("FedActors.Actors.Tests");
 });
 
+// Writes the job settings into hocon/reference.conf, from their descriptions in src/FedActors.Core/Jobs.
+Task("Reference").Does(() => DotNetTest("tests/FedActors.Actors.Tests", new DotNetTestSettings
+{
+    Configuration = configuration,
+    Filter = "Reference_conf_follows_from_the_settings",
+    EnvironmentVariables = { ["FEDACTORS_WRITE_REFERENCE"] = "true" },
+}));
+
 Task("EndToEnd").IsDependentOn("Build").Does(() => Test("FedActors.EndToEnd.Tests"));
 
 // The samples that do not carry their data run where --data=DIR names a folder with ist/, heart-disease/ and tcga-brca/ in it.

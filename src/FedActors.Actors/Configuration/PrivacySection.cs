@@ -18,7 +18,7 @@ internal static class PrivacySection
         foreach (var key in (string[])["epsilon", "noise-multiplier"])
             if (mode == PrivacyMode.Off && reader.Has(key))
                 reader.Report(FaultNumber.NotAllowedTogether, $"{key} has no effect, because mode = off adds no noise.",
-                    key, "Set a mode, for example patient-local, or remove {key}.");
+                    key, $"Set a mode, for example patient-local, or remove {key}.");
         reader.Done();
         return plan;
     }

@@ -47,22 +47,25 @@ public enum MissingRule
 /// <param name="Column">The column's name in the query.</param>
 public sealed record InputPlan(string Column)
 {
-    [Setting("Unit of the column, for reports.")]
+    [Setting("Unit of the column, for reports.", Example = "years")]
     public string Unit { get; init; } = "";
 
-    [Setting("Smallest possible number. A smaller one counts as missing.", Minimum = double.MinValue)]
+    [Setting("Smallest possible number. A smaller one counts as missing.", Example = "0", Minimum = double.MinValue)]
     public double? Minimum { get; init; }
 
-    [Setting("Largest possible number. A larger one counts as missing.", Minimum = double.MinValue)]
+    [Setting("Largest possible number. A larger one counts as missing.", Example = "120", Minimum = double.MinValue)]
     public double? Maximum { get; init; }
 
-    [Setting("A function that is applied to a number first: none or log.")]
+    [Setting("A function that is applied to a number first: none or log. Logarithms need numbers above 0. Others "
+        + "count as missing.")]
     public Transform Transform { get; init; }
 
-    [Setting("What to do if a value is missing: mean, drop or refuse.")]
+    [Setting("What to do if a value is missing: mean, drop or refuse. mean: the mean of all hospitals stands for the "
+        + "value, and a further input marks the gaps if at least 10 patients have one. drop: the record is left "
+        + "out.")]
     public MissingRule Missing { get; init; }
 
-    [Setting("The number that becomes 0. auto: the mean over all hospitals.",
+    [Setting("The number that becomes 0. auto: the mean over all hospitals. Columns of 0 and 1 stay as they are.",
         Minimum = double.MinValue, Word = "auto")]
     public double? Centre { get; init; }
 
@@ -70,7 +73,8 @@ public sealed record InputPlan(string Column)
         Minimum = double.MinValue, Word = "auto")]
     public double? Scale { get; init; }
 
-    [Setting("The values of a category. The model compares each with the first.")]
+    [Setting("The values of a category. The model compares each with the first. Left out: those that at least 10 "
+        + "patients have, in alphabetical order. Others count together.", Example = "[F, M]")]
     public ImmutableArray<string> Values { get; init; } = [];
 
     public ColumnKind Kind { get; init; }

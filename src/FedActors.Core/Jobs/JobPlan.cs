@@ -7,17 +7,20 @@ namespace FedActors.Core.Jobs;
 
 /// <summary>
 /// The checked content of a job file without its data section. All hospitals of a job train by this plan.
-/// <para>To add a setting, add a property with a <see cref="SettingAttribute"/> at the end of its record. Add the key
-/// and its default to <c>reference.conf</c>. The job file's reader, the network messages and the plan's hash use the
-/// property automatically. See <see cref="PlanFields"/>.</para>
+/// <para>To add a setting, add a property with a <see cref="SettingAttribute"/> at the end of its record. The job
+/// file's reader, the network messages, the plan's hash and <c>reference.conf</c> follow from the property.
+/// See <see cref="PlanFields"/>.</para>
 /// </summary>
 public sealed record JobPlan(
-    [Setting("Name of the job: letters, digits, '-', '_' or '.'. Required.")] string Name,
+    [Setting("Name of the job: letters, digits, '-', '_' or '.'. Required. It names the output folder and the entries "
+        + "of the journal.", Example = "\"breast-tumour\"")]
+    string Name,
     [Setting("Seed for the choice of hospitals, the batch order and the first weights. Never for keys, masks or "
-        + "noise.")]
+        + "noise.", Default = "1")]
     long Seed,
-    [Setting("Training patients at all hospitals together. The hospitals agree to share this number.",
-        Maximum = 1L << 40)]
+    [Setting("Training patients at all hospitals together. The hospitals agree to share this number. It scales the l2 "
+        + "penalty of a local step. A federation needs this number. 0: not given; a simulation counts the patients "
+        + "itself.", Default = "0", Maximum = 1L << 40)]
     long Patients,
     ModelPlan Model,
     TrainingPlan Training,
@@ -26,7 +29,9 @@ public sealed record JobPlan(
     PrivacyPlan Privacy,
     EvaluationPlan Evaluation)
 {
-    [Setting("Earlier job whose model is the starting point.")]
+    [Setting("Earlier job whose model is the starting point. Left out: training starts from weights that follow from "
+        + "the seed. A hub uses the model of an earlier job at the same hub. A simulation uses the model in the "
+        + "result folder next to its own. Both jobs need the same model and features.", Example = "\"breast-tumour\"")]
     public string? StartFrom { get; init; }
 
     /// <summary>
@@ -112,7 +117,12 @@ public enum ModelKind
 
 /// <param name="Features">Names of the inputs, in order.</param>
 public sealed record ModelPlan(
-    [Setting("The kind of model.")] ModelKind Kind,
+    [Setting("The kind of model. logistic-regression: one of two. softmax: one of several classes. linear-regression: "
+        + "a number. cox: a time of survival, compared within each hospital only. mlp: a network with hidden "
+        + "layers, for any of these but survival. cnn and resnet-18: networks for images, for one of two. See "
+        + "docs/images.md. external: a program of the hospitals, for example in PyTorch. See docs/trainers.md.",
+        Default = "logistic-regression")]
+    ModelKind Kind,
     ImmutableArray<string> Features)
 {
     /// <summary>What the model learns. Only a perceptron has a choice.</summary>
@@ -121,8 +131,8 @@ public sealed record ModelPlan(
     /// <summary>Names of the classes, in the order of their numbers. Empty if the outcome is not a class.</summary>
     public ImmutableArray<string> Classes { get; init; } = [];
 
-    [Setting("mlp only: neurons of each hidden layer, 1 to 65536 each.",
-        Minimum = 1, Maximum = 65_536, Of = ModelKind.Mlp)]
+    [Setting("mlp only: neurons of each hidden layer, 1 to 65536 each. Left out: one layer of 16. [] makes a linear "
+        + "model.", Example = "[16]", Minimum = 1, Maximum = 65_536, Of = ModelKind.Mlp)]
     public ImmutableArray<int> Hidden { get; init; } = [];
 
     [Setting("mlp only: the function of the hidden neurons, tanh or relu.", Of = ModelKind.Mlp)]
@@ -141,15 +151,17 @@ public sealed record ModelPlan(
     /// <summary>Statistics: how many numbers a hospital sends.</summary>
     public int Sums { get; init; }
 
-    [Setting("external only: the name of the hospitals' program that trains the model.", Of = ModelKind.External)]
+    [Setting("external only: the name of the hospitals' program that trains the model. Each hospital decides what it "
+        + "runs under this name: node.hospital.trainers.", Example = "chest", Of = ModelKind.External)]
     public string Trainer { get; init; } = "";
 
-    [Setting("external only: SHA-256 of the program's files. Hospitals with other files decline the job.", Key = "sha256",
-        Of = ModelKind.External)]
+    [Setting("external only: SHA-256 of the program's files. Hospitals with other files decline the job. 'fedactors "
+        + "job submit' fills it in from job.data.trainer.",
+        Example = "\"...\"", Key = "sha256", Of = ModelKind.External)]
     public string Program { get; init; } = "";
 
     [Setting("external only: name and sizes of each tensor, as in [weight 16x3]. Left out, start gives them.",
-        Of = ModelKind.External)]
+        Example = "[\"weight 16x3\", \"bias 16\"]", Of = ModelKind.External)]
     public ImmutableArray<string> Tensors { get; init; } = [];
 
     /// <summary>A network that the job declares, as text of <see cref="NetworkPlan"/>. Empty for all other models.</summary>
@@ -226,16 +238,25 @@ public static class Algorithms
 }
 
 public sealed record TrainingPlan(
-    [Setting("How updates become the next model.")] Algorithm Algorithm,
-    [Setting("Rounds of training.", Minimum = 1, Maximum = 1_000_000)] int Rounds,
-    [Setting("Gradient steps that a hospital takes in a round. newton takes none.", Minimum = 1, Maximum = 1_000_000)]
+    [Setting("How updates become the next model. fedavg: local gradient steps, averaged by patients. fedprox, "
+        + "scaffold: the same, held near the round's model, or corrected for each hospital's drift. fedavgm, "
+        + "fedadam, fedyogi, fedadagrad: the mean update drives an optimiser at the coordinator. newton: gradients "
+        + "and Hessians summed, solved at the coordinator. Without secure aggregation, one that a few faulty "
+        + "hospitals cannot steer: median, trimmed-mean, krum, multi-krum, geometric-median, norm-bound. See "
+        + "docs/strategies.md.", Default = "fedavg")]
+    Algorithm Algorithm,
+    [Setting("Rounds of training.", Default = "60", Minimum = 1, Maximum = 1_000_000)] int Rounds,
+    [Setting("Gradient steps that a hospital takes in a round. newton takes none.",
+        Default = "5", Minimum = 1, Maximum = 1_000_000)]
     int LocalSteps,
-    [Setting("Length of a gradient step, above 0.", Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
+    [Setting("Length of a gradient step, above 0. auto: 0.5, or less with many inputs, because inputs that repeat "
+        + "each other need short steps: 16 divided by the number of inputs. If the target is a number: 4 divided "
+        + "by the number of inputs.", Default = "auto", Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
     double LearningRate,
-    [Setting("Patients in a gradient step: a number, or full for all.", Minimum = 1, Word = "full")] int? BatchSize,
+    [Setting("Patients in a gradient step: a number, or full for all.", Default = "full", Minimum = 1, Word = "full")]
+    int? BatchSize,
     [Setting("Weight of the penalty (l2/2)|w|^2, added to the sum of all patients' log losses. It does not apply to "
-        + "biases.",
-        Maximum = 1e12)]
+        + "biases.", Default = "1.0", Maximum = 1e12)]
     double L2)
 {
     /// <summary>How the hub turns a sum into the next model.</summary>
@@ -251,7 +272,7 @@ public sealed record TrainingPlan(
     };
 
     [Setting("fedprox: weight of (mu/2)|w - w0|^2, added to a hospital's loss. w0 is the round's model.",
-        Maximum = 1e6)]
+        Default = "0.01", Maximum = 1e6)]
     public double ProximalMu { get; init; }
 
     [Setting("Layers of the model that stay at the hospital, by name: [bias]. Not with newton or scaffold.")]
@@ -285,12 +306,14 @@ public sealed record TrainingPlan(
 /// <param name="Rule">One of the robust algorithms.</param>
 public sealed record RobustPlan(
     Algorithm Rule,
-    [Setting("Robust rules: number of hospitals whose updates may be wrong.", Maximum = 10_000)] int Faulty,
+    [Setting("Robust rules: number of hospitals whose updates may be wrong. trimmed-mean removes this many values at "
+        + "each end. krum and multi-krum call this number f.", Default = "1", Maximum = 10_000)]
+    int Faulty,
     [Setting("multi-krum: number of updates to average. auto is the number of updates minus faulty minus 2.",
-        Minimum = 1, Maximum = 100_000, Word = "auto")]
+        Default = "auto", Minimum = 1, Maximum = 100_000, Word = "auto")]
     int? Selected,
     [Setting("norm-bound: longest update that is not shortened. auto is the median length of the round's updates.",
-        Minimum = 1e-12, Maximum = 1e12, Word = "auto")]
+        Default = "auto", Minimum = 1e-12, Maximum = 1e12, Word = "auto")]
     double? NormBound)
 {
     /// <summary>The rule protects against <see cref="Faulty"/> hospitals only with at least this many updates.
@@ -302,19 +325,21 @@ public sealed record RobustPlan(
 
 /// <summary>How the coordinator uses the mean update.</summary>
 public sealed record ServerPlan(
-    [Setting("Step of the coordinator, above 0: fedavgm, fedadam, fedyogi, fedadagrad, scaffold.",
-        Key = "server-learning-rate", Minimum = 1e-9, Maximum = 1e6, Word = "auto")]
+    [Setting("Step of the coordinator, above 0: fedavgm, fedadam, fedyogi, fedadagrad, scaffold. auto is 0.1 for "
+        + "fedadam, fedyogi and fedadagrad, else 1.",
+        Default = "auto", Key = "server-learning-rate", Minimum = 1e-9, Maximum = 1e6, Word = "auto")]
     double Rate,
-    [Setting("fedavgm: weight of earlier steps in the next one, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
+    [Setting("fedavgm: weight of earlier steps in the next one, 0 to below 1.",
+        Default = "0.9", Maximum = SettingAttribute.BelowOne)]
     double Momentum,
     [Setting("fedadam, fedyogi: weight of earlier rounds in the mean update, 0 to below 1.",
-        Maximum = SettingAttribute.BelowOne)]
+        Default = "0.9", Maximum = SettingAttribute.BelowOne)]
     double Beta1,
     [Setting("fedadam, fedyogi: weight of earlier rounds in the squared mean update, 0 to below 1.",
-        Maximum = SettingAttribute.BelowOne)]
+        Default = "0.99", Maximum = SettingAttribute.BelowOne)]
     double Beta2,
     [Setting("fedadam, fedyogi, fedadagrad: degree of adaptivity, above 0. A smaller one reacts more to the size of "
-        + "each coordinate.", Minimum = 1e-12, Maximum = 1e6)]
+        + "each coordinate.", Default = "0.001", Minimum = 1e-12, Maximum = 1e6)]
     double Tau)
 {
     /// <summary>Adds the mean update to the model and keeps no state.</summary>
@@ -323,29 +348,37 @@ public sealed record ServerPlan(
 
 public sealed record CohortPlan(
     [Setting("Minimum number of hospitals in a round's sum. With fewer, the round is repeated.",
-        Minimum = 1, Maximum = 100_000)]
+        Default = "3", Minimum = 1, Maximum = 100_000)]
     int Minimum,
-    [Setting("Share of the hospitals that is invited to a round, above 0 to 1.", Minimum = 1e-6, Maximum = 1)]
+    [Setting("Share of the hospitals that is invited to a round, above 0 to 1.",
+        Default = "1.0", Minimum = 1e-6, Maximum = 1)]
     double Fraction,
-    [Setting("Longest time from the opening of a round until its hospitals are fixed.",
-        Minimum = 0.1, Maximum = 30 * SettingAttribute.Day)]
+    [Setting("Longest time from the opening of a round until its hospitals are fixed. For model.kind = external, 24h "
+        + "is the default.", Default = "60s", Minimum = 0.1, Maximum = 30 * SettingAttribute.Day)]
     TimeSpan Deadline,
-    [Setting("Hospitals that every round needs.")] ImmutableArray<HospitalId> Require,
-    [Setting("Smallest share of all training patients that a round needs, 0 to 1.", Maximum = 1)]
+    [Setting("Hospitals that every round needs.", Default = "[]")] ImmutableArray<HospitalId> Require,
+    [Setting("Smallest share of all training patients that a round needs, 0 to 1.", Default = "0", Maximum = 1)]
     double MinimumSampleShare,
-    [Setting("Attempts at one round before the job fails.", Minimum = 1, Maximum = 1000)] int Attempts);
+    [Setting("Attempts at one round before the job fails. They are counted since the job was last submitted. Waiting "
+        + "for absent hospitals is no attempt.", Default = "3", Minimum = 1, Maximum = 1000)]
+    int Attempts);
 
 public sealed record SecureAggregationPlan(
-    [Setting("Hospitals mask their updates, so that the hub can read only the sum.")] bool Enabled,
+    [Setting("Hospitals mask their updates, so that the hub can read only the sum. off: the hub can read every "
+        + "update.", Default = "on")]
+    bool Enabled,
     [Setting("Bits of the integers in a sum: auto, 32 or 64. auto is 64 for newton, else 32.",
-        Only = new[] { 32, 64 }, Word = "auto")]
+        Default = "auto", Only = new[] { 32, 64 }, Word = "auto")]
     int RingBits,
-    [Setting("Largest absolute value of an update's coordinate.", Minimum = 1e-6, Maximum = 1e6)] double Range,
+    [Setting("Largest absolute value of an update's coordinate. A hospital shortens an update that is beyond it: one "
+        + "factor for the whole update, so that its direction stays. The round's record says how many hospitals "
+        + "did so. The training loss is capped by itself.", Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
+    double Range,
     [Setting("Largest number of patients that one hospital counts for in a weighted mean.",
-        Minimum = 1, Maximum = 1 << 24)]
+        Default = "4096", Minimum = 1, Maximum = 1 << 24)]
     int WeightCap,
     [Setting("Longest time of each phase after training: keys, shares, masked updates, unmasking.",
-        Minimum = 0.1, Maximum = SettingAttribute.Day)]
+        Default = "60s", Minimum = 0.1, Maximum = SettingAttribute.Day)]
     TimeSpan PhaseDeadline);
 
 /// <summary>The metrics that can judge a model. Auto is the first metric for the model's outcome.</summary>
@@ -369,22 +402,33 @@ public enum KeptModel { Last = 1, Best = 2 }
 
 public sealed record EvaluationPlan(
     [Setting("Number of rounds between two evaluations. The last model is always evaluated.",
-        Minimum = 1, Maximum = 1_000_000)]
+        Default = "5", Minimum = 1, Maximum = 1_000_000)]
     int Every,
-    [Setting("The metric that tables and plots show, and by which the best model is chosen.")] Metric Metric,
-    [Setting("Hospitals also evaluate the model on their own patients, inside the secure sum.")]
+    [Setting("The metric that tables and plots show, and by which the best model is chosen. Of two: auroc, accuracy, "
+        + "log-loss, sensitivity, specificity. Of classes: macro-auroc, accuracy, log-loss. Of a number: rmse, "
+        + "r-squared. Of survival: c-index, partial-log-loss (stratified by hospital). auto is the first of the "
+        + "target's.", Default = "auto")]
+    Metric Metric,
+    [Setting("Hospitals also evaluate the model on their own patients, inside the secure sum. A hospital uses its "
+        + "test patients. If it has none, it uses its training patients. They evaluate the models that rounds "
+        + "every + 1, 2 every + 1, ... start from. Hospitals do not evaluate with plain sums or with a privacy "
+        + "mode.", Default = "on")]
     bool ByHospitals = false,
     [Setting("Minimum number of patients for showing the hospitals' combined metrics.",
-        Minimum = 1, Maximum = 1_000_000)]
+        Default = "10", Minimum = 1, Maximum = 1_000_000)]
     int MinimumPatients = 1,
-    [Setting("Final model of the job: last, or best by the metric that the hospitals calculate.")]
+    [Setting("Final model of the job: last, or best by the metric that the hospitals calculate. Only a model that the "
+        + "hospitals evaluated can be the best. They evaluate the model that a round starts from. So a job with "
+        + "keep = best has one more round if rounds is a multiple of every. In this round the hospitals evaluate "
+        + "the last model.")]
     KeptModel Keep = KeptModel.Last,
     [Setting("Number of evaluations by hospitals without a better model after which the job stops. off: never.",
         Minimum = 1, Maximum = 1_000_000, Word = "off")]
     int Patience = 0)
 {
-    [Setting("Probability from which a case counts as positive. auto: the share of positive training patients.",
-        Maximum = 1, Word = "auto")]
+    [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
+        + "simulation uses it for all models that it compares, and model.json contains it. The hospitals' own "
+        + "evaluation uses one half.", Maximum = 1, Word = "auto")]
     public double? Threshold { get; init; }
 
     [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]

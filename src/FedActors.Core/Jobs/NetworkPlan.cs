@@ -21,11 +21,12 @@ public enum RateSchedule { Constant = 1, Cosine = 2 }
 
 /// <summary>What a job says about a network for images.</summary>
 public sealed record NetworkPlan(
-    [Setting("cnn, resnet-18: width and height of the images in the network, in pixels.", Minimum = 16, Maximum = 1024)]
+    [Setting("cnn, resnet-18: width and height of the images in the network, in pixels.",
+        Minimum = 16, Maximum = 1024)]
     int ImageSize = 64,
     [Setting("cnn, resnet-18: whether the network sees colours or only greys.")] bool Colours = true,
-    [Setting("cnn, resnet-18: group, batch or none. batch looks at all images of a step together, so it does not work with noise. "
-        + "none is for pretrained weights.")]
+    [Setting("cnn, resnet-18: group, batch or none. batch looks at all images of a step together, so it does not work "
+        + "with noise. none is for pretrained weights.")]
     NetworkNorm Norm = NetworkNorm.Group,
     [Setting("cnn, resnet-18: constant, or cosine: the learning rate falls slowly to almost 0 in the last round.")]
     RateSchedule Schedule = RateSchedule.Cosine)
@@ -45,7 +46,8 @@ public sealed record NetworkPlan(
     public NetworkKind Kind { get; init; } = NetworkKind.Cnn;
 
     // With other numbers, oneDNN 3 in libtorch 2.10 reads memory that nobody wrote, and returns wrong gradients.
-    [Setting("cnn only: the filters of each layer, multiples of 16. Each layer halves the image.", Minimum = 16, Maximum = 2048)]
+    [Setting("cnn only: the filters of each layer, multiples of 16. Each layer halves the image.",
+        Minimum = 16, Maximum = 2048)]
     public ImmutableArray<int> Widths { get; init; } = [32, 64, 128];
 
     [Setting("cnn, resnet-18: random changes of the images in each step, any of mirror, turn, shift and light.")]

@@ -25,11 +25,15 @@ public enum PrivacyMode
 /// <summary>The privacy guarantee of a job for each patient of a hospital. It covers all records of one patient. The
 /// accountants check the ranges of most numbers here.</summary>
 public sealed record PrivacyPlan(
-    [Setting("Who adds the noise that protects patients.")] PrivacyMode Mode,
-    [Setting("Privacy limit of the whole job. FedActors calculates the noise from it.", Minimum = double.MinValue)]
+    [Setting("Who adds the noise that protects patients. off: nobody. patient-local: each hospital adds all the noise "
+        + "itself. patient-distributed: each adds a share, and the secure sum holds all of it (one local step a "
+        + "round). hospital: as patient-distributed, but the noise protects a whole hospital.", Default = "off")]
+    PrivacyMode Mode,
+    [Setting("Privacy limit of the whole job. FedActors calculates the noise from it.",
+        Example = "2", Minimum = double.MinValue)]
     double? Epsilon = null,
     [Setting("Standard deviation of the noise divided by the clip. Give either this or epsilon.",
-        Minimum = double.MinValue)]
+        Example = "1.1", Minimum = double.MinValue)]
     double? NoiseMultiplier = null,
     [Setting("Probability that the privacy guarantee fails: above 0, at most 1 divided by the number of patients.",
         Minimum = double.MinValue)]
@@ -38,29 +42,36 @@ public sealed record PrivacyPlan(
     double Clip = 1,
     [Setting("Probability that a patient takes part in a step, above 0 to 1.", Minimum = double.MinValue)]
     double SamplingRate = 1,
-    [Setting("Extra rounds in the privacy budget for failed attempts, as a share of all rounds: 0 to 10.",
-        Maximum = 10)]
+    [Setting("Extra rounds in the privacy budget for failed attempts, as a share of all rounds: 0 to 10. The noise is "
+        + "calculated for all of them.", Maximum = 10)]
     double Spare = 0.1,
     [Setting("Shared noise: minimum number of hospitals in a sum.", Minimum = 1, Maximum = 100_000)]
     int MinimumSurvivors = 3,
     [Setting("Shared noise: hospitals that may reveal their share. The noise of the others must be enough.",
         Maximum = 100_000)]
     int AssumedColluders = 1,
-    [Setting("Column that identifies the patient of a row. Hospitals whose data use another column decline the job.")]
+    [Setting("Column that identifies the patient of a row. Hospitals whose data use another column decline the job. "
+        + "The column of a query is always called patient. Left out: each hospital decides. Without the column, "
+        + "each row is a patient.", Example = "patient")]
     string? PatientId = null,
-    [Setting("Shared noise: smallest share of the invited hospitals in a sum, 0 to 1.", Maximum = 1)]
+    [Setting("Shared noise: smallest share of the invited hospitals in a sum, 0 to 1. The number is rounded up. The "
+        + "larger of the two limits applies.", Maximum = 1)]
     double MinimumSurvivorShare = 0)
 {
-    [Setting("Only for programs of the hospitals (model.kind = external), to protect patients: number of groups that each "
-        + "hospital divides its patients into.", Minimum = 2, Maximum = 1000)]
+    [Setting("Only for programs of the hospitals (model.kind = external), to protect patients: number of groups that "
+        + "each hospital divides its patients into. The program trains on one group after another and knows of no "
+        + "other group. docs/trainers.md explains when this is worth it.",
+        Example = "20", Minimum = 2, Maximum = 1000)]
     public int? Groups { get; init; }
 
-    [Setting("Time for each group in a round. A hospital always answers after this time for all groups.",
+    [Setting("Time for each group in a round. A hospital always answers after this time for all groups. So the time "
+        + "tells nothing about patients. A group that is late counts as zero.",
         Minimum = 1, Maximum = SettingAttribute.Day)]
     public TimeSpan GroupTime { get; init; } = TimeSpan.FromMinutes(1);
 
-    [Setting("Only for programs of the hospitals, with mode = patient-local: the program itself clips each patient and adds the "
-        + "noise. Nobody can check this, so a hospital's policy must allow it.")]
+    [Setting("Only for programs of the hospitals, with mode = patient-local: the program itself clips each patient "
+        + "and adds the noise. Nobody can check this, so a hospital's policy must allow it. The ledgers are "
+        + "charged for sampling-rate, noise-multiplier and training.local-steps as they are written here.")]
     public bool Declared { get; init; }
 
     /// <summary>The most that one protected unit changes a hospital's sum, in model units. With groups, a patient can turn

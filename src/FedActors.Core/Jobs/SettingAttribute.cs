@@ -1,10 +1,10 @@
 namespace FedActors.Core.Jobs;
 
 /// <summary>
-/// Marks a property of the plan as a key in the job file. <c>reference.conf</c> contains the key and its default. The
-/// comment above the key begins with <see cref="Meaning"/>.
+/// Marks a property of the plan as a key in the job file. This is the only description of the setting. The reader of
+/// job files uses it, and <c>dotnet cake --target=Reference</c> writes it into <c>reference.conf</c>.
 /// </summary>
-/// <param name="meaning">A short description for people who write job files.</param>
+/// <param name="meaning">The documentation for people who write job files.</param>
 [AttributeUsage(AttributeTargets.Parameter | AttributeTargets.Property)]
 public sealed class SettingAttribute(string meaning) : Attribute
 {
@@ -19,6 +19,12 @@ public sealed class SettingAttribute(string meaning) : Attribute
     /// <summary>The key, if it differs from the property's name. By default <c>LocalSteps</c> has the key
     /// <c>local-steps</c>.</summary>
     public string? Key { get; init; }
+
+    /// <summary>The default, as a job file writes it. Null: the property declares its default.</summary>
+    public string? Default { get; init; }
+
+    /// <summary>A value for the documentation, if the setting has no default.</summary>
+    public string? Example { get; init; }
 
     /// <summary>Smallest value of a number, or of a duration in seconds.</summary>
     public double Minimum { get; init; }

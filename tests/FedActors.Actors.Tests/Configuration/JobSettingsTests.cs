@@ -7,45 +7,36 @@ namespace FedActors.Actors.Tests.Configuration;
 
 public sealed class JobSettingsTests
 {
-    private static readonly Dictionary<Type, string> Sections = new()
+    [Test]
+    public void Reference_conf_follows_from_the_settings()
     {
-        [typeof(JobPlan)] = "",
-        [typeof(ModelPlan)] = "model",
-        [typeof(NetworkPlan)] = "model",
-        [typeof(TrainingPlan)] = "training",
-        [typeof(ServerPlan)] = "training",
-        [typeof(RobustPlan)] = "training",
-        [typeof(CohortPlan)] = "cohort",
-        [typeof(SecureAggregationPlan)] = "secure-aggregation",
-        [typeof(PrivacyPlan)] = "privacy",
-        [typeof(EvaluationPlan)] = "evaluation",
-        [typeof(InputPlan)] = "inputs",
-    };
+        var path = Path.Combine(SampleData.Repository, "hocon", "reference.conf");
+        var generated = ReferenceFile.Updated(File.ReadAllLines(path));
+        if (Environment.GetEnvironmentVariable("FEDACTORS_WRITE_REFERENCE") == "true")
+            File.WriteAllText(path, string.Join('\n', generated) + '\n');
 
-    private static IEnumerable<TestCaseData> Settings => Sections.SelectMany(
-        section => PlanFields.Of(section.Key).Where(one => one.Setting is not null),
-        (section, one) => new TestCaseData(section.Value, one).SetArgDisplayNames($"{section.Value}.{one.Key}"));
-
-    [TestCaseSource(nameof(Settings))]
-    public void Reference_conf_has_every_setting_with_its_meaning_and_its_names(string section, PlanField one)
-    {
-        var comment = Comments()[$"{section}.{one.Key}"];
-
-        Assert.That(comment, Does.StartWith(one.Setting!.Meaning));
-        if (one.Property.PropertyType.IsEnum)
-        {
-            // job.kind = statistics sets these two.
-            foreach (var value in Enum.GetValues(one.Property.PropertyType).Cast<Enum>()
-                .Except([ModelKind.Statistics, Algorithm.Sum]))
-                Assert.That(comment, Does.Contain(EnumText.Of(value)));
-        }
+        Assert.That(File.ReadAllLines(path), Is.EqualTo(generated), "Run: dotnet cake --target=Reference");
     }
 
     [Test]
-    public void Reference_conf_has_no_setting_that_the_plan_does_not_know() =>
-        Assert.That(Comments().Keys.Except([".target", ".kind", "model.start"]),
-            Is.EquivalentTo(Settings.Select(setting => setting.ArgDisplayNames![0])),
-                "these three have forms of their own");
+    public void A_new_setting_needs_only_a_property_with_its_meaning() =>
+        Assert.That(ReferenceFile.LinesOf(typeof(NewPlan), ""),
+            Is.EqualTo(new[] { "# Length of the first step.", "first-step = 0.25" }));
+
+    [Test]
+    public void The_meaning_of_a_setting_names_all_its_values()
+    {
+        var unnamed =
+            from record in ReferenceFile.Sections.SelectMany(section => section.Records)
+            from one in PlanFields.Of(record)
+            where one is { Setting: not null, Property.PropertyType.IsEnum: true }
+            from Enum value in Enum.GetValues(one.Property.PropertyType)
+            where !one.Setting!.Meaning.Contains(EnumText.Of(value))
+            select value;
+
+        // job.kind = statistics sets these two.
+        Assert.That(unnamed.Except([ModelKind.Statistics, Algorithm.Sum]), Is.Empty);
+    }
 
     /// <summary>Policies, ledgers and journals of earlier versions hold this hash.</summary>
     [Test]
@@ -73,24 +64,9 @@ public sealed class JobSettingsTests
             Is.EqualTo("1ef621f3305e906bc40a9d150acc975a551a0f16cd64449829e30b02df5272b6"));
     }
 
-    // Each key of the job section, also one that is commented out, with the comment above it.
-    private static Dictionary<string, string> Comments()
+    private sealed record NewPlan
     {
-        var (comments, section, comment) = (new Dictionary<string, string>(), "", "");
-        var job = File.ReadLines(Path.Combine(SampleData.Repository, "hocon", "reference.conf"))
-            .SkipWhile(line => line != "job {").Skip(1).TakeWhile(line => !line.StartsWith("  # data {"));
-        foreach (var line in job.Select(line => line.Trim()))
-        {
-            var words = line.TrimStart('#', ' ').Split(' ');
-            var isSection = words is [_, "{"] or [_, "{", _, "{"];
-            if (words is [var key, "=", ..])
-                comments.Add($"{section}.{key}", comment.Trim());
-            else if (isSection)
-                section = words[0];
-            else if (line == "}")
-                section = "";
-            comment = line.StartsWith('#') && !isSection && words is not [_, "=", ..] ? $"{comment} {line[2..]}" : "";
-        }
-        return comments;
+        [Setting("Length of the first step.")]
+        public double FirstStep { get; init; } = 0.25;
     }
 }
