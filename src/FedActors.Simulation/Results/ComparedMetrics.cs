@@ -87,8 +87,10 @@ public record ComparedMetrics : Metrics
                 {
                     RmseInterval = new Interval(Math.Sqrt(Math.Max(0, squares.Low)), Math.Sqrt(squares.High)),
                 };
-            default:
+            case OutcomeKind.Survival:
                 return metrics with { CIndexInterval = RatioEstimate.CIndex(scores, patients.Outcomes, units).Interval };
+            default:
+                throw new InvalidOperationException($"Unknown kind of outcome: {patients.Outcomes.Kind}.");
         }
     }
 

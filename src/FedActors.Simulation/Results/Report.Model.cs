@@ -164,7 +164,8 @@ internal sealed partial class Report
             OutcomeKind.Survival => ("Hazard ratio",
                 $"A hazard ratio of 2 doubles the risk of “{_words.Positive}” at any time, 0.5 halves it, and 1 changes "
                     + "nothing."),
-            _ => ("Change", $"The change of “{Target}” that the model expects."),
+            OutcomeKind.Real => ("Change", $"The change of “{Target}” that the model expects."),
+            _ => throw new InvalidOperationException($"An outcome of kind {_outcome} has no coefficients."),
         };
         var hasRatio = _outcome != OutcomeKind.Real;
         var ends = ranked.Select(one => one.Effect).SelectMany(effect =>

@@ -1,4 +1,5 @@
 using FedActors.Core.Jobs;
+using FedActors.Tabular.Models;
 
 namespace FedActors.Tabular.Export;
 
@@ -18,7 +19,12 @@ public static class OnnxFile
         var inputs = graph.Join([.. model.Preparation.Inputs.SelectMany(input => input.Kind == ColumnKind.Number
             ? Number(graph, input)
             : Category(graph, input))]);
-        var scores = model.Model.Kind == ModelKind.Mlp ? Layers(graph, model, inputs) : Linear(graph, model, inputs);
+        var scores = ModelCatalog.Create(model.Model) switch
+        {
+            MultilayerPerceptron => Layers(graph, model, inputs),
+            SecondOrderModel or SoftmaxRegression => Linear(graph, model, inputs),
+            _ => throw new NotSupportedException($"A model of kind {model.Model.Kind} has no ONNX graph."),
+        };
         var answers = Answers(graph, model, scores);
         return graph.ToBytes(model.Job, Output, answers, model.Model.Layout.Outputs);
     }
@@ -88,7 +94,7 @@ public static class OnnxFile
             values = graph.Add("MatMul", values, graph.Constant(weights.Values.AsSpan(), [.. weights.Tensor.Shape]));
             values = graph.Add("Add", values, graph.Constant(biases.Values.AsSpan(), 1, biases.Values.Length));
             if (k + 2 < tensors.Count)
-                values = graph.Add(model.Model.Activation == Activation.Relu ? "Relu" : "Tanh", values);
+                values = graph.Add($"{model.Model.Activation}", values);        // ONNX uses the same names
         }
         return values;
     }
@@ -105,12 +111,14 @@ public static class OnnxFile
             case OutcomeKind.Real:
                 return graph.Add(
                     "Add", graph.Add("Mul", scores, graph.Constant(target.Scale!.Value)), graph.Constant(target.Centre!.Value));
-            default:
+            case OutcomeKind.Survival:
                 var hazard = graph.Add("Exp", scores);
                 if (model.Baseline is not { } baseline)
                     return hazard;
                 var survival = graph.Add("Exp", graph.Add("Mul", hazard, graph.Constant(-baseline.At(baseline.Horizon))));
                 return graph.Add("Sub", graph.Constant(1), survival);
+            default:
+                throw new InvalidOperationException($"Unknown kind of outcome: {model.Model.Outcome}.");
         }
     }
 }

@@ -198,7 +198,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
                 OutcomeKind.Survival when Baseline is { } baseline =>
                     1 - Math.Exp(-baseline.At(baseline.Horizon) * Math.Exp(answers[i])),
                 OutcomeKind.Survival => Math.Exp(answers[i]),
-                _ => answers[i],
+                OutcomeKind.Binary or OutcomeKind.Class => answers[i],
+                _ => throw new InvalidOperationException($"Unknown kind of outcome: {Model.Outcome}."),
             };
         return answers;
     }

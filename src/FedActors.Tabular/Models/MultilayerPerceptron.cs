@@ -78,7 +78,8 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
             {
                 OutcomeKind.Class => "probability of class k = exp(a_k) / sum of exp(a)",
                 OutcomeKind.Real => "number = centre + scale * a, with those of the target",
-                _ => "probability = 1 / (1 + exp(-a))",
+                OutcomeKind.Binary => "probability = 1 / (1 + exp(-a))",
+                _ => throw new InvalidOperationException($"Unknown kind of outcome: {Layout.Outcome}."),
             };
 
     /// <inheritdoc />
@@ -218,10 +219,12 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
             case OutcomeKind.Real:
                 scores[0] -= label;
                 return scores[0] * scores[0] / 2;
-            default:
+            case OutcomeKind.Binary:
                 var z = scores[0];
                 scores[0] = 1 / (1 + Math.Exp(-z)) - label;
                 return StableMath.LogOnePlusExp(z) - label * z;
+            default:
+                throw new InvalidOperationException($"Unknown kind of outcome: {Layout.Outcome}.");
         }
     }
 

@@ -69,7 +69,8 @@ public static class PreparedTable
             OutcomeKind.Class => Outcomes.Class(labels, model.Classes.Length),
             OutcomeKind.Real => Outcomes.Real(labels),
             OutcomeKind.Survival => Outcomes.Survival([.. labels.Select(_ => 1.0)], labels),
-            _ => Outcomes.Binary(labels),
+            OutcomeKind.Binary => Outcomes.Binary(labels),
+            _ => throw new InvalidOperationException($"Unknown kind of outcome: {model.Outcome}."),
         }, where);
     }
 
