@@ -33,7 +33,7 @@ Task("Test").IsDependentOn("Lint").IsDependentOn("Build").Does(() =>
 
 Task("EndToEnd").IsDependentOn("Build").Does(() => Test("FedActors.EndToEnd.Tests"));
 
-// The samples that do not carry their data run where --data=DIR names a folder with ist/, heart-disease/ and tcga-brca/ in it.
+// Samples without their own data run only if --data=DIR names a folder with ist/, heart-disease/ and tcga-brca/.
 Task("Samples").IsDependentOn("Build").Does(() =>
 {
     foreach (var (sample, folder) in new[] { ("breast-tumour", ""), ("chest-x-ray", ""), ("stroke", "ist"), ("heart-disease", "heart-disease"), ("breast-survival", "tcga-brca") })
@@ -46,9 +46,9 @@ Task("Samples").IsDependentOn("Build").Does(() =>
             Information($"{sample} was not run: it needs its publisher's file, --data=DIR.");
 });
 
-// What a researcher (fedactors) and a hospital (fedactors-node) install: a folder each. fedactors needs the .NET
-// runtime, fedactors-node that of ASP.NET Core. The node is compiled ahead, for the kind of machine that this is: a hub that
-// was lost is back sooner.
+// Publishes one folder for researchers (fedactors) and one for nodes (fedactors-node). fedactors needs the .NET
+// runtime, and fedactors-node needs the ASP.NET Core runtime. The node is compiled ahead of time for the build
+// machine's platform, so that a hub restarts faster.
 Task("Pack").IsDependentOn("Test").Does(() =>
 {
     foreach (var (project, isAhead) in new[] { ("FedActors.Cli", false), ("FedActors.Node", true) })

@@ -39,7 +39,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
     private bool _isWorking;                                                    // the masker has session and update
     private byte[] _update = [];                                                // encoded; masked in place once sealed
     private Digest _content;
-    // What the log says of the newest job. Later rounds do not repeat it.
+    // The log messages about the newest job. Later rounds do not repeat them.
     private (string Job, HashSet<string> Events)? _told;
     // The last open sum that the hub published.
     private (Digest Training, long Round, Digest Sum)? _lastSum;

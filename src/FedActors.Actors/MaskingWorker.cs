@@ -30,17 +30,16 @@ public sealed class MaskingWorker : ReceiveActor
         : SessionStep(Masking, Update);
 
     /// <summary>Worker → agent. What the session decided.</summary>
-    /// <param name="Update">The update, the agent's again; empty once it is masked: then the spool keeps it.</param>
+    /// <param name="Update">Returns the update to the agent. Empty after masking: the spool then has it.</param>
     public sealed record Stepped(HospitalMasking Masking, byte[] Update, MaskingDecision Decision)
         : INoSerializationVerificationNeeded;
 
     /// <summary>Worker → agent. The masked update could not be written. No part of it may leave.</summary>
     public sealed record NotKept(HospitalMasking Masking, string Reason) : INoSerializationVerificationNeeded;
 
-    /// <summary>Agent → worker. Which model follows from this round's and its open sum?</summary>
-    /// <param name="SumHash">What the session's result says of <paramref name="Sum"/>.</param>
-    /// <param name="Models">Remembers the answer for this process: where many hospitals ask,
-    /// it is computed once.</param>
+    /// <summary>Agent → worker. Compute the next model from this round's model and its open sum.</summary>
+    /// <param name="SumHash">The hash of <paramref name="Sum"/> in the session's result.</param>
+    /// <param name="Models">Caches the answer, so that the hospitals of one process compute it only once.</param>
     public sealed record ComputeNextModel(
         RoundProtocol.RoundOffered Offer, GlobalModel Model, ImmutableArray<byte> Sum, Digest SumHash, int Parties,
         ModelCache Models) : INoSerializationVerificationNeeded;
@@ -52,11 +51,11 @@ public sealed class MaskingWorker : ReceiveActor
     public sealed record CheckStart(RoundProtocol.RoundOffered Offer, GlobalModel Model, ModelCache Models)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>Worker → agent. As <see cref="NextGlobalModel.IsStartOf"/> says.</summary>
+    /// <summary>Worker → agent. The result of <see cref="NextGlobalModel.IsStartOf"/>.</summary>
     public sealed record StartChecked(RoundProtocol.RoundOffered Offer, GlobalModel Model, bool IsRight)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>Worker → agent. An unforeseen exception. Session and update are the agent's again.</summary>
+    /// <summary>Worker → agent. An unforeseen exception. The agent owns session and update again.</summary>
     /// <param name="Task">The task that has no other answer: one of the messages above.</param>
     /// <param name="Reason">Kind and place of the exception.</param>
     public sealed record Failed(object Task, string Reason) : INoSerializationVerificationNeeded;

@@ -33,8 +33,7 @@ public sealed class TrainingWorker : ReceiveActor
     public abstract record Result(RoundId Id) : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// The encoded update, the agent's own from now on. Once patients are looked at, this is the only answer: whatever
-    /// goes wrong with their values is in the masked sum, and nowhere else.
+    /// The encoded update, which the agent now owns. Once the trainer has read patients, this is the only answer. So a problem with their values shows only in the masked sum.
     /// </summary>
     public sealed record Trained(RoundId Id, byte[] Update) : Result(Id);
 
@@ -44,7 +43,7 @@ public sealed class TrainingWorker : ReceiveActor
     /// <summary>The hospital's own state of the round could not be written. No update may leave.</summary>
     public sealed record StateNotKept(RoundId Id, string Reason) : Result(Id);
 
-    /// <summary>The round was over before training was.</summary>
+    /// <summary>The round ended before the training finished.</summary>
     public sealed record Cancelled(RoundId Id) : Result(Id);
 
     /// <summary>An unforeseen exception before patients were looked at.</summary>
@@ -180,7 +179,7 @@ public sealed class TrainingWorker : ReceiveActor
         return known.Code;
     }
 
-    // The hospital's own values as of the last round that counted, and the state they stand in.
+    // The hospital's own values as of the last round that counted, and the state that contains them.
     private (OwnState Kept, double[] Own) OwnFor(Train task)
     {
         var (plan, layout) = (task.Offer.Plan.Training, task.Offer.Plan.Model.Layout);
@@ -189,7 +188,7 @@ public sealed class TrainingWorker : ReceiveActor
             : OwnState.Empty;
         var kept = (stored ?? OwnState.Empty).Settle(task.Offer.LastIncluded);
         if (kept.Round != task.Offer.LastIncluded)
-            _log.Warning("{Hospital} has lost its own state after round {Round}, and begins anew",
+            _log.Warning("{Hospital} has lost its own state after round {Round}, and resets it",
                 _site.Hospital, task.Offer.LastIncluded);
         if (!kept.Kept.IsEmpty)
             return (kept, [.. kept.Kept]);

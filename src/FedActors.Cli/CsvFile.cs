@@ -23,7 +23,7 @@ internal static class CsvFile
             {
                 CsvMalformedReason.UnterminatedQuote => "A quote is opened and never closed.",
                 CsvMalformedReason.TextAfterClosingQuote => "Text follows a closing quote.",
-                _ => "A quote stands where none belongs.",
+                _ => "A quote is in the wrong place.",
             },
         });
         while (reader.Read())

@@ -92,7 +92,7 @@ internal static class DataCommands
         var relative = files.Select(file => Path.GetRelativePath(folder, file)).ToList();
         var isCsv = files.Length > 0 && files.All(PatientQuery.IsCsv);
         var hasFileNames = isCsv && files.Length > 1;
-        // Numbers of patients with a point: another program wrote 7 as 7.0. As text, no two of them become one.
+        // Patient ids with a decimal point: another program wrote 7 as 7.0. Read as text, different ids stay different.
         var points = NamesWithPoints(source);
         var from = files.Length == 0 ? $"({source.Query})"
             : isCsv && (hasFileNames || marks.Count > 0 || points.Count > 0) ? Csv(relative, marks,
@@ -205,7 +205,7 @@ internal static class DataCommands
     private static ImmutableArray<string> FoldersOf(string[] files) =>
         [.. files.Select(file => Path.GetDirectoryName(Path.GetFullPath(file))!).Append(Environment.CurrentDirectory).Distinct()];
 
-    // A class is told by its name. Without an answer, the cell stays empty.
+    // Write the name of the class. Without an answer, the cell stays empty.
     private static object?[] AnswersOf(TrainedModel model, double[] answers, int rows)
     {
         if (model.Model.Outcome != OutcomeKind.Class)

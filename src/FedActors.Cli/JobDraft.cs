@@ -10,7 +10,7 @@ internal static partial class JobDraft
 {
     private const int MostClasses = 10;
 
-    // A column with fewer different values tells no patients, whatever its name is.
+    // A column with fewer different values does not identify patients, whatever its name is.
     private const int MostVisits = 100;
 
     // The work of a secure sum grows with the square of the number of hospitals.
@@ -27,7 +27,7 @@ internal static partial class JobDraft
         "klinik", "institution", "institute", "inst", "hosp", "redcapdataaccessgroup", "dataaccessgroup", "region", "ward", "station",
     ];
 
-    // If several columns could tell the patient, the first of these does.
+    // If several columns could identify the patient, the first of these names wins.
     private static readonly string[] Patients = ["patient", "patient_id", "patientid", "pid", "person_id", "subject_id", "subject", "mrn"];
 
     [GeneratedRegex(@"[_ .-]|[_ .-]?(id|name|no|nr|num|number|nummer|code)$", RegexOptions.IgnoreCase)]
@@ -60,14 +60,14 @@ internal static partial class JobDraft
     private static readonly string[] No =
         ["no", "n", "nein", "non", "false", "negative", "negativ", "alive", "living", "lebend", "lebt", "vivant", "vivo", "0"];
 
-    /// <summary>Whether a column with this name tells a patient or a hospital.</summary>
+    /// <summary>Whether a column with this name identifies a patient or a hospital.</summary>
     public static bool IsName(string column) => HospitalChecks.IsPatientName(column) || IsHospital(column, null);
 
     private static bool IsHospital(string column, string? word) =>
         Ending().Replace(column, "").ToLowerInvariant() is var name && (word is null ? Hospitals.Contains(name) : name == word);
 
     /// <param name="name">The job's name.</param>
-    /// <param name="from">What stands after FROM in the query.</param>
+    /// <param name="from">The text after FROM in the query.</param>
     /// <param name="fileNames">The name of each row's file, if the query also returns the column filename. Then each file is a hospital,
     /// unless a column names the hospitals. Else null.</param>
     /// <param name="points">Columns of numbers of patients or hospitals that the query returns as 7.0.</param>
@@ -112,7 +112,7 @@ internal static partial class JobDraft
             return null;
         var time = IsTwofold(target) && PlaceIn(Events, target) < Events.Length
             ? free.Find(profile => profile != target && profile.Kind is "number" or "whole number"
-                // A time that only the dead have is no time of observation.
+                // A time that is known only for patients who died is not a follow-up time.
                 && PlaceIn(Times, profile) < Times.Length && profile.Missing < table.Rows / 5)
             : null;
         // The column 'file' names images, and no encoder has turned them into numbers yet.

@@ -98,7 +98,7 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
             table.AddRow(metrics.Select(metric => TextOf(metric, runs)).Prepend($"{runs.Count}").Prepend(setting)
                 .Select(text => new Text(text)));
         console.Write(table);
-        console.WriteLine("Of the federated model on held-out patients: the mean over the runs, and its 95 % interval.");
+        console.WriteLine("The federated model on held-out patients: the mean over the runs, and its 95 % interval.");
     }
 
     private static string TextOf(Metric metric, List<Metrics> runs)

@@ -160,7 +160,7 @@ public sealed record SimulatedJob(
         cohort.Hospitals.SelectMany(one => (Records[])[one.Train, one.Test]).Append(cohort.OfNoHospital)
             .Select(records => records.Usable(preparation)));
 
-    // Who may decide about inputs: exact sums over training patients would reveal more than a job with noise promises.
+    // The patients whose values decide how inputs are prepared. Exact sums over training patients would reveal more than a job with noise promises.
     private static Cohort MayDecide(JobPlan plan, Cohort cohort) =>
         plan.Privacy.Mode == PrivacyMode.Off ? cohort : cohort.OfTestPatients;
 
@@ -273,7 +273,7 @@ public sealed record SimulatedJob(
             return wanted with { Inputs = [.. listed.Select(input => Known(input, table))] };
         // Columns are read from front to back several times as fast as in another order.
         var (rows, before) = (cohort.Hospitals.SelectMany(one => one.Train.Rows).Order().ToArray(), notes?.Count ?? 0);
-        // The name of an image is no measurement. The report shows the image.
+        // The name of an image is not a measurement. The report shows the image.
         var free = table.Columns.Where(column => !wanted.Target.Columns.Contains(column.Name, StringComparer.OrdinalIgnoreCase)
             && !(column.IsText && column.Name == "file")).ToList();
         var inputs = ImmutableArray.CreateBuilder<InputPlan>();

@@ -5,7 +5,7 @@ using FedActors.Core.Jobs;
 
 namespace FedActors.Actors.Configuration;
 
-/// <summary>What a hub gets of a job. A hub cannot read the files that a job file names.</summary>
+/// <summary>A job as it is sent to a hub. A hub cannot read the files that a job file names.</summary>
 /// <param name="Text">The job file. If a program of the hospitals trains, the text also says what its files contain.</param>
 /// <param name="Start">The weights that the job starts from; null if the text is enough.</param>
 public sealed record JobSubmission(string Text, GlobalModel? Start)

@@ -142,7 +142,7 @@ public sealed class CertificateAuthority
         return name;
     }
 
-    // The last certificate of a site that is no member any more.
+    // The last certificate of a site that is no longer a member.
     private string? KeyOfRevoked(string name)
     {
         if (!File.Exists(IssuedFile(name)))

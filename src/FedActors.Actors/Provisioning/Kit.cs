@@ -49,7 +49,7 @@ public sealed class Kit
     /// <summary>The current members of the federation. <see cref="TakeUpMembers"/> updates them.</summary>
     public Roster Roster => _lists.Roster;
 
-    /// <summary>Where hospitals call the hub, if no node file says otherwise.</summary>
+    /// <summary>The hub's address for hospitals, unless a node file names another.</summary>
     public HostPort HubAddress => new(Manifest.Hub.Host, Manifest.Hub.Port);
 
     public bool IsHub => Manifest.Site == Manifest.Hub.Name;

@@ -5,16 +5,15 @@ using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Transport;
 
-/// <summary>Who may be at the other end of a connection, by its certificate.</summary>
-/// <param name="Kit">This site's.</param>
-/// <param name="IsHubWelcome">Whether the hub may be.</param>
-/// <param name="Hospitals">Who else may, at this moment.</param>
+/// <summary>Decides from a peer's certificate whether the peer may connect.</summary>
+/// <param name="Kit">This site's kit.</param>
+/// <param name="IsHubWelcome">Whether the peer may be the hub.</param>
+/// <param name="Hospitals">Returns the hospitals that may currently connect.</param>
 public sealed record Admission(
     Kit Kit, bool IsHubWelcome, Func<ImmutableArray<HospitalId>> Hospitals, TimeProvider Clock)
 {
     /// <summary>
-    /// What speaks against a peer; null where nothing does. A certificate counts if its root, its dates and its usage
-    /// do, and if its key is the one the roster has for its name.
+    /// The reason to refuse a peer, or null if the peer is accepted. The certificate needs a valid root, valid dates and the right usage. Its key must be the roster's key for its name.
     /// </summary>
     public string? RefusalOf(X509Certificate2? certificate)
     {
@@ -26,7 +25,7 @@ public sealed record Admission(
         if (Kit.FaultOf(certificate, asHub, Clock.GetUtcNow(), "") is { } fault)
             return fault.ToString();
         if (!asHub && (!HospitalId.IsValid(name) || !hospitals.Contains(new HospitalId(name))))
-            return $"'{name}' is none of those that may connect here";
+            return $"'{name}' is not allowed to connect here";
         var expected = asHub ? Kit.Roster.Coordinator : Kit.Roster.KeyOf(new HospitalId(name));
         return expected is not null && expected.Equals(Certificates.KeyOf(certificate))
             ? null

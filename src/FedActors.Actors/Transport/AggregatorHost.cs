@@ -8,24 +8,22 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// Opens secure sums for the node that leads, on a node of role aggregator, which started it itself. Whoever shows the
-/// hub's key gets a seat of its own. Parent: the hub's system. Children: a seat for each session.
+/// Opens secure sums for the leading node. Each node with the role aggregator starts its own host. A peer that signs with the hub's key gets a seat. Parent: the hub's system. Children: a seat for each session.
 /// </summary>
 public sealed class AggregatorHost : ReceiveActor
 {
     /// <summary>
-    /// Under this name both ends of such a line sign. It changes with what they say: nodes of two versions do not
-    /// meet, and the one that leads opens the sum itself.
+    /// Both nodes sign their session under this name. The name changes with the protocol. So nodes with different protocols do not connect, and the leading node opens the sum itself.
     /// </summary>
     internal static readonly HospitalId LineName = new("aggregator-3");
 
-    /// <summary>Most bytes of one message: a running sum of a hundred million coordinates.</summary>
+    /// <summary>The largest message, in bytes. Fits a sum of a hundred million coordinates.</summary>
     internal const int MessageBytes = 1 << 30;
 
-    /// <summary>From one sign of life to the next.</summary>
+    /// <summary>The time between two heartbeats.</summary>
     internal static readonly TimeSpan Rhythm = TimeSpan.FromSeconds(1);
 
-    /// <summary>Without one for so long the other end is gone.</summary>
+    /// <summary>The other node counts as gone after this time without a heartbeat.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
     public AggregatorHost(HubIdentity identity)
@@ -45,8 +43,7 @@ public sealed class AggregatorHost : ReceiveActor
     public static Props Props(HubIdentity identity) => Akka.Actor.Props.Create<AggregatorHost>(identity);
 
     /// <summary>
-    /// Stands for supervisor and hospitals at the aggregator of one session. Parent: the host. Children: the session's
-    /// aggregator. On the default dispatcher: unmasking must not silence it.
+    /// Represents the supervisor and the hospitals to one session's aggregator. Parent: the host. Children: the session's aggregator. Runs on the default dispatcher, so that unmasking does not delay its heartbeats.
     /// </summary>
     private sealed class Seat : ReceiveActor, IWithTimers
     {
@@ -73,7 +70,7 @@ public sealed class AggregatorHost : ReceiveActor
             });
             Receive<SessionProtocol.Envelope>(Take);
             Receive<HospitalGateway.Say>(say => Tell(say.Hospital, say.Message));
-            // What it holds the hub publishes from the sum's bytes, which went before.
+            // The leader has already received the sum's bytes, and computes this result from them.
             Receive<SupervisionProtocol.SumOpened>(_ => { });
             Receive<SupervisionProtocol.ISessionMessage>(message => _line.Say(0, message));
             Receive<Tick>(_ =>
@@ -87,7 +84,7 @@ public sealed class AggregatorHost : ReceiveActor
 
         public ITimerScheduler Timers { get; set; } = null!;
 
-        // A session that went wrong here begins anew where it was ordered.
+        // If the aggregator fails, the seat stops. The leading node then continues the session itself.
         protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ =>
         {
             Context.Stop(Self);
@@ -111,7 +108,7 @@ public sealed class AggregatorHost : ReceiveActor
                     _log.Warning("A message of the hub's leader is refused: {Reason}", refused.Reason);
                     break;
                 case SessionStep.Broken broken:
-                    _log.Warning("The line to the hub's leader is broken: {Reason}", broken.Reason);
+                    _log.Warning("The session with the hub's leader is broken: {Reason}", broken.Reason);
                     Context.Stop(Self);
                     break;
             }
@@ -145,7 +142,7 @@ public sealed class AggregatorHost : ReceiveActor
             _isPublished |= message is RoundProtocol.SumPublished;
         }
 
-        /// <summary>Hospitals, as the aggregator reaches them: through the leader, who says which are away.</summary>
+        /// <summary>Sends messages to hospitals through the leader. The leader reports absent hospitals.</summary>
         private sealed class Relay(IActorRef seat) : IHospitalDirectory
         {
             public bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender)

@@ -15,35 +15,33 @@ using static FedActors.Core.Rounds.SupervisionProtocol;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// What steers a session from one node of a hub at another, by Hyperion. Such bytes name the types that they make, and
-/// no constructor runs: so they are read only where the hub's signature stands over them, and make nothing but what is
-/// listed here, whose fields are names, numbers and texts.
+/// Serializes the control messages between a hub's nodes with Hyperion. The bytes name the types to create, and no constructor runs. So they are read only if the hub signed them, and can create only the types listed here. These types contain only names, numbers and texts.
 /// </summary>
 internal static class ControlSerializer
 {
-    /// <summary>Stands over every such message: the bytes say which it is.</summary>
+    /// <summary>The manifest of all control messages. The bytes name the message's type.</summary>
     public const string Manifest = "control/1";
 
-    /// <summary>Most bytes of a message.</summary>
+    /// <summary>The largest message, in bytes.</summary>
     public const int MessageBytes = 64 * 1024;
 
-    // How Hyperion begins what it makes by a type's name, and a text of more than 253 bytes: a length of four follows.
+    // Hyperion's markers for a named type and for a text of more than 253 bytes. A four-byte length follows each.
     private const byte ByName = 255, LongText = 255;
 
-    /// <summary>All that can be made.</summary>
+    /// <summary>The only types that can be deserialized.</summary>
     public static ImmutableArray<Type> Types { get; } =
     [
         typeof(SessionDurable), typeof(SharesWanted), typeof(GiveUp), typeof(HospitalOut), typeof(SumRefused),
         typeof(RoundId), typeof(HospitalId), typeof(DropReason), typeof(FaultNumber),
     ];
 
-    // The list counts only while unsafe types are disallowed.
+    // Hyperion applies the list only if unsafe types are disallowed.
     private static readonly Serializer Hyperion = new(new SerializerOptions(
         versionTolerance: false, preserveObjectReferences: false, surrogates: [], serializerFactories: null,
         knownTypes: null, ignoreISerializable: true, packageNameOverrides: null, disallowUnsafeTypes: true,
         new AllowList(Types)));
 
-    // As they stand in the bytes: a type's name, and after it its fields in this order.
+    // The serialized form of each type: its name, then its fields in this order.
     private static readonly FrozenDictionary<Type, (byte[] Name, ImmutableArray<Type> Fields)> Shapes =
         Types.ToFrozenDictionary(type => type, type =>
         {
@@ -54,7 +52,7 @@ internal static class ControlSerializer
                 .ToImmutableArray());
         });
 
-    /// <exception cref="SerializationException">It has more than <see cref="MessageBytes"/>.</exception>
+    /// <exception cref="SerializationException">The message exceeds <see cref="MessageBytes"/>.</exception>
     public static byte[] Write(IControlMessage message)
     {
         using var stream = new MemoryStream();
@@ -64,26 +62,24 @@ internal static class ControlSerializer
             : throw new SerializationException($"{message.GetType().Name} has {stream.Length} bytes.");
     }
 
-    /// <param name="reason">Why the bytes are no such message.</param>
+    /// <param name="reason">Why the bytes are not a control message.</param>
     public static bool TryRead(
         byte[] bytes, [NotNullWhen(true)] out IWireMessage? message, [NotNullWhen(false)] out string? reason)
     {
         (message, reason) = (null, null);
         if (bytes.Length > MessageBytes || !Types.Any(type => IsOne(bytes, type)))
-            reason = $"{bytes.Length} bytes are no control message.";
+            reason = $"{bytes.Length} bytes are not a control message.";
         else if (Make(bytes) is IControlMessage made && made.IsValid())
             message = made;
         else
-            reason = "The bytes are no control message, or one without a meaning.";
+            reason = "The bytes are not a valid control message.";
         return reason is null;
     }
 
-    // Hyperion makes room for as much as a length says, up to two gigabytes, before it looks whether so much is there,
-    // and reads numbers, texts and arrays without asking whether they are allowed. So it gets only what has the shape
-    // of something listed, with every length within the bytes.
+    // Hyperion allocates up to two gigabytes for a length before it checks that the bytes exist. It also reads numbers, texts and arrays without asking the filter. So Hyperion only gets bytes that have the shape of a listed type, and whose lengths all fit.
     private static bool IsOne(ReadOnlySpan<byte> bytes, Type type) => Passes(ref bytes, type) && bytes.IsEmpty;
 
-    // Leaves what follows the value. Nothing that may stand here is null.
+    // Checks one value and advances past it. Null values are refused.
     private static bool Passes(ref ReadOnlySpan<byte> bytes, Type type)
     {
         if (type == typeof(int))
@@ -124,7 +120,7 @@ internal static class ControlSerializer
             using var stream = new MemoryStream(bytes, writable: false);
             return Hyperion.Deserialize<object>(stream);
         }
-        // What Hyperion throws at bytes that are none of its own is whatever they led it to.
+        // Hyperion can throw any exception for malformed bytes.
         catch (Exception)
         {
             return null;
@@ -133,8 +129,7 @@ internal static class ControlSerializer
 
     private static string ShortNameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 
-    // Hyperion's own filter knows types by their short name, which is what stands in the bytes, and refuses to write
-    // them, since there it is asked for the long one.
+    // Hyperion asks the filter for a type's short name when it reads, and for the long name when it writes. Its own filter knows only short names, so it refuses every write.
     private sealed class AllowList(IEnumerable<Type> types) : ITypeFilter
     {
         private readonly FrozenSet<string> _names = types

@@ -27,7 +27,7 @@ public static class HubCluster
     // A role that tells the other nodes where this node accepts hospitals.
     private const string HospitalsAt = "hospitals-at-";
 
-    // Only our own messages are read, whoever sends them: RefusingSerializer says why.
+    // Only FedActors' own messages are read, from any sender. RefusingSerializer explains why.
     private const string Refusing = """
         akka.actor.serializers {
           proto = "FedActors.Actors.Transport.RefusingProtobuf, FedActors.Actors"
@@ -37,8 +37,7 @@ public static class HubCluster
         }
         """;
 
-    // Over TLS the first piece of a connection may lie unread at the end that was called until another comes. With
-    // Akka's 4 s from one sign of life to the next, every third connection took 3 s longer than it had to.
+    // With TLS, the receiver may not read a connection's first bytes until more arrive. With Akka's default of 4 s between heartbeats, this delayed every third connection by 3 s.
     private const string Lively = "akka.remote.transport-failure-detector.heartbeat-interval = 500ms";
 
     /// <summary>The hospital gateway of a node, for a hospital that is a member.</summary>
@@ -58,7 +57,7 @@ public static class HubCluster
     public static IEnumerable<string> RolesOf(Member node) =>
         node.Roles.Where(role => !role.StartsWith(HospitalsAt, StringComparison.Ordinal));
 
-    /// <summary>Where a node of a hub opens secure sums for another.</summary>
+    /// <summary>The actor on a hub's node that opens secure sums for the leader.</summary>
     public static IActorRef AggregatorsOf(Address node, ActorSystem hub) =>
         ((ExtendedActorSystem)hub).Provider.ResolveActorRef($"{node}/user/{AggregatorsName}");
 
@@ -118,7 +117,7 @@ public static class HubCluster
             """).WithFallback(Refusing).WithFallback(Lively).WithFallback(more)
                 .WithFallback(ClusterSingleton.DefaultConfig())
                 .WithFallback(Reference.Config);
-        // A hospital does not know which others the hub lets in: they are members of the federation all the same.
+        // A hospital does not know which hospitals the hub admits. So it accepts all members of the federation.
         return ActorSystem.Create(Name, ActorSystemSetup.Create(
             BootstrapSetup.Create().WithConfig(config),
             Tls(key, new Admission(

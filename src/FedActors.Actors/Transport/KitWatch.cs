@@ -14,7 +14,7 @@ public sealed class KitWatch : ReceiveActor, IWithTimers
 {
     private static readonly TimeSpan Rhythm = TimeSpan.FromSeconds(1);
 
-    /// <summary>Watch → hospital gateway or uplink. The node has a new list of members.</summary>
+    /// <summary>Watch → hospital gateway or hub connection. The node has a new list of members.</summary>
     /// <param name="Left">The members that left, or have another key now.</param>
     public sealed record Changed(ImmutableHashSet<HospitalId> Left) : INoSerializationVerificationNeeded;
 
@@ -29,7 +29,7 @@ public sealed class KitWatch : ReceiveActor, IWithTimers
     private Digest? _seen;
     private Digest? _taken;
 
-    /// <param name="listener">The hospital gateway or the uplink. Nobody if this node has neither.</param>
+    /// <param name="listener">The hospital gateway or the hub connection. Nobody if this node has neither.</param>
     public KitWatch(Kit kit, IActorRef listener)
     {
         (_kit, _listener) = (kit, listener);

@@ -6,8 +6,7 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// One end of a line between two nodes of a hub. What is said goes out in pieces, a window of them at a time: a long
-/// vector must not delay the cluster's heartbeats, which go the same way.
+/// One end of a session between two nodes of a hub. Sends messages in pieces, and limits the number of unconfirmed pieces. Otherwise a long vector would delay the cluster's heartbeats, which use the same connection.
 /// </summary>
 internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRef self)
 {
@@ -36,7 +35,7 @@ internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRe
         return step;
     }
 
-    /// <summary>Reads what the other node said.</summary>
+    /// <summary>Reads a message from the other node.</summary>
     /// <param name="reason">Why it cannot be read.</param>
     public static bool TryRead(
         SessionStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message, [NotNullWhen(false)] out string? reason) =>
@@ -44,7 +43,7 @@ internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRe
             ? ControlSerializer.TryRead(whole.Bytes, out message, out reason)
             : WireSerializer.TryRead(whole, out message, out reason);
 
-    /// <summary>Says how much has come, in clear: who forges it can but hurry the other end.</summary>
+    /// <summary>Confirms the received pieces. Not signed: a forged pulse can only speed up the sender.</summary>
     public void Pulse()
     {
         _pulsed = end.Heard;

@@ -6,14 +6,11 @@ using Akka.Serialization;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// Stands where one of Akka's own serializers stood, by its number, and refuses: what has no serializer of ours is
-/// neither sent nor stored nor read.
+/// Replaces the Akka serializer with the same number, and refuses every message. So a message without a FedActors serializer is never sent, stored or read.
 /// </summary>
 /// <remarks>
-/// Akka's <c>untrusted-mode</c> does not do it alone. In Akka.NET it drops a message only where its type is marked
-/// <see cref="IPossiblyHarmful"/>, which <see cref="Kill"/> and all system messages but <c>Terminate</c> are not: a
-/// peer with a valid certificate could stop any actor with the one, or suspend it for good with another. Read is before
-/// delivered, so that what cannot be read is never delivered, to whatever path it was sent.
+/// Akka's <c>untrusted-mode</c> is not enough. In Akka.NET it drops a message only if its type is marked
+/// <see cref="IPossiblyHarmful"/>. <see cref="Kill"/> and all system messages except <c>Terminate</c> lack this mark. So a peer with a valid certificate could stop any actor or suspend it forever. Akka deserializes a message before delivery, so a refused message reaches no actor.
 /// </remarks>
 public abstract class RefusingSerializer(ExtendedActorSystem system, int number, string reason) : Serializer(system)
 {
@@ -33,13 +30,13 @@ public abstract class RefusingSerializer(ExtendedActorSystem system, int number,
 public sealed class RefusingJson(ExtendedActorSystem system)
     : RefusingSerializer(system, 1, "only FedActors' own messages are sent or stored.")
 {
-    /// <summary>Akka looks for this constructor where a settings section exists.</summary>
+    /// <summary>Akka looks for this constructor if a settings section exists.</summary>
     public RefusingJson(ExtendedActorSystem system, Config _) : this(system) { }
 }
 
 /// <summary>For foreign Protobuf messages, which name their type as well.</summary>
 public sealed class RefusingProtobuf(ExtendedActorSystem system)
-    : RefusingSerializer(system, 2, "only FedActors' own messages cross this edge.");
+    : RefusingSerializer(system, 2, "only FedActors' own messages cross the network.");
 
 /// <summary>For remote deployment: a peer could start any actor in this process.</summary>
 public sealed class RefusingDeployment(ExtendedActorSystem system)
@@ -49,16 +46,16 @@ public sealed class RefusingDeployment(ExtendedActorSystem system)
 /// For Kill, PoisonPill, Identify, router settings and exceptions, which are made by their type's name.
 /// </summary>
 public sealed class RefusingControl(ExtendedActorSystem system)
-    : RefusingSerializer(system, 16, "no actor is steered across this edge.");
+    : RefusingSerializer(system, 16, "actors cannot be controlled from another node.");
 
 /// <summary>For bare texts and numbers.</summary>
 public sealed class RefusingPrimitives(ExtendedActorSystem system)
-    : RefusingSerializer(system, 17, "only FedActors' own messages cross this edge.")
+    : RefusingSerializer(system, 17, "only FedActors' own messages cross the network.")
 {
-    /// <summary>Akka looks for this constructor where a settings section exists.</summary>
+    /// <summary>Akka looks for this constructor if a settings section exists.</summary>
     public RefusingPrimitives(ExtendedActorSystem system, Config _) : this(system) { }
 }
 
-/// <summary>For what supervisors and death watch say to actors: suspend, restart, failed, terminated.</summary>
+/// <summary>For the messages of supervision and death watch: suspend, restart, failed, terminated.</summary>
 public sealed class RefusingSystemMessages(ExtendedActorSystem system)
-    : RefusingSerializer(system, 22, "no actor is supervised or watched across this edge.");
+    : RefusingSerializer(system, 22, "no actor is supervised or watched across the network.");

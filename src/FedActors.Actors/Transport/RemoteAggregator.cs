@@ -10,15 +10,13 @@ using FedActors.Core.SecureAggregation;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// Stands for the SecureAggregator of another node where the round is led: brings it what supervisor and hospitals
-/// say, and them what it says. A node that is lost loses nothing but time: what the session fixed is in the
-/// supervisor's journal. Parent: RoundSupervisor. Children: none.
+/// The leading node's proxy for a SecureAggregator on another node. Forwards messages between that aggregator and the supervisor and hospitals. Losing the other node only costs time, because the supervisor journals the session's decisions. Parent: RoundSupervisor. Children: none.
 /// <code>
 ///   remote aggregator                    aggregator host, seat
 ///      │ ── Hello ──────────────────────────▶ │
 ///      │ ◀──────────────────── Challenge ──── │   both ends sign with the hub's key
 ///      │ ── Envelope (Attach) ──────────────▶ │
-///      │ ◀───────────────── Pulse (bare) ──── │   from the seat, which is spoken to from now on
+///      │ ◀───────────────── Pulse (bare) ──── │   from the seat, which receives all further messages
 ///      │ ◀────────── Envelope, Pulse ───────▶ │   conversation 0: the supervisor; n: the n-th hospital of the cohort
 /// </code>
 /// </summary>
@@ -41,7 +39,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     private int _silent;
     private bool _isOver;
 
-    /// <param name="task">What it is for; sent when the line is there.</param>
+    /// <param name="task">The aggregator's task. It is sent once the other node has accepted the session.</param>
     public RemoteAggregator(HubServices hub, RemoteNode node, SupervisionProtocol.BeginSession task)
     {
         (_hub, _node, _task) = (hub, node, task);
@@ -177,7 +175,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     }
 }
 
-/// <summary>A node that opens secure sums for the one that leads.</summary>
+/// <summary>A node that opens secure sums for the leading node.</summary>
 public sealed record AggregatorNode(IActorRef Host, Func<bool> IsThere) : RemoteNode(Host, IsThere)
 {
     public override Props AggregatorOf(HubServices hub, SupervisionProtocol.BeginSession task) =>

@@ -27,14 +27,14 @@ public sealed class RemoteHospitals(
     {
     }
 
-    /// <summary>The hub's own list of members; null where no kit is.</summary>
+    /// <summary>The hub's own list of members; null if the hub has no kit.</summary>
     public HubIdentity? Identity { get; init; }
 
     public TimeSpan Patience => patience;
 
     public ImmutableArray<HospitalId> Members => members();
 
-    /// <summary>Those that an operator leaves out of the rounds: as if they were away.</summary>
+    /// <summary>The hospitals that an operator has suspended. Rounds treat them as absent.</summary>
     public ImmutableHashSet<HospitalId> Suspended { get; set; } = [];
 
     /// <summary>Set once, before the first round.</summary>
@@ -47,7 +47,7 @@ public sealed class RemoteHospitals(
     public DateTimeOffset? LastHeard(HospitalId hospital) =>
         _heard.TryGetValue(hospital, out var last) && last.At != default ? last.At : null;
 
-    /// <summary>Whether a round can ask it now.</summary>
+    /// <summary>Whether a round can invite the hospital now.</summary>
     public bool IsAttached(HospitalId hospital) => AbsenceOf(hospital) is null;
 
     public string? AbsenceOf(HospitalId hospital) =>
@@ -84,10 +84,10 @@ public sealed class RemoteHospitals(
 
     internal void HearKit(HospitalId hospital, Digest roster, int version) => _kits[hospital] = (roster, version);
 
-    /// <summary>Its key has changed. What it signs no longer fits the open round, which must not wait for it.</summary>
+    /// <summary>The hospital's key has changed. The open round must not wait for its signatures.</summary>
     internal void Forget(HospitalId hospital) => _heard[hospital] = (default, true);
 
-    /// <summary>Its connection has ended. It may come back at any moment.</summary>
+    /// <summary>The hospital's connection has ended. The hospital may return at any moment.</summary>
     internal void Lose(HospitalId hospital)
     {
         if (_heard.TryGetValue(hospital, out var last))

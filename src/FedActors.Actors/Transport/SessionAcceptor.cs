@@ -4,15 +4,14 @@ using FedActors.Core.Identity;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// The end of lines that is called: answers a call with the other half of its session's name, and tells a session's
-/// first piece from an old one.
+/// Accepts sessions. Answers a caller's hello with a challenge, and refuses a replay of a session's first piece.
 /// </summary>
-/// <param name="key">Signs what is said from here.</param>
-/// <param name="nonce">Random, of this start.</param>
-/// <param name="epoch">Of the lead; 0 where there is none.</param>
+/// <param name="key">Signs this node's messages.</param>
+/// <param name="nonce">A random value that is new at each start.</param>
+/// <param name="epoch">The leader's epoch; 0 if there is none.</param>
 internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long epoch)
 {
-    // Of one caller, oldest first: no nonce counts twice.
+    // How many nonces of each caller are remembered to detect replays. The oldest one is forgotten first.
     private const int NonceLimit = 4096;
 
     private static readonly string AttachManifest = WireSerializer.ManifestOf(new SessionProtocol.Attach(default));
@@ -25,10 +24,9 @@ internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long epoch)
         return challenge with { Signature = key.Sign(challenge.Statement()) };
     }
 
-    /// <summary>A session begins with the nonce that names it, signed by the caller.
-    /// Null where this piece begins none.</summary>
+    /// <summary>Begins a session if the piece holds the session's unused nonce, signed by the caller. Otherwise returns null.</summary>
     /// <param name="peer">The caller's key.</param>
-    /// <param name="cap">Most bytes of a message from the caller.</param>
+    /// <param name="cap">The size limit in bytes for a message from the caller.</param>
     public SessionEndpoint? Begin(SessionProtocol.Envelope piece, SitePublicKey peer, int cap)
     {
         if (piece.Manifest != AttachManifest || piece.Parts != 1)

@@ -5,8 +5,7 @@ using static FedActors.Actors.Transport.SessionProtocol;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// One end of a line within one session: cuts messages into pieces, numbers and signs them; checks what comes, and puts
-/// it together again. Of what is not signed by the other end, nothing is kept.
+/// One end of a session. Splits outgoing messages into numbered, signed pieces. Checks incoming pieces and joins them. Drops every piece that the other end did not sign.
 /// </summary>
 public sealed class SessionEndpoint
 {
@@ -19,8 +18,8 @@ public sealed class SessionEndpoint
     private readonly ArrayBufferWriter<byte> _whole = new();
     private int _nextPart;
 
-    /// <param name="isHospital">Which end this is.</param>
-    /// <param name="cap">Most bytes of a message from the other end.</param>
+    /// <param name="isHospital">Whether this end started the session, as a hospital does.</param>
+    /// <param name="cap">The size limit in bytes for a message from the other end.</param>
     public SessionEndpoint(Digest session, HospitalId hospital, bool isHospital, SiteKey key, SitePublicKey peer, int cap) =>
         (_session, _hospital, _isHospital, _key, _peer, _cap) = (session, hospital, isHospital, key, peer, cap);
 
@@ -29,7 +28,7 @@ public sealed class SessionEndpoint
     /// <summary>Number of the last piece that was sent.</summary>
     public long Sent { get; private set; }
 
-    /// <summary>Number of the last piece that came.</summary>
+    /// <summary>Number of the last piece that was received.</summary>
     public long Heard { get; private set; }
 
     /// <summary>The message in signed pieces, to be sent in this order.</summary>
@@ -50,20 +49,20 @@ public sealed class SessionEndpoint
         return pieces;
     }
 
-    /// <summary>What a piece that came adds.</summary>
+    /// <summary>Checks a received piece and adds it to the current message.</summary>
     public SessionStep Open(Envelope piece)
     {
         if (piece.Session != _session || piece.Hospital != _hospital || piece.IsUp == _isHospital)
             return new SessionStep.Refused("It belongs to another session.");
         if (!_peer.Verifies(piece.Statement(), piece.Signature))
-            return new SessionStep.Refused("Its signature is not that of the other end.");
+            return new SessionStep.Refused("The other end did not sign it.");
         if (piece.Number <= Heard)
             return SessionStep.Known.Instance;
         if (piece.Number != Heard + 1)
             return new SessionStep.Broken($"Pieces {Heard + 1} to {piece.Number - 1} did not arrive.");
         Heard = piece.Number;
         if (piece.Part != _nextPart || piece.Part >= piece.Parts || piece.Bytes.Length > PieceBytes)
-            return new SessionStep.Broken($"Piece {piece.Part} of {piece.Parts} came where piece {_nextPart} was due.");
+            return new SessionStep.Broken($"Expected piece {_nextPart}, but got {piece.Part} of {piece.Parts}.");
         if (_whole.WrittenCount + piece.Bytes.Length > _cap)
             return new SessionStep.Broken($"The message is longer than {_cap} bytes.");
         if (piece.Parts == 1)
@@ -78,23 +77,23 @@ public sealed class SessionEndpoint
     }
 }
 
-/// <summary>What follows from a piece.</summary>
+/// <summary>The result of receiving a piece.</summary>
 public abstract record SessionStep
 {
     private SessionStep() { }
 
-    /// <summary>A message is whole.</summary>
+    /// <summary>The piece completes a message.</summary>
     public sealed record Whole(long Conversation, string Manifest, byte[] Bytes) : SessionStep;
 
-    /// <summary>Known already, or more pieces are to come.</summary>
+    /// <summary>The piece is a duplicate, or its message needs more pieces.</summary>
     public sealed record Known : SessionStep
     {
         public static Known Instance { get; } = new();
     }
 
-    /// <summary>Not from the other end of this session: dropped, and nothing else changes.</summary>
+    /// <summary>The piece is not from the other end of this session. It is dropped and changes nothing.</summary>
     public sealed record Refused(string Reason) : SessionStep;
 
-    /// <summary>From the other end, but not what was due: only a new session mends that.</summary>
+    /// <summary>The other end sent a piece out of order, or too many bytes. A new session is needed.</summary>
     public sealed record Broken(string Reason) : SessionStep;
 }

@@ -4,11 +4,11 @@ using FedActors.Core.Identity;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// A hospital's uplink ↔ the hub's hospital gateway. Every other message between the two travels in an envelope of this
+/// A hospital's HubConnection ↔ the hub's hospital gateway. Every other message between the two travels in an envelope of this
 /// protocol. The hospital asks each question, as an HTTPS request or as a message to the hub's cluster. So the hub never
 /// connects to a hospital.
 /// <code>
-///   uplink                                   gateway
+///   hub connection                           gateway
 ///      │ ── Hello ───────────────────────────▶ │
 ///      │ ◀───────────────────── Challenge ──── │   signed; both random numbers name the session
 ///      │ ── Posted (first: Attach) ──────────▶ │   signed messages, numbered without a gap
@@ -22,7 +22,7 @@ namespace FedActors.Actors.Transport;
 /// </summary>
 public static class SessionProtocol
 {
-    /// <summary>Most bytes of a message in one <see cref="Envelope"/>: Akka drops frames over 128,000 bytes, and arrays
+    /// <summary>The largest piece in one <see cref="Envelope"/>, in bytes. Akka drops frames over 128,000 bytes, and arrays
     /// above 85,000 are slow to collect.</summary>
     public const int PieceBytes = 80_000;
 
@@ -74,7 +74,7 @@ public static class SessionProtocol
         /// <summary>The hospital's software. A hub that starts again hears no <see cref="Hello"/>.</summary>
         public string Version { get; init; } = "";
 
-        /// <summary>By the hospital, over <see cref="Statement"/>.</summary>
+        /// <summary>The hospital's signature of <see cref="Statement"/>.</summary>
         public Signature Signature { get; init; }
 
         public Digest Statement() => new CanonicalWriter("FA/mail/v1").Hospital(Hospital).Digest(Session).Int64(Heard).Seal();
@@ -94,13 +94,12 @@ public static class SessionProtocol
     /// <param name="Leader">The host:port where the leading node accepts hospitals; empty if it is not known.</param>
     public sealed record NotLeading(string Leader) : IWireMessage;
 
-    /// <summary>Hub → hospital. The other half of the session's name.</summary>
-    /// <param name="HubNonce">Random, of this start of the hub.</param>
-    /// <param name="Epoch">Of the hub's leader: grows with each change of the lead, and a lower one is of a
-    /// leader that was replaced.</param>
+    /// <summary>Hub → hospital. The hub's nonce. Both nonces together identify the session.</summary>
+    /// <param name="HubNonce">Random, new for each start of the hub.</param>
+    /// <param name="Epoch">Grows with each change of the hub's leader. A replaced leader has a lower epoch.</param>
     public sealed record Challenge(HospitalId Hospital, Digest Nonce, Digest HubNonce, long Epoch) : IWireMessage
     {
-        /// <summary>Over <see cref="Statement"/>, by the hub.</summary>
+        /// <summary>The hub's signature of <see cref="Statement"/>.</summary>
         public Signature Signature { get; init; }
 
         /// <summary>The hub's time. Sites compare their clocks with it. It decides nothing, so it is not signed.</summary>
@@ -115,18 +114,17 @@ public static class SessionProtocol
     }
 
     /// <summary>Both ways. One piece of one message.</summary>
-    /// <param name="Number">From 1, without a gap, each way.</param>
-    /// <param name="Conversation">Whom on the hub's side the message comes from or goes to;
-    /// 0 for the line itself.</param>
+    /// <param name="Number">Counts the pieces in each direction, from 1 and without gaps.</param>
+    /// <param name="Conversation">Identifies the sender or receiver at the hub; 0 for the session itself.</param>
     /// <param name="Manifest">Names the message's kind.</param>
-    /// <param name="Part">From 0.</param>
-    /// <param name="Parts">Of the whole message.</param>
+    /// <param name="Part">The index of this piece in its message, from 0.</param>
+    /// <param name="Parts">The number of pieces in the message.</param>
     /// <param name="Bytes">At most <see cref="PieceBytes"/>.</param>
     public sealed record Envelope(
         Digest Session, HospitalId Hospital, bool IsUp, long Number, long Conversation, string Manifest, int Part,
         int Parts, ByteString Bytes) : IWireMessage
     {
-        /// <summary>Over <see cref="Statement"/>, by the sender.</summary>
+        /// <summary>The sender's signature of <see cref="Statement"/>.</summary>
         public Signature Signature { get; init; }
 
         public Digest Statement() => new CanonicalWriter("FA/envelope/v1")
@@ -139,7 +137,7 @@ public static class SessionProtocol
     /// was lost on the way.</summary>
     public sealed record Broken(Digest Session) : IWireMessage;
 
-    /// <summary>Hospital → hub, the first on a line. Says the nonce that names its session.</summary>
+    /// <summary>Hospital → hub. The first message of a session. Contains the hospital's nonce.</summary>
     public sealed record Attach(Digest Nonce) : IWireMessage;
 
     /// <summary>Between two nodes of a hub, every second. All messages up to <paramref name="Heard"/> have arrived.</summary>

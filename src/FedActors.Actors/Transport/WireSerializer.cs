@@ -9,14 +9,11 @@ using Google.Protobuf;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// Messages between the nodes of a federation as Protobuf. Only what <see cref="WireSchema"/> lists is written or read,
-/// and nothing that would not fit a frame: Akka drops such a message with a log line at the sender, and the other side
-/// waits. Off the network comes only what opens a line, or an envelope: everything else stands in one, signed, so that
-/// no actor but those at a line's ends can be told anything by a peer.
+/// Serializes the messages between a federation's nodes as Protobuf. Handles only the records in <see cref="WireSchema"/>. Refuses a message that does not fit a frame: Akka would drop it with a log line at the sender, and the receiver would wait. Only messages of the session protocol are read from the network. All others travel in signed envelopes, so a peer can only talk to the actor at the end of its session.
 /// </summary>
 public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    /// <summary>Most bytes of a message that stands in a frame of its own.</summary>
+    /// <summary>The largest message that is sent in a single frame, in bytes.</summary>
     public const int FrameBytes = 120_000;
 
     private static readonly FrozenSet<Type> Bare =
@@ -39,13 +36,13 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
         return bytes.Length <= FrameBytes
             ? bytes
             : throw new SerializationException(
-                $"{obj.GetType().Name} has {bytes.Length} bytes: it goes in pieces, never in one frame.");
+                $"{obj.GetType().Name} has {bytes.Length} bytes, too many for one frame. Send it in pieces.");
     }
 
     public override object FromBinary(byte[] bytes, string manifest) =>
         WireSchema.Records.Find(manifest) is { } codec && Bare.Contains(codec.Type)
             ? Read(manifest, bytes)
-            : throw new SerializationException($"'{manifest}' does not come in a frame of its own.");
+            : throw new SerializationException($"'{manifest}' is not accepted outside an envelope.");
 
     /// <exception cref="SerializationException">The schema does not list the message.</exception>
     public static string ManifestOf(object message) => WireSchema.Records.Of(message).Manifest;
@@ -71,11 +68,11 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or ArgumentException or OverflowException)
         {
-            throw new SerializationException($"The bytes are no '{manifest}'.", e);
+            throw new SerializationException($"The bytes are not a valid '{manifest}'.", e);
         }
     }
 
-    /// <summary>As <see cref="Read"/>, for bytes that a peer chose.</summary>
+    /// <summary>Like <see cref="Read"/>, but returns false if a peer sent invalid bytes.</summary>
     /// <param name="reason">Why they cannot be read.</param>
     public static bool TryRead(
         SessionStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message, [NotNullWhen(false)] out string? reason)

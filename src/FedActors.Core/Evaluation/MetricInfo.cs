@@ -11,7 +11,7 @@ public sealed record MetricInfo(string Name, string Meaning, bool IsHigherBetter
 {
     public double Largest => IsHigherBetter ? 1 : double.PositiveInfinity;
 
-    /// <exception cref="ArgumentOutOfRangeException"><see cref="Metric.Auto"/> is no metric.</exception>
+    /// <exception cref="ArgumentOutOfRangeException"><see cref="Metric.Auto"/> is not a metric.</exception>
     public static MetricInfo Of(Metric metric) => metric switch
     {
         Metric.Auroc => new("AUROC",

@@ -72,7 +72,7 @@ public static class RatioEstimate
 
     /// <summary>The C-index, as <see cref="ModelEvaluation"/> defines it.</summary>
     /// <param name="hazards">One for each outcome.</param>
-    /// <param name="outcomes">Of survival.</param>
+    /// <param name="outcomes">Survival outcomes.</param>
     /// <inheritdoc cref="Share"/>
     public static Estimate CIndex(ReadOnlySpan<double> hazards, Outcomes outcomes, ReadOnlySpan<int> patients)
     {

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace FedActors.Core.Evaluation;
 
-/// <summary>What a model finds and clears if cases count as positive from a threshold on.</summary>
+/// <summary>Sensitivity and specificity if cases at or above a threshold count as positive.</summary>
 /// <param name="Threshold">Infinite if no case counts as positive.</param>
 public readonly record struct RocPoint(double Threshold, double Sensitivity, double Specificity);
 

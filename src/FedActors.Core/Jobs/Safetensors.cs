@@ -70,7 +70,7 @@ public static class Safetensors
     }
 
     /// <summary>Reads the numbers of a model.</summary>
-    /// <param name="file">Can seek. Its tensors may stand in any order.</param>
+    /// <param name="file">A seekable stream. Its tensors may be in any order.</param>
     /// <param name="numbers">All numbers of the layout, in its type; overwritten.</param>
     /// <exception cref="FormatException">The file is damaged, or has other tensors than the layout.</exception>
     public static void Read(Stream file, ModelLayout layout, Span<byte> numbers)
@@ -99,7 +99,7 @@ public static class Safetensors
             file.ReadExactly(length);
             var text = new byte[checked((int)Math.Min(BinaryPrimitives.ReadUInt64LittleEndian(length), LongestHeader + 1))];
             if (text.Length > LongestHeader || text.Length > file.Length)
-                throw new FormatException("This is no safetensors file.");
+                throw new FormatException("This is not a safetensors file.");
             file.ReadExactly(text);
             using var header = JsonDocument.Parse(text, new JsonDocumentOptions { AllowDuplicateProperties = false });
             var tensors = header.RootElement.EnumerateObject().Where(one => one.Name != Metadata)
@@ -121,7 +121,7 @@ public static class Safetensors
                 var count = shape.Aggregate(1, (product, size) => checked(product * size));
                 var end = checked(element.Size() * (offset + count));
                 if (bytes.Length != 2 || bytes[0] != element.Size() * offset || bytes[1] != end)
-                    throw new FormatException($"The numbers of the tensor '{name}' are not where they must be.");
+                    throw new FormatException($"The numbers of the tensor '{name}' are at the wrong position.");
                 layout.Add(new ModelTensor(name, offset, shape, count, IsRegularized: false));
                 offset += count;
             }
@@ -132,7 +132,7 @@ public static class Safetensors
         catch (Exception e) when (e is EndOfStreamException or JsonException or KeyNotFoundException or InvalidOperationException
             or OverflowException or IndexOutOfRangeException)
         {
-            throw new FormatException("This is no safetensors file.");
+            throw new FormatException("This is not a safetensors file.");
         }
     }
 

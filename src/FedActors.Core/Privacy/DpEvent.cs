@@ -43,7 +43,7 @@ public abstract record DpEvent
     /// <inheritdoc cref="SampledGaussian" path="/param"/>
     public sealed record DeclaredGaussian(double SamplingRate, double NoiseMultiplier, long Steps) : DpEvent
     {
-        /// <summary>What people read beside the cost.</summary>
+        /// <summary>The note that is shown beside the cost.</summary>
         public const string Caveat = "declared by the trainer, not enforced";
 
         /// <summary>The same release, as accountants know it.</summary>

@@ -217,7 +217,7 @@ public sealed record HospitalRound(
         return trained;
     }
 
-    // From the first number on, each one grows into its place. What it covers has been read before.
+    // Widens the numbers in place, from first to last. Each write only covers bytes that were already read.
     private static void Widen(Span<byte> update)
     {
         var numbers = Numbers(update);

@@ -38,7 +38,7 @@ public static class JobProtocol
         /// now.</summary>
         public DateTimeOffset? SubmittedAt { get; init; }
 
-        /// <summary>Which sums without noise the hospitals take part in. Null where the job need not ask: it has noise,
+        /// <summary>Which sums without noise the hospitals take part in. Null if the job need not ask: it has noise,
         /// its sums are plain, or its hospitals are simulated.</summary>
         public ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered>? Remembered { get; init; }
     }

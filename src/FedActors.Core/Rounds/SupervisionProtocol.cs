@@ -146,7 +146,7 @@ public static class SupervisionProtocol
         : IControlMessage
     {
         /// <summary>The hospital could not be asked.</summary>
-        /// <param name="why">As "away".</param>
+        /// <param name="why">The reason, such as "away".</param>
         public static HospitalOut NotThere(RoundId id, HospitalId hospital, string why) =>
             new(id, hospital, DropReason.Silent, $"Not asked: {why}.");
 

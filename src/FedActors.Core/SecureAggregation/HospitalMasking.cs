@@ -173,7 +173,7 @@ public sealed class HospitalMasking : IDisposable
         var u2 = message.Sharers;
         if (!HospitalSet.IsSorted(u2) || !HospitalSet.IsSubset(u2, _u1) || !HospitalSet.Holds(u2, _self))
             return End(AbortCode.ViewMismatch,
-                "those who shared are not a sorted part of those with keys, with this hospital");
+                "the sharers must be sorted, must all have keys, and must include this hospital");
         if (u2.Length < _spec!.Thresholds.MinSurvivors)
             return End(AbortCode.TooFew, $"{u2.Length} hospitals shared, {_spec.Thresholds.MinSurvivors} are needed");
         var ring = _spec.Ring;
@@ -221,7 +221,7 @@ public sealed class HospitalMasking : IDisposable
                 : End(AbortCode.Equivocation, "the coordinator shows two survivor sets for one session");
         if (!HospitalSet.IsSorted(u3) || !HospitalSet.IsSubset(u3, _u2) || !HospitalSet.Holds(u3, _self))
             return End(AbortCode.ViewMismatch,
-                "the survivors are not a sorted part of those who shared, with this hospital");
+                "the survivors must be sorted, must all have sent shares, and must include this hospital");
         if (u3.Length < _spec!.Thresholds.MinSurvivors)
             return End(AbortCode.TooFew, $"{u3.Length} survivors, {_spec.Thresholds.MinSurvivors} are needed");
         if (LedgerConflict(u3) is { } conflict)

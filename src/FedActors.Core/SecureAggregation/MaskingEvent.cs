@@ -44,7 +44,7 @@ public abstract record MaskingEvent(Digest Session)
 
     /// <summary>The model of a round. This hospital trains on no other model in that round. Belongs to no
     /// session.</summary>
-    /// <param name="Training">As <see cref="RoundSpec.Training"/> names the plan.</param>
+    /// <param name="Training">Identifies the plan, like <see cref="RoundSpec.Training"/>.</param>
     /// <param name="Round">The round that trains on the model, from 1.</param>
     /// <param name="Model">SHA-256 of the model.</param>
     /// <param name="Parameters">SHA-256 of the model without the strategy's state: another job may start from

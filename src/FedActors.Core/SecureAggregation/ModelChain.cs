@@ -14,10 +14,10 @@ namespace FedActors.Core.SecureAggregation;
 //  Limit:    Hospitals cannot check the hub's sum. The chain gives all hospitals the same model, not an honest one.
 
 /// <summary>A statement that a hospital signs for another: this is the model of that round.</summary>
-/// <param name="Training">As <see cref="RoundSpec.Training"/> names the plan. Default for a start, which belongs to no
+/// <param name="Training">Identifies the plan, like <see cref="RoundSpec.Training"/>. Default for a start, which belongs to no
 /// plan yet.</param>
 /// <param name="Round">The round that trains on the model. 0 for a start.</param>
-/// <param name="Model">SHA-256 of the model. Of a start: SHA-256 of its parameters, without a strategy's state.</param>
+/// <param name="Model">SHA-256 of the model. For a start: SHA-256 of its parameters, without a strategy's state.</param>
 public sealed record ModelClaim(Digest Training, long Round, Digest Model)
 {
     /// <summary>States that these parameters are those of a model that hospitals trained together.</summary>
@@ -52,7 +52,7 @@ public sealed class ModelChain
 
     /// <summary>The only model that this hospital trains on in this round; null if it does not know the model
     /// yet.</summary>
-    /// <param name="training">As <see cref="RoundSpec.Training"/> names the plan.</param>
+    /// <param name="training">Identifies the plan, like <see cref="RoundSpec.Training"/>.</param>
     public Digest? ModelOf(Digest training, long round) => Find(training, round)?.Model;
 
     /// <summary>

@@ -19,7 +19,7 @@ internal static class RosterChecks
         if (!key.Verifies(advert.Statement(), advert.Signature))
             return Refusal.By(AbortCode.BadSignature, hospital, $"the keys of {hospital} are not signed by it");
         if (!P256Point.TryParse(advert.EnvelopeKey.Span, out _) || !P256Point.TryParse(advert.MaskKey.Span, out _))
-            return Refusal.By(AbortCode.BadKey, hospital, $"a key of {hospital} is no point of P-256");
+            return Refusal.By(AbortCode.BadKey, hospital, $"a key of {hospital} is not a point on P-256");
         return null;
     }
 

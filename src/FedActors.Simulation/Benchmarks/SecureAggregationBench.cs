@@ -220,7 +220,7 @@ public static class SecureAggregationBench
             Roster1 roster => masking.Receive(roster),
             Survivors survivors => masking.Receive(survivors),
             UnmaskRequest request => masking.Receive(request),
-            _ => throw new InvalidOperationException($"{message.GetType().Name} is no question of this phase."),
+            _ => throw new InvalidOperationException($"{message.GetType().Name} is not a question of this phase."),
         });
 
         private Masked Mask(Inbox inbox, byte[] vector)

@@ -63,7 +63,7 @@ internal sealed record Characteristics(
         if (input.Kind == ColumnKind.Category)
         {
             var values = Categories(column, groups).ToList();
-            // Of two values, the rarer one says everything.
+            // If there are only two values, it is enough to show the rarer one.
             if (values.Count == 2)
                 yield return values[1] with { Name = $"{name} = {values[1].Name}", IsPart = false };
             else

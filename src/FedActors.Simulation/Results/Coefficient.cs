@@ -14,7 +14,7 @@ namespace FedActors.Simulation.Results;
 /// <param name="Input">The model's input: a column, or <c>column=value</c>.</param>
 /// <param name="Estimate">The change of the log odds, of the log hazard, or of the predicted number.</param>
 /// <param name="Ratio">The odds ratio or hazard ratio; null for a predicted number.</param>
-/// <param name="Interval">Of the ratio; of the estimate if there is no ratio.</param>
+/// <param name="Interval">The interval of the ratio, or of the estimate if there is no ratio.</param>
 /// <param name="Per">The step of the column that the estimate belongs to.</param>
 /// <param name="P">Two-sided, from the normal distribution.</param>
 public sealed record Coefficient(

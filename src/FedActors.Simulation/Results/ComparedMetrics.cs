@@ -171,7 +171,7 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<AloneMetr
             byHospital);
     }
 
-    /// <summary>All hospitals. Of a long list, only the three best and the three worst.</summary>
+    /// <summary>All hospitals. If there are many, only the three best and the three worst.</summary>
     /// <param name="longest">The longest list that is shown whole.</param>
     public IEnumerable<AloneMetrics> Shown(int longest)
     {

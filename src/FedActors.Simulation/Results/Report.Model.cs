@@ -117,7 +117,7 @@ internal sealed partial class Report
         var hospitals = summary.Federated.ByHospital.OrderByDescending(one => one.N).ToList();
         if (hospitals.Count == 0)
             return Html.Empty;
-        // Most of many hospitals are small, and their results are chance.
+        // If there are many hospitals, most are small, and their results are largely chance.
         var shown = hospitals.Take(hospitals.Count <= LongestList ? LongestList : 10).ToList();
         var plot = PlotOf([summary.Federated, .. shown]);
         var columns = ComparisonColumns.MetricsOf(_outcome)

@@ -7,7 +7,7 @@ namespace FedActors.Simulation.Results;
 /// <summary>The report's plots.</summary>
 internal static class ReportPlots
 {
-    /// <summary>What the federated model finds and clears with each choice of a threshold.</summary>
+    /// <summary>The federated model's sensitivity and specificity at each threshold.</summary>
     /// <param name="chosen">The job's choice.</param>
     public static Html Roc(RocCurve curve, RocPoint chosen, CaseWords words)
     {

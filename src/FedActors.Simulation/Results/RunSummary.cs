@@ -109,7 +109,7 @@ public sealed record PatientsSummary(
     public int WithoutPart => Total - Trained - HeldOut;
 }
 
-/// <param name="Specificity">What the choice really clears: at least what the job asks for.</param>
+/// <param name="Specificity">The specificity that was reached. It is at least the job's target.</param>
 /// <param name="Threshold">The probability from which a case counts as positive.</param>
 public sealed record SensitivityAt(double Specificity, double Sensitivity, double Threshold);
 
@@ -123,7 +123,7 @@ public sealed record SecureAggregationSummary(
 
 /// <param name="Mode"><c>off</c>, <c>patient-local</c>, <c>patient-distributed</c> or <c>hospital</c>.</param>
 /// <param name="Epsilon">The bound for everything that this job may release. It is computed as the ledgers compute it,
-/// with Renyi divergence at integer orders. 0 without a meaning if the mode is off.</param>
+/// with Renyi divergence at integer orders. 0, and meaningless, if the mode is off.</param>
 /// <param name="NoiseMultiplier">The standard deviation of the noise, divided by the most that one unit can change a
 /// sum.</param>
 public sealed record PrivacySummary(

@@ -46,7 +46,7 @@ public static class OnnxFile
     {
         string[] words = [.. input.Values, ""];
         var (width, others) = (input.Inputs.Length, input.HasOthers ? input.Values.Length - 1 : -1);
-        // What a word that is not listed gives: "other", or else "missing".
+        // An unlisted word counts as "other", or else "missing".
         var unknown = new double[width];
         if (width > 0 && (input.HasOthers || input.MarksMissing))
             unknown[input.HasOthers ? others : width - 1] = 1;

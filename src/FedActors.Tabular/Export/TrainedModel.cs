@@ -132,7 +132,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             or NullReferenceException or InvalidOperationException or ArgumentException)
         {
             throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom,
-                File.Exists(file) ? "The file is no model of this version." : "There is no trained model.", file,
+                File.Exists(file) ? "The file is not a model of this version." : "There is no trained model.", file,
                 "Give the folder of a finished run, for example out/breast-tumour. A run of an older version must be "
                     + "repeated."));
         }

@@ -52,7 +52,7 @@ public static class ProgramFiles
     }
 
     /// <summary>Copies the files, and identifies the copies.</summary>
-    /// <param name="folder">Made anew.</param>
+    /// <param name="folder">The target folder. It is replaced if it exists.</param>
     internal static Digest Copy(TrainerProgram program, string folder)
     {
         _ = DigestOf(program);                                                  // names a missing file

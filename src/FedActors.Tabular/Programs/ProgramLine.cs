@@ -1,4 +1,4 @@
-//  The line between a node and a training program
+//  The connection between a node and a training program
 //      A program says hello on a Unix socket, or in files if it cannot reach the socket: from another machine, on Windows, or
 //      if the path is too long. The program that said hello last gets the current task, unless it already has it.
 //  Format:   docs/trainers.md
@@ -10,7 +10,7 @@ using System.Text.Json;
 
 namespace FedActors.Tabular.Programs;
 
-/// <summary>What a program says. All else that it says is ignored.</summary>
+/// <summary>A message from a program. Other fields are ignored.</summary>
 /// <param name="Done">Steps done; null if the script does not report them.</param>
 /// <param name="Cpu">Seconds of processor time since the program began.</param>
 /// <param name="Loss">Null if it is not known.</param>
@@ -20,12 +20,12 @@ internal sealed record ProgramMessage(
     /// <summary>Bytes of the longest message.</summary>
     public const int Longest = 1 << 16;
 
-    /// <exception cref="JsonException">This is no message.</exception>
+    /// <exception cref="JsonException">The bytes are not a message.</exception>
     public static ProgramMessage Parse(ReadOnlySpan<byte> json) =>
         JsonSerializer.Deserialize<ProgramMessage>(json, JsonSerializerOptions.Web) ?? throw new JsonException();
 }
 
-/// <summary>Speaks with the program that works in a folder. Thread-safe.</summary>
+/// <summary>Communicates with the program that works in a folder. Thread-safe.</summary>
 internal sealed class ProgramLine : IDisposable
 {
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(20);
@@ -58,7 +58,7 @@ internal sealed class ProgramLine : IDisposable
             _ = ReadFilesAsync();
     }
 
-    /// <summary>The program's last words about the current task; null if there are none.</summary>
+    /// <summary>The program's last message about the current task; null if there are none.</summary>
     public ProgramMessage? Progress
     {
         get
@@ -144,7 +144,7 @@ internal sealed class ProgramLine : IDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // The line is closed.
+            // The connection is closed.
         }
     }
 
@@ -168,7 +168,7 @@ internal sealed class ProgramLine : IDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // The program ended, or the line is closed.
+            // The program ended, or the connection is closed.
         }
         program.Dispose();
         Interlocked.Decrement(ref _connections);

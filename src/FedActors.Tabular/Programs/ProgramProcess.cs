@@ -65,7 +65,7 @@ internal sealed class ProgramProcess
 
     /// <param name="command">The program's full path or its name among its own files, then its arguments.</param>
     /// <param name="folder">The trainer's folder.</param>
-    /// <param name="gpus">The program's from now on; null if it uses none.</param>
+    /// <param name="gpus">The GPUs that the program now owns; null if it uses none.</param>
     public static ProgramProcess Start(
         TrainerProgram program, IReadOnlyList<string> command, string folder, GpuLock? gpus)
     {

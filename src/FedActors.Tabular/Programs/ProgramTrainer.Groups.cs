@@ -13,7 +13,7 @@ public sealed partial class ProgramTrainer : ITrainsGroups
 {
     private const string Groups = "groups";
 
-    // Of a trainer for one group: the log that stays if the group fails.
+    // Only set in a trainer for one group: the log that is kept if the group fails.
     private string? KeptLog { get; init; }
 
     private Task _group = Task.CompletedTask;                                   // the training of the current group

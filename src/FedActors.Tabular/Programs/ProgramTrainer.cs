@@ -4,7 +4,7 @@
 //            the task goes on, whether the node crashed or the hub repeats the round.
 //  Faults:   a program that ends early, hangs or returns nonsense is ended with all of its children. The task gets a second
 //            program. If this one fails too, TrainAsync throws. Only the hospital's log tells why.
-//  Line:     docs/trainers.md
+//  Protocol: docs/trainers.md
 
 using System.Runtime.InteropServices;
 using FedActors.Core.Evaluation;
@@ -63,7 +63,7 @@ public sealed partial class ProgramTrainer : ITrainer
                 + "ledger, other patients. On Linux, install bubblewrap and allow user namespaces."]
         : [];
 
-    /// <summary>Hears of a task that has failed for good. The federation only sees an update of zeros.</summary>
+    /// <summary>Called when a task has finally failed. The federation only sees an update of zeros.</summary>
     public Action<FaultException>? Failed { get; init; }
 
     /// <summary>Ends the program until there is a task again.</summary>
@@ -191,7 +191,7 @@ public sealed partial class ProgramTrainer : ITrainer
             : null;
     }
 
-    // Does a task, unless it is done already, and reads what the program made of it.
+    // Does a task, unless it is done already, and reads the program's result.
     private async Task<T> RunAsync<T>(TrainingTask task, PatientTask? only, Func<TaskFiles, T> read, CancellationToken stop)
     {
         _idle.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);

@@ -61,7 +61,7 @@ internal sealed record TaskFiles(string Root, string Id)
         File.Move(PathOf(Weights + ".part"), PathOf(Weights), overwrite: true);
     }
 
-    /// <summary>Reads what the program made of a model.</summary>
+    /// <summary>Reads the program's trained model.</summary>
     /// <param name="patients">Says how many patients there are to train on. The program may not claim more.</param>
     /// <param name="update">Overwritten with result - model. No copy of either is made.</param>
     /// <exception cref="FormatException">The result does not fit the model, or is not finite.</exception>

@@ -88,7 +88,7 @@ internal struct LongSum
 
     public void Add(double value)
     {
-        // What the rounded sum leaves out. Source: Knuth, The Art of Computer Programming, volume 2, 4.2.2, theorem B.
+        // Keep the rounding error of the sum. Source: Knuth, The Art of Computer Programming, volume 2, 4.2.2, theorem B.
         var sum = High + value;
         var part = sum - High;
         Low += High - (sum - part) + (value - part);

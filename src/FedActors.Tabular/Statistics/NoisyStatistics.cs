@@ -2,7 +2,7 @@
 //      Each record adds 1 to one cell of each question. So a patient's numbers have a length of at most sqrt(questions) if the
 //      patient has one record. Those of a patient with more records are shortened to this length. The hospitals share
 //      the noise, as in training: PrivateTraining.md. Means and quantiles follow from the noisy counts.
-//  Groups:   of a number: 20 equal parts between the minimum and the maximum that the job gives. Of a category: its values.
+//  Groups:   a number has 20 equal parts between the minimum and the maximum that the job gives. A category has one group for each value.
 //  Error:    a mean is off by up to half a group, and by the noise. Sums include negative counts, so that the noise has
 //            the mean 0. Only what readers see is at least 0.
 
@@ -76,7 +76,7 @@ internal static class NoisyStatistics
             var (axis, sides) = (question.Axes[^1], question.Axes.Length == 1 ? 1 : question.Axes[0].Groups);
             ImmutableArray<long>[] by = [.. Enumerable.Range(0, sides).Select(side => counts.Slice(side * axis.Groups, axis.Groups))];
             ImmutableArray<long> all = [.. Enumerable.Range(0, axis.Groups).Select(group => by.Sum(side => side[group]))];
-            // Every question counts every record. The first one speaks for all.
+            // Every question counts every record, so the first question is enough.
             if (columns.Count == 0)
                 (records, positives) = (Math.Max(0, all.Sum()), sides > 1 ? Math.Max(0, by[1].Sum()) : 0);
             columns.Add(Describe(axis, all, sides > 1 ? [.. by[..2].Select(Shown)] : []));

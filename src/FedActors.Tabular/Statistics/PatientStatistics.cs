@@ -74,7 +74,7 @@ public sealed record SurvivalCurve(
     }
 }
 
-/// <summary>What a statistics job tells of the patients of all hospitals.</summary>
+/// <summary>A statistics job's description of the patients of all hospitals.</summary>
 /// <param name="Positives">Records whose target is 1; null without such a target.</param>
 public sealed record PatientStatistics(
     int Hospitals, long Patients, long Records, long? Positives, ImmutableArray<ColumnDescription> Columns,
@@ -104,7 +104,7 @@ public sealed record PatientStatistics(
         var target = TargetAxis(preparation.Target, summaries);
         var questions = ImmutableArray.CreateBuilder<Question>();
         questions.Add(new PatientsQuestion(new Preparation([], new TargetPlan()), AlsoTests: true));
-        // Of the patients above, those with a target.
+        // Counts how many of those patients have a target.
         questions.Add(new PatientsQuestion(preparation));
         foreach (var question in PreparationStatistics.ColumnsOf(preparation))
             questions.Add(question);
@@ -186,7 +186,7 @@ public sealed record PatientStatistics(
         return Of(plan, [.. result["parameters"]!.AsArray().Select(sum => sum!.GetValue<double>())]);
     }
 
-    /// <summary>The same without numbers that tell of a few patients. A hidden count is -1. A hidden share, mean or quantile
+    /// <summary>The same without numbers that describe only a few patients. A hidden count is -1. A hidden share, mean or quantile
     /// is NaN. The survival curve ends where too few are left.</summary>
     /// <param name="minimum">The smallest count that people may see, except 0.</param>
     public PatientStatistics WithoutSmallCounts(int minimum)
@@ -202,7 +202,7 @@ public sealed record PatientStatistics(
         ColumnDescription Shown(ColumnDescription column)
         {
             var isHidden = IsSmall(column.Known) || column.IsBinary && IsPartSmall(column.Mean * column.Known, column.Known);
-            // With the number of all, one of two groups tells the other.
+            // The total and one of two groups would reveal the other group.
             var areGroupsHidden = isHidden || column.MediansByTarget.Zip(column.KnownByTarget).Any(group =>
                 IsSmall(group.Second) || column.IsBinary && IsPartSmall(group.First * group.Second, group.Second));
             var hidden = SmallOf([.. column.Words.Select(word => word.Records)], minimum);

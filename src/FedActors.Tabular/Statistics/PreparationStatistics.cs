@@ -71,7 +71,7 @@ public static class PreparationStatistics
             .OfType<InputPlan>().ToImmutableArray();
         if (inputs.IsEmpty && preparation.Inputs.Count(input => summaries[input.Column].Known == 0) > preparation.Inputs.Length / 2)
             throw new FaultException(new Fault(FaultNumber.ConstantColumn, "Most columns have no value in the rows that have a target.", "job.inputs",
-                "If the values of a patient stand in several rows, let the query make one row of them: SELECT id AS patient, max(age) AS age, "
+                "If the values of a patient are in several rows, let the query make one row of them: SELECT id AS patient, max(age) AS age, "
                     + "max(died) AS died FROM ... GROUP BY id."));
         if (inputs.IsEmpty)
             throw new FaultException(new Fault(FaultNumber.ConstantColumn, "No column can be an input of the model.",
@@ -181,7 +181,7 @@ public static class PreparationStatistics
         if (words.IsEmpty)
             return LeftOut($"has no value that {WordSums.SmallestGroup} patients of one hospital and {EnoughPatients} in all "
                 + "share, as in a column of names",
-                $" If these are no names, list them: inputs {{ \"*\" {{}}, \"{input.Column}\" {{ values = [...] }} }}.");
+                $" If these are not names, list them: inputs {{ \"*\" {{}}, \"{input.Column}\" {{ values = [...] }} }}.");
         if (words.Length == 1 && others < EnoughPatients)
             return LeftOut("has the same value for nearly all patients");
         return input with

@@ -45,7 +45,7 @@ public abstract record Question
             questions.Sum(question => question.Length), privacy);
 
     /// <summary>The questions of a statistics job.</summary>
-    /// <exception cref="JsonException">A line is no question.</exception>
+    /// <exception cref="JsonException">A line is not a question.</exception>
     public static ImmutableArray<Question> In(ModelPlan plan) =>
         [.. plan.Meaning.Select(line => JsonSerializer.Deserialize<Question>(line, Json)!)];
 

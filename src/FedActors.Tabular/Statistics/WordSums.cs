@@ -1,7 +1,7 @@
 //  Finding words in a secure sum
 //      Hospitals use words that nobody listed before. Each hospital adds its frequent words to a table of cells, and the sum
 //      of the tables reveals the words of all hospitals, but not which hospital has which word.
-//  Method:   an invertible Bloom lookup table. A word stands in one cell of each of four parts. A cell that holds a single
+//  Method:   an invertible Bloom lookup table. A word is stored in one cell of each of four parts. A cell that holds a single
 //            word shows it. Taking this word out of its other cells leaves more cells with a single word.
 //  Source:   Goodrich, Mitzenmacher, "Invertible Bloom lookup tables", Allerton 2011.
 //  Size:     192 cells hold about 150 different words.
@@ -19,7 +19,7 @@ internal static class WordSums
     /// <summary>A word that fewer patients of a hospital have never leaves the hospital.</summary>
     public const int SmallestGroup = 5;
 
-    /// <summary>Most words that a hospital adds.</summary>
+    /// <summary>The largest number of words that a hospital adds.</summary>
     public const int MostWords = 64;
 
     private const int Parts = 4;

@@ -130,8 +130,7 @@ public static partial class ColumnChecks
             ? $"'{one}' and '{other}' are different values. To make them one, write: lower({Sql.Name(column)}) AS {Sql.Name(column)}."
             : null;
 
-    /// <summary>What to do about words that are numbers with something else, such as 45 y, 92% or 120/80. Null if the words are no
-    /// numbers.</summary>
+    /// <summary>What to do about words that are numbers with something else, such as 45 y, 92% or 120/80. Null if the words are not numbers.</summary>
     public static string? UnitAdvice(Column column)
     {
         var name = Sql.Name(column.Name);
@@ -188,7 +187,7 @@ public static partial class ColumnChecks
             : null;
     }
 
-    /// <summary>Which columns of numbers have values that are no numbers, one sentence each.</summary>
+    /// <summary>Which columns of numbers have values that are not numbers, one sentence each.</summary>
     public static IEnumerable<string> WordsAmongNumbers(Preparation preparation, Records records)
     {
         foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number))
@@ -318,7 +317,7 @@ public static partial class ColumnChecks
             && (known[0] == 0 && missing[1] == 0 || known[1] == 0 && missing[0] == 0);
     }
 
-    // Whether each word stands with one label only. With many words, chance alone can do that.
+    // Whether each word occurs with one label only. With many words, chance alone can do that.
     private static bool WordsTellTarget(Column column, Column labels, int[] rows)
     {
         var (labelOf, count) = (new Dictionary<int, double>(), new int[2]);

@@ -61,7 +61,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 ? "It differs for every row, so it looks like a number of a person."
             : !column.IsText ? ""
             : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList() is { Count: > 0 } others
-                ? $"Some values are no numbers, such as {string.Join(", ", others.Select(Short))}. They count as missing."
+                ? $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. They count as missing."
                 : "The numbers have commas. The range shows how they are read.";
         var share = numbers.Average();
         return new ColumnProfile(

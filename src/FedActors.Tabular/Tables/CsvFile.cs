@@ -3,7 +3,7 @@
 //  Letters:    plain letters are the same in UTF-8 and in Latin-1. All others need the name of the encoding.
 //  Line ends:  a name of a column can contain a line end of another kind than the lines.
 //  Header:     spreadsheets write titles and groups of columns above it. R leaves out the name of the first column.
-//  Last line:  a total or a remark is no patient.
+//  Last line:  a total or a remark is not a patient.
 
 using System.Collections.Immutable;
 using System.IO.Compression;
@@ -23,7 +23,7 @@ internal sealed partial class CsvFile(string path)
 
     private const int PartBytes = 1 << 16;
 
-    // Stands for bytes that are no UTF-8.
+    // Stands for bytes that are not UTF-8.
     private const char Strange = '\uFFFD';
 
     // With fewer lines, nothing about the last one is unusual.
@@ -39,7 +39,7 @@ internal sealed partial class CsvFile(string path)
     [GeneratedRegex(@"\p{L}+|\d+")]
     private static partial Regex Runs();
 
-    /// <summary>A line near the end that is no patient.</summary>
+    /// <summary>A line near the end that is not a patient.</summary>
     /// <param name="Cells">Without quotes.</param>
     /// <param name="Columns">How many cells the other lines have.</param>
     /// <param name="FirstColumn">The name in the header.</param>
@@ -170,7 +170,7 @@ internal sealed partial class CsvFile(string path)
         return false;
     }
 
-    // Most files are such, and this is much faster than reading letters.
+    // Most files are pure ASCII, and this check is much faster than decoding them.
     private static bool HasOnlyAscii(string path)
     {
         using var file = Unpack(path);

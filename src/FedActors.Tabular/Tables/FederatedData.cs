@@ -43,7 +43,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
         }).ToArray();
         var (nobodys, others) = Prepare(cohort.OfNoHospital, "");
         var training = hospitals.Where(one => one.Train.Rows > 0).ToImmutableArray();
-        // Those that train come first, so that the tests of each of them are easy to find.
+        // Hospitals that train come first, so that their test rows are easy to find.
         HospitalData[] sorted = [.. training, .. hospitals.Where(one => one.Train.Rows == 0)];
         PatientTable[] tests = [.. sorted.Select(one => one.Test).Append(nobodys).Where(test => test.Rows > 0)];
         if (training.IsEmpty || tests.Length == 0)

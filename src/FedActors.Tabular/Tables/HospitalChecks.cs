@@ -1,4 +1,4 @@
-//  Whose rows are whose, and who writes what
+//  Hidden patient ids, and columns that differ between hospitals
 //      A table can name patients and hospitals in columns that the job does not know as such, and each hospital can write the same
 //      fact in its own way.
 //  Patients:   rows with the same value of a column agree in most other columns.
@@ -8,10 +8,10 @@ using System.Text.RegularExpressions;
 
 namespace FedActors.Tabular.Tables;
 
-/// <summary>Finds columns that tell patients, and columns that each hospital fills in its own way.</summary>
+/// <summary>Finds columns that identify patients, and columns that each hospital fills in its own way.</summary>
 public static partial class HospitalChecks
 {
-    // So many rows decide, so that a large table costs no more than a small one.
+    // Only this many rows are checked, so that a large table costs no more than a small one.
     private const int Sample = 5000;
 
     // With fewer rows, chance can decide.

@@ -58,7 +58,7 @@ internal static partial class QueryFiles
             SET enable_external_access = false; SET lock_configuration = true
             """);
         // One SELECT runs as it stands, so that errors name its lines. query() refuses everything else.
-        // Text that is no SQL does nothing, so it can run too.
+        // Text that is not SQL does nothing, so it can run too.
         if (Run(connection, $"""
             SELECT coalesce(tree->>'$.error_type', json_array_length(tree, '$.statements')::VARCHAR)
             FROM (SELECT json_serialize_sql({Sql.Text(query)}) AS tree)
@@ -191,7 +191,7 @@ internal static partial class QueryFiles
             // Without a header, the first line is a patient.
             var column = source.MayQuote ? Sql.Name(line.FirstColumn) : "COLUMN";
             throw new FaultException(new Fault(FaultNumber.QueryFailed,
-                isShort ? $"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, so it is no whole patient."
+                isShort ? $"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, so it is not a whole patient."
                     : line.Subtotal.Length > 0 ? $"{name} has lines with subtotals among the patients."
                     : $"The last line of {name} looks like a total or a remark, not like a patient.",
                 source.Where,

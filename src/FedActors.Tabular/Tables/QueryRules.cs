@@ -23,7 +23,7 @@ internal static class QueryRules
         using var command = connection.CreateCommand();
         command.CommandText = $"SELECT json_serialize_sql({Sql.Text(source.Query)})";
         using var parsed = JsonDocument.Parse((string)command.ExecuteScalar()!);
-        // A query that is no SQL fails later, with the database's own message.
+        // A query that is not SQL fails later, with the database's own message.
         var found = !parsed.RootElement.GetProperty("error").GetBoolean()
             ? new Search(AggregatesOf(connection), NamesOfPatients(parsed.RootElement)).In(parsed.RootElement, false)
             : source.Database == PatientSource.Files ? null : "something that this program cannot check";

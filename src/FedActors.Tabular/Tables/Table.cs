@@ -144,7 +144,7 @@ public sealed partial class Column
 
     /// <summary>
     /// The number that a word spells, with a decimal point or a decimal comma; else NaN. A comma before exactly three
-    /// digits may separate thousands, so such a word alone is no number. Its column can tell.
+    /// digits may separate thousands, so such a word alone is not a number. The rest of its column decides.
     /// </summary>
     public static double NumberOf(string word)
     {

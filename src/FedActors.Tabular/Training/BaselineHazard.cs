@@ -30,7 +30,7 @@ public static class BaselineHazard
 {
     private const int MostIntervals = 100;
 
-    /// <param name="parameters">Of the trained model.</param>
+    /// <param name="parameters">The trained model's parameters.</param>
     /// <param name="hospitals">Each hospital's training patients. At least one patient.</param>
     /// <returns>The horizon is a round number near the median time.</returns>
     public static Baseline Of(IModel model, ReadOnlySpan<double> parameters, IReadOnlyList<PatientTable> hospitals)
@@ -62,7 +62,7 @@ public static class BaselineHazard
                 events[at] += patients.Labels[row];
             }
         }
-        // Whoever leaves in a later interval spent all of this one.
+        // A patient who leaves in a later interval was at risk during all of this one.
         var rest = later[count];
         for (var at = count - 1; at >= 0; rest += later[at], at--)
             spent[at] += rest * step;

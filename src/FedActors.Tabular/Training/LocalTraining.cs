@@ -2,8 +2,7 @@
 //      fedavg:  E steps w -= rate * (gradient of the mean log loss of the batch + (l2 / N) w, bias free); update = w -
 //               w0.
 //      fedprox: the gradient has mu (w - w0) beside it.   scaffold: it has c - c_i beside it (Scaffold.cs).
-//      newton:  update = gradient, then packed Hessian, of the mean log loss over all its patients; l2 is the hub's to
-//               add.
+//      newton:  update = gradient, then packed Hessian, of the mean log loss over all its patients; the hub adds l2.
 //  Source:   McMahan et al., AISTATS 2017 (FedAvg); Li et al., MLSys 2020, section 3 (FedProx). The penalty is (l2 /
 //            2N)|w|² beside a mean over a batch, N all training
 //            patients of the federation, so that its sum over the federation is the (l2/2)|w|² of the pooled objective.
@@ -26,12 +25,12 @@ public abstract record LocalOutcome
     public sealed record Trained(double Loss) : LocalOutcome;
 
     /// <summary>The loss, a gradient or a weight was not finite. The update holds zeros.</summary>
-    /// <param name="Loss">Of the incoming model, as in <see cref="Trained"/>. It may be finite.</param>
+    /// <param name="Loss">The loss of the incoming model, as in <see cref="Trained"/>. It may be finite.</param>
     public sealed record Diverged(double Loss) : LocalOutcome;
 }
 
 /// <summary>How <see cref="LocalTraining.RunToLastFinite"/> ended.</summary>
-/// <param name="Loss">Of the incoming model; infinite if it is not a finite number.</param>
+/// <param name="Loss">The loss of the incoming model; infinite if it is not a finite number.</param>
 /// <param name="HasFailed">Whether fewer local steps than planned are in the update.</param>
 /// <param name="Cause">The exception that stopped the training; null if numbers were not finite.</param>
 public readonly record struct LastFinite(double Loss, bool HasFailed, Exception? Cause);

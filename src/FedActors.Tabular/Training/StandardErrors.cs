@@ -23,7 +23,7 @@ public static class StandardErrors
 {
     /// <summary>The standard error of each parameter, in the units of the model's inputs; null if the inputs depend on each
     /// other.</summary>
-    /// <param name="parameters">Of the trained model.</param>
+    /// <param name="parameters">The trained model's parameters.</param>
     /// <param name="hospitals">Each hospital's training patients.</param>
     /// <param name="l2">Weight of the penalty, at least 0.</param>
     public static double[]? Of(
