@@ -14,8 +14,8 @@ using FedActors.Core.SecureAggregation;
 namespace FedActors.Actors;
 
 /// <summary>
-/// Runs one job, round after round, and journals its roster and its committed rounds. Parent: JobScheduler at a hub, none in
-/// a simulation. Children: one RoundSupervisor at a time. Persistence id: <c>coordinator-{job}</c> at a hub,
+/// Runs one job, round after round, and journals its roster and its committed rounds. Parent: JobScheduler at a hub,
+/// none in a simulation. Children: one RoundSupervisor at a time. Persistence id: <c>coordinator-{job}</c> at a hub,
 /// <c>coordinator</c> in a simulation.
 /// </summary>
 public sealed class Coordinator : JournalingActor<FederationEvent>

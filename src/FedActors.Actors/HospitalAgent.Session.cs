@@ -107,7 +107,8 @@ public sealed partial class HospitalAgent
             return Leave(message, AbortCode.PlanMismatch);
         _masking?.Dispose();
         _masking = new HospitalMasking(
-            _site.Hospital, security.Key, security.Roster, security.Policy, security.Random, _ledger, security.Agreements);
+            _site.Hospital, security.Key, security.Roster, security.Policy, security.Random,
+            _ledger, security.Agreements);
         _session = message.Session;
         return true;
     }

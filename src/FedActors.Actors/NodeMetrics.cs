@@ -22,20 +22,25 @@ public static class NodeMetrics
         "fedactors.rounds", null, "Attempts at a round that ended: committed, or failed without a sum.");
 
     private static readonly Counter<long> Traffic = Meter.CreateCounter<long>(
-        "fedactors.round.traffic", "By", "Models to hospitals (down) and updates from hospitals (up) in committed rounds.");
+        "fedactors.round.traffic", "By",
+        "Models to hospitals (down) and updates from hospitals (up) in committed rounds.");
 
     private static readonly Histogram<double> PhaseDuration = Meter.CreateHistogram(
         "fedactors.round.phase.duration", "s", "How long each phase of a round took.", null,
-        new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.1, 0.5, 1, 5, 10, 30, 60, 300, 1800, 7200, 86400] });
+        new InstrumentAdvice<double>
+        {
+            HistogramBucketBoundaries = [0.1, 0.5, 1, 5, 10, 30, 60, 300, 1800, 7200, 86400],
+        });
 
     // How many rounds are in each phase. A round can still be closing while the next one begins.
     private static readonly int[] Open = new int[Enum.GetValues<RoundPhase>().Length];
 
     // A hospital has no rounds of its own, so it does not show this gauge.
-    static NodeMetrics() => Meter.CreateObservableGauge("fedactors.round.phase", () => Array.TrueForAll(Open, count => count == 0)
-        ? []
-        : Phases.Select(phase => new Measurement<int>(Open[(int)phase], Label("phase", phase))),
-        null, "1 for the phase of the open round, 0 for the others.");
+    static NodeMetrics() =>
+        Meter.CreateObservableGauge("fedactors.round.phase", () => Array.TrueForAll(Open, count => count == 0)
+            ? []
+            : Phases.Select(phase => new Measurement<int>(Open[(int)phase], Label("phase", phase))),
+            null, "1 for the phase of the open round, 0 for the others.");
 
     /// <summary>A round was committed.</summary>
     public static void Count(RoundRecord committed)
@@ -60,7 +65,8 @@ public static class NodeMetrics
             PhaseDuration.Record(duration.TotalSeconds, Label("phase", ended));
     }
 
-    private static KeyValuePair<string, object?> Label(string name, RoundPhase phase) => Label(name, EnumText.Of(phase));
+    private static KeyValuePair<string, object?> Label(string name, RoundPhase phase) =>
+        Label(name, EnumText.Of(phase));
 
     private static KeyValuePair<string, object?> Label(string name, string value) => new(name, value);
 }

@@ -33,7 +33,8 @@ public sealed class TrainingWorker : ReceiveActor
     public abstract record Result(RoundId Id) : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// The encoded update, which the agent now owns. Once the trainer has read patients, this is the only answer. So a problem with their values shows only in the masked sum.
+    /// The encoded update, which the agent now owns. Once the trainer has read patients, this is the only answer. So a
+    /// problem with their values shows only in the masked sum.
     /// </summary>
     public sealed record Trained(RoundId Id, byte[] Update) : Result(Id);
 
@@ -216,7 +217,8 @@ public sealed class TrainingWorker : ReceiveActor
     {
         // The fault itself can quote a value of a patient.
         if (cause is FaultException known)
-            _log.Error("{Number}: the training of {Hospital} for {Round} failed", known.Faults[0].Code, _site.Hospital, id);
+            _log.Error("{Number}: the training of {Hospital} for {Round} failed",
+                known.Faults[0].Code, _site.Hospital, id);
         else if (cause is not null)
             _log.Error("{Number}: an exception ended the training of {Hospital} for {Round}: {Place}",
                 FaultNumber.Unexpected.Code(), _site.Hospital, id, Unforeseen.PlaceOf(cause));

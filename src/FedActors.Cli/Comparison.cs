@@ -99,7 +99,8 @@ internal static class Comparison
         foreach (var reason in summary.NotCompared())
             yield return reason;
         var main = ComparisonColumns.MetricsOf(summary.Federated.Outcome)[0];
-        if (FigureText.Between(summary.Federated.MainInterval, value => FigureText.Of(main, value)) is { Length: > 0 } between)
+        if (FigureText.Between(summary.Federated.MainInterval, value => FigureText.Of(main, value))
+            is { Length: > 0 } between)
             yield return $"95 % interval of the federated model's {MetricInfo.Of(main).Name}: {between}.";
         if (summary.Federated.Outcome == OutcomeKind.Binary)
             yield return "AUROC: 1 means that every positive case ranks above every negative case; 0.5 means chance. "

@@ -41,7 +41,8 @@ internal static class DataCommands
             var names = parsed.GetValue(files) ?? [];
             var source = SourceOf(names, parsed.GetValue(query));
             var (table, others) = PatientQuery.ReadAny(source, stop: cancel);
-            var marks = table.Columns.SelectMany(column => column.Words).Where(ColumnChecks.IsMissingMark).Distinct().ToList();
+            var marks = table.Columns.SelectMany(column => column.Words).Where(ColumnChecks.IsMissingMark)
+                .Distinct().ToList();
             if (marks.Count > 0 && names.Length > 0 && names.All(PatientQuery.IsCsv))
             {
                 source = source with { Query = $"SELECT * FROM {Csv(names.Select(Path.GetFullPath), marks)}" };
@@ -53,7 +54,9 @@ internal static class DataCommands
                 .Select(column =>
                 {
                     var profile = ColumnProfile.Of(column, table.Rows, others.GetValueOrDefault(column.Name));
-                    return ColumnChecks.PointsAdvice(column, table) is { } advice ? profile with { Remark = advice } : profile;
+                    return ColumnChecks.PointsAdvice(column, table) is { } advice
+                        ? profile with { Remark = advice }
+                        : profile;
                 }).ToList();
             if (parsed.GetValue(json))
                 terminal.OutputText.WriteLine(JsonSerializer.Serialize(
@@ -70,7 +73,8 @@ internal static class DataCommands
     private static void Print(IAnsiConsole console, int rows, List<ColumnProfile> profiles)
     {
         console.WriteLine($"{rows:#,0} rows, {profiles.Count:#,0} columns");
-        var grid = new Spectre.Console.Table().Border(TableBorder.Simple).AddColumns("Column", "Holds", "Missing", "Values", "Remark");
+        var grid = new Spectre.Console.Table().Border(TableBorder.Simple)
+            .AddColumns("Column", "Holds", "Missing", "Values", "Remark");
         foreach (var profile in profiles)
             grid.AddRow(new Text[]
             {
@@ -82,8 +86,8 @@ internal static class DataCommands
     }
 
     private static void Write(
-        Terminal terminal, string path, string[] files, List<string> marks, PatientSource source, Tabular.Tables.Table table,
-        List<ColumnProfile> profiles)
+        Terminal terminal, string path, string[] files, List<string> marks, PatientSource source,
+        Tabular.Tables.Table table, List<ColumnProfile> profiles)
     {
         if (File.Exists(path))
             throw new FaultException(new Fault(FaultNumber.OutputUnwritable, "The file exists already.", path,
@@ -96,7 +100,9 @@ internal static class DataCommands
         var points = NamesWithPoints(source);
         var from = files.Length == 0 ? $"({source.Query})"
             : isCsv && (hasFileNames || marks.Count > 0 || points.Count > 0) ? Csv(relative, marks,
-                [.. points.Count == 0 ? (string[])[] : [$"types = {{{string.Join(", ", points.Select(one => $"{Sql.Text(one)}: 'VARCHAR'"))}}}"],
+                [.. points.Count == 0
+                    ? (string[])[]
+                    : [$"types = {{{string.Join(", ", points.Select(one => $"{Sql.Text(one)}: 'VARCHAR'"))}}}"],
                     .. hasFileNames ? (string[])["filename = true"] : []])
             : files.Length == 1 ? Sql.Text(relative[0])
             : Csv(relative, marks);
@@ -104,10 +110,13 @@ internal static class DataCommands
         {
             Query = $"SELECT filename FROM {Csv(files.Select(Path.GetFullPath), marks, "filename = true")}",
         }).Table.Columns[0];
-        var name = new string([.. Path.GetFileNameWithoutExtension(path).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')]);
-        var (job, predicts) = JobDraft.Of(HospitalId.IsValid(name) ? name : "job", from, table, profiles, fileNames, isCsv ? [] : points) ?? throw new FaultException(
-            new Fault(FaultNumber.OneClassOnly, "No column has exactly two values, so none can be the target of a first job.",
-                path, "Write a condition in a query: --query \"SELECT *, stage > 2 AS late FROM 'FILE'\"."));
+        var name = new string(
+            [.. Path.GetFileNameWithoutExtension(path).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')]);
+        var (job, predicts) = JobDraft.Of(HospitalId.IsValid(name) ? name : "job", from, table, profiles, fileNames,
+            isCsv ? [] : points) ?? throw new FaultException(
+                new Fault(FaultNumber.OneClassOnly,
+                    "No column has exactly two values, so none can be the target of a first job.",
+                    path, "Write a condition in a query: --query \"SELECT *, stage > 2 AS late FROM 'FILE'\"."));
         try
         {
             File.WriteAllText(path, job);
@@ -117,7 +126,8 @@ internal static class DataCommands
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
                 $"The job cannot be written: {e.Message.TrimEnd('.')}.", path, "Give a file in another folder."));
         }
-        terminal.ProgressText.WriteLine($"{path} is written. Its model predicts {predicts}. If this is right, run: fedactors simulate {path}"
+        terminal.ProgressText.WriteLine(
+            $"{path} is written. Its model predicts {predicts}. If this is right, run: fedactors simulate {path}"
             // The files of a query are named from the current folder.
             + (files.Length > 0 || folder == Environment.CurrentDirectory ? "" : " --data ."));
     }
@@ -151,8 +161,8 @@ internal static class DataCommands
         };
         var command = new CommandWithExample(
             "predict",
-            "Applies a trained model to new patients. Repeats their table with one more column, prediction: the probability, "
-                + "the number, the class, or the risk until the model's horizon.",
+            "Applies a trained model to new patients. Repeats their table with one more column, prediction: "
+            + "the probability, the number, the class, or the risk until the model's horizon.",
             "fedactors predict out/breast-tumour --data new.csv --out answers.csv") { result, data, query, output };
         command.SetAction(async (parsed, cancel) =>
         {
@@ -161,11 +171,13 @@ internal static class DataCommands
             var table = Read(SourceOf(files, parsed.GetValue(query)));
             // A column with F alone looks like false, and one with 1 alone like a number.
             string[] words = [.. preparation.Inputs.Where(input => input.Kind == ColumnKind.Category)
-                .Select(input => table.Find(input.Column)).OfType<Column>().Where(column => !column.IsText).Select(column => column.Name)];
+                .Select(input => table.Find(input.Column)).OfType<Column>().Where(column => !column.IsText)
+                .Select(column => column.Name)];
             if (words.Length > 0 && files.Length > 0 && files.All(PatientQuery.IsCsv))
             {
                 var types = string.Join(", ", words.Select(name => $"{Sql.Text(name)}: 'VARCHAR'"));
-                table = Read(SourceOf([], $"SELECT * FROM {Csv(files.Select(Path.GetFullPath), [], $"types = {{{types}}}")}"));
+                table = Read(
+                    SourceOf([], $"SELECT * FROM {Csv(files.Select(Path.GetFullPath), [], $"types = {{{types}}}")}"));
             }
             var notes = new List<string>();
             table = model.Known(table);
@@ -179,11 +191,13 @@ internal static class DataCommands
                 terminal.ProgressText.WriteLine($"note: {note}");
             // As text, no value changes.
             var copy = !parsed.GetValue(json) && files.Length > 0 && files.All(PatientQuery.IsCsv)
-                ? Read(SourceOf([], $"SELECT * FROM {Csv(files.Select(Path.GetFullPath), [], "all_varchar = true", "header = true")}"))
+                ? Read(SourceOf([],
+                    $"SELECT * FROM {Csv(files.Select(Path.GetFullPath), [], "all_varchar = true", "header = true")}"))
                 : table;
             table = copy.Rows == table.Rows ? copy : table;
             if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(JsonSerializer.Serialize(new { Predictions = answers }, ResultJson.Indented));
+                terminal.OutputText.WriteLine(
+                    JsonSerializer.Serialize(new { Predictions = answers }, ResultJson.Indented));
             else if (parsed.GetValue(output) is not { } path)
                 WriteCsv(terminal.OutputText, table, answers);
             else
@@ -195,7 +209,8 @@ internal static class DataCommands
             return (int)ExitCode.Done;
 
             Tabular.Tables.Table Read(PatientSource source) => PatientQuery.ReadAny(source,
-                name => !preparation.Inputs.Any(input => string.Equals(input.Column, name, StringComparison.OrdinalIgnoreCase)),
+                name => !preparation.Inputs.Any(input =>
+                    string.Equals(input.Column, name, StringComparison.OrdinalIgnoreCase)),
                 cancel).Table;
         });
         return command;
@@ -203,7 +218,8 @@ internal static class DataCommands
 
     // Images lie in the folder of their table, or in the current one.
     private static ImmutableArray<string> FoldersOf(string[] files) =>
-        [.. files.Select(file => Path.GetDirectoryName(Path.GetFullPath(file))!).Append(Environment.CurrentDirectory).Distinct()];
+        [.. files.Select(file => Path.GetDirectoryName(Path.GetFullPath(file))!)
+            .Append(Environment.CurrentDirectory).Distinct()];
 
     // Write the name of the class. Without an answer, the cell stays empty.
     private static object?[] AnswersOf(TrainedModel model, double[] answers, int rows)
@@ -231,7 +247,8 @@ internal static class DataCommands
     private static void WriteCsv(TextWriter writer, Tabular.Tables.Table table, object?[] answers)
     {
         // The table can be the result of an earlier prediction.
-        var columns = table.Columns.RemoveAll(column => column.Name.Equals("prediction", StringComparison.OrdinalIgnoreCase));
+        var columns = table.Columns.RemoveAll(column =>
+            column.Name.Equals("prediction", StringComparison.OrdinalIgnoreCase));
         writer.WriteLine(string.Join(',', columns.Select(column => Field(column.Name)).Append("prediction")));
         for (var row = 0; row < table.Rows; row++)
             writer.WriteLine(string.Join(',', columns.Select(column => Field(column.Text(row) ?? ""))
@@ -246,7 +263,8 @@ internal static class DataCommands
     {
         List<string> names = [.. files.Select(Sql.Text)];
         return $"read_csv({(names.Count == 1 ? names[0] : $"[{string.Join(", ", names)}]")}"
-            + (marks.Count == 0 ? "" : $", nullstr = {Marks(marks)}") + string.Concat(options.Select(option => $", {option}")) + ")";
+            + (marks.Count == 0 ? "" : $", nullstr = {Marks(marks)}")
+            + string.Concat(options.Select(option => $", {option}")) + ")";
     }
 
     // Without the empty text, empty cells would make words of a column of numbers.

@@ -23,12 +23,15 @@ internal static partial class JobDraft
 
     private static readonly string[] Hospitals =
     [
-        "hospital", "krankenhaus", "spital", "hopital", "hôpital", "ziekenhuis", "site", "studysite", "center", "centre", "zentrum", "clinic",
-        "klinik", "institution", "institute", "inst", "hosp", "redcapdataaccessgroup", "dataaccessgroup", "region", "ward", "station",
+        "hospital", "krankenhaus", "spital", "hopital", "hôpital", "ziekenhuis", "site", "studysite", "center",
+        "centre", "zentrum", "clinic",
+        "klinik", "institution", "institute", "inst", "hosp", "redcapdataaccessgroup", "dataaccessgroup",
+        "region", "ward", "station",
     ];
 
     // If several columns could identify the patient, the first of these names wins.
-    private static readonly string[] Patients = ["patient", "patient_id", "patientid", "pid", "person_id", "subject_id", "subject", "mrn"];
+    private static readonly string[] Patients =
+        ["patient", "patient_id", "patientid", "pid", "person_id", "subject_id", "subject", "mrn"];
 
     [GeneratedRegex(@"[_ .-]|[_ .-]?(id|name|no|nr|num|number|nummer|code)$", RegexOptions.IgnoreCase)]
     private static partial Regex Ending();
@@ -52,40 +55,46 @@ internal static partial class JobDraft
     // The value that means yes. In a column of 1 and 2, it is 2.
     private static readonly string[] Yes =
     [
-        "yes", "y", "ja", "j", "oui", "si", "sí", "true", "positive", "positiv", "dead", "died", "deceased", "death", "verstorben",
-        "gestorben", "tot", "exitus", "décédé", "muerto", "2", "1",
+        "yes", "y", "ja", "j", "oui", "si", "sí", "true", "positive", "positiv", "dead", "died", "deceased",
+        "death", "verstorben", "gestorben", "tot", "exitus", "décédé", "muerto", "2", "1",
     ];
 
     // The value that means no. The other one then means yes.
     private static readonly string[] No =
-        ["no", "n", "nein", "non", "false", "negative", "negativ", "alive", "living", "lebend", "lebt", "vivant", "vivo", "0"];
+        ["no", "n", "nein", "non", "false", "negative", "negativ", "alive", "living", "lebend", "lebt",
+            "vivant", "vivo", "0"];
 
     /// <summary>Whether a column with this name identifies a patient or a hospital.</summary>
     public static bool IsName(string column) => HospitalChecks.IsPatientName(column) || IsHospital(column, null);
 
     private static bool IsHospital(string column, string? word) =>
-        Ending().Replace(column, "").ToLowerInvariant() is var name && (word is null ? Hospitals.Contains(name) : name == word);
+        Ending().Replace(column, "").ToLowerInvariant() is var name
+        && (word is null ? Hospitals.Contains(name) : name == word);
 
     /// <param name="name">The job's name.</param>
     /// <param name="from">The text after FROM in the query.</param>
-    /// <param name="fileNames">The name of each row's file, if the query also returns the column filename. Then each file is a hospital,
-    /// unless a column names the hospitals. Else null.</param>
+    /// <param name="fileNames">The name of each row's file, if the query also returns the column filename. Then each
+    /// file is a hospital, unless a column names the hospitals. Else null.</param>
     /// <param name="points">Columns of numbers of patients or hospitals that the query returns as 7.0.</param>
     /// <returns>The job file, and what its model predicts. Null if no column can be a target.</returns>
-    /// <exception cref="FaultException">FA-2005: a column looks like the target, but its values are unclear.</exception>
+    /// <exception cref="FaultException">FA-2005: a column looks like the target, but its values are
+    /// unclear.</exception>
     public static (string Job, string Predicts)? Of(
         string name, string from, Table table, IReadOnlyList<ColumnProfile> profiles, Column? fileNames,
         IReadOnlyList<string> points)
     {
         var values = profiles.ToDictionary(profile => profile, profile => ValuesOf(table, profile));
         var hospital = Hospitals.Select(word => profiles.FirstOrDefault(profile => IsHospital(profile.Name, word)
-            && profile.Kind is "category" or "whole number" or "yes or no" or "text" && values[profile].Count > 1)).FirstOrDefault(found => found is not null);
+            && profile.Kind is "category" or "whole number" or "yes or no" or "text" && values[profile].Count > 1))
+            .FirstOrDefault(found => found is not null);
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
-        var patient = Patients.Select(word => profiles.FirstOrDefault(profile => profile.Name.Equals(word, StringComparison.OrdinalIgnoreCase)))
+        var patient = Patients.Select(word =>
+            profiles.FirstOrDefault(profile => profile.Name.Equals(word, StringComparison.OrdinalIgnoreCase)))
                 .FirstOrDefault(found => found is not null && found != hospital)
             ?? profiles.FirstOrDefault(profile => profile != hospital && HospitalChecks.IsPatientName(profile.Name)
                 && values[profile].Count > table.Rows / MostVisits)
-            ?? profiles.FirstOrDefault(profile => profile != hospital && profile.Kind is "whole number" or "category" or "text"
+            ?? profiles.FirstOrDefault(profile =>
+                profile != hospital && profile.Kind is "whole number" or "category" or "text"
                 && HospitalChecks.TellsPatients(table.Find(profile.Name)!, table, rows) is not null);
         var free = profiles.Where(profile => profile != hospital && profile != patient
             && !profile.Name.Equals("held_out", StringComparison.OrdinalIgnoreCase)).ToList();
@@ -98,15 +107,20 @@ internal static partial class JobDraft
         if (target is null || PlaceIn(Targets, target) == Targets.Length)
         {
             var unclear = free.Find(profile => profile.Kind is "whole number" or "yes or no" or "category"
-                && (values[profile].Count is > 2 and <= MostClasses || values[profile].Count == 1 && profile.Missing > 0)
-                && (PlaceIn(Outcomes, profile) < Outcomes.Length || profile.Name.ToLowerInvariant() is "status" or "vital_status"));
+                && (values[profile].Count is > 2 and <= MostClasses
+                    || values[profile].Count == 1 && profile.Missing > 0)
+                && (PlaceIn(Outcomes, profile) < Outcomes.Length
+                    || profile.Name.ToLowerInvariant() is "status" or "vital_status"));
             if (unclear is not null)
                 throw new FaultException(new Fault(FaultNumber.ValueNotAllowed, values[unclear] is [var only]
                         ? $"'{unclear.Name}' looks like the target, but it has only the value {only}."
-                        : $"'{unclear.Name}' looks like the target, but it has {values[unclear].Count} values: {string.Join(", ", values[unclear].Order())}.",
-                    "data describe --write", $"Say in a query what is true and what is false: --query \"SELECT * EXCLUDE ({unclear.Name}), "
+                        : $"'{unclear.Name}' looks like the target, but it has {values[unclear].Count} values: "
+                            + $"{string.Join(", ", values[unclear].Order())}.",
+                    "data describe --write",
+                    $"Say in a query what is true and what is false: --query \"SELECT * EXCLUDE ({unclear.Name}), "
                         + (values[unclear].Count == 1 ? $"{unclear.Name} IS NOT NULL AS target"
-                            : $"CASE {unclear.Name} WHEN ... THEN true WHEN ... THEN false END AS target") + " FROM 'FILE'\"."));
+                            : $"CASE {unclear.Name} WHEN ... THEN true WHEN ... THEN false END AS target")
+                            + " FROM 'FILE'\"."));
         }
         if (target is null)
             return null;
@@ -121,7 +135,8 @@ internal static partial class JobDraft
                 name => Images.Contains(Path.GetExtension(name), StringComparer.OrdinalIgnoreCase)))
             : null;
         var excluded = free.Where(profile => profile != target && profile != time && profile != images
-            && (!profile.IsInput && ColumnChecks.NumberIn(table.Find(profile.Name)!) is null || profile.Remark.Contains("looks like", StringComparison.Ordinal)
+            && (!profile.IsInput && ColumnChecks.NumberIn(table.Find(profile.Name)!) is null
+                || profile.Remark.Contains("looks like", StringComparison.Ordinal)
                 || profile.Remark.Contains("single value", StringComparison.Ordinal)))
             .Concat(new[] { hospital, patient }.OfType<ColumnProfile>())
             // The query gives these names to other columns.
@@ -131,11 +146,13 @@ internal static partial class JobDraft
         var query = new StringBuilder("SELECT *");
         if (excluded.Count > 0)
             query.Append($" EXCLUDE ({string.Join(", ", excluded)})");
-        var changed = free.Where(profile => !excluded.Contains(Sql.Name(profile.Name)) && ValueOf(table, profile) != Sql.Name(profile.Name)
+        var changed = free.Where(profile =>
+            !excluded.Contains(Sql.Name(profile.Name)) && ValueOf(table, profile) != Sql.Name(profile.Name)
             && !(profile == target && IsTwofold(target)))
             .Select(profile => $"{ValueOf(table, profile)} AS {Sql.Name(profile.Name)}").ToList();
         var condition = !IsTwofold(target) || target.Kind == "yes or no" && !IsCensoring(target.Name) ? null
-            : values[target].Count > 2 ? $"{ValueOf(table, target)} IN ({string.Join(", ", values[target].Where(IsYes).Select(Sql.Text))})"
+            : values[target].Count > 2
+                ? $"{ValueOf(table, target)} IN ({string.Join(", ", values[target].Where(IsYes).Select(Sql.Text))})"
             : $"{ValueOf(table, target)} = {Positive(table.Find(target.Name)!, values[target])}";
         if (condition is not null)
             changed.Insert(0, $"{condition} AS {Sql.Name(target.Name)}");
@@ -143,16 +160,21 @@ internal static partial class JobDraft
             query.Append($" REPLACE ({string.Join(", ", changed)})");
         query.Append(",\n      ");
         string NameOf(ColumnProfile profile) =>
-            (profile == hospital ? InOneSpelling(table, profile) : Sql.Name(profile.Name)) + (points.Contains(profile.Name) ? "::BIGINT" : "");
-        var place = hospital is not null ? NameOf(hospital) : fileNames is not null ? "parse_filename(filename, true)" : null;
+            (profile == hospital ? InOneSpelling(table, profile) : Sql.Name(profile.Name))
+            + (points.Contains(profile.Name) ? "::BIGINT" : "");
+        var place = hospital is not null ? NameOf(hospital)
+            : fileNames is not null ? "parse_filename(filename, true)" : null;
         if (patient is not null)
-            query.Append(CountsAnew(table.Find(patient.Name)!, hospital is null ? fileNames : table.Find(hospital.Name), table.Rows)
+            query.Append(CountsAnew(table.Find(patient.Name)!,
+                hospital is null ? fileNames : table.Find(hospital.Name), table.Rows)
                 ? $"{place} || '-' || {NameOf(patient)} AS patient,   -- each hospital counts its own patients\n      "
                 : $"{NameOf(patient)} AS patient,\n      ");
         query.Append(place is not null ? $"{place} AS hospital"
-            : "'h' || (row_number() OVER () % 3 + 1) AS hospital   -- no column names one, so the rows are dealt to three");
+            : "'h' || (row_number() OVER () % 3 + 1) AS hospital   -- no column names one, "
+                + "so the rows are dealt to three");
         query.Append($"\n    FROM {from}");
-        var kind = images is not null ? "cnn" : time is not null ? "cox" : IsTwofold(target) ? "logistic-regression" : "softmax";
+        var kind = images is not null ? "cnn" : time is not null ? "cox"
+            : IsTwofold(target) ? "logistic-regression" : "softmax";
         var job = new StringBuilder($$"""
             # Written by 'fedactors data describe'. Check the target, and leave out what nobody knows before the outcome.
             job {
@@ -179,18 +201,22 @@ internal static partial class JobDraft
         job.Append(query.ToString().Contains("\"\"\"", StringComparison.Ordinal)
             ? $"  data.query = {Hocon(query.ToString())}\n}}\n"
             : $"  data.query = \"\"\"\n    {query}\n  \"\"\"\n}}\n");
-        return (job.ToString(), time is not null ? $"the time until {condition ?? Sql.Name(target.Name)}" : condition ?? Sql.Name(target.Name));
+        return (job.ToString(),
+            time is not null ? $"the time until {condition ?? Sql.Name(target.Name)}"
+                : condition ?? Sql.Name(target.Name));
 
         bool IsTwofold(ColumnProfile profile) => profile.IsInput
             && (values[profile].Count == 2 || profile.Kind == "category" && IsMixed(values[profile]));
 
-        bool IsClass(ColumnProfile profile) => profile.Kind == "category" && !IsTwofold(profile) && values[profile].Count is > 2 and <= MostClasses
+        bool IsClass(ColumnProfile profile) =>
+            profile.Kind == "category" && !IsTwofold(profile) && values[profile].Count is > 2 and <= MostClasses
             && PlaceIn(Targets, profile) < Array.IndexOf(Targets, "status");
     }
 
     // Whether words differ only in upper and lower case.
     private static bool HasSpellings(Table table, ColumnProfile profile) =>
-        profile.Kind == "category" && ColumnChecks.CaseAdvice(profile.Name, table.Find(profile.Name)!.Words) is not null;
+        profile.Kind == "category"
+        && ColumnChecks.CaseAdvice(profile.Name, table.Find(profile.Name)!.Words) is not null;
 
     private static string ValueOf(Table table, ColumnProfile profile) =>
         ColumnChecks.NumberIn(table.Find(profile.Name)!) ?? InOneSpelling(table, profile);
@@ -202,7 +228,8 @@ internal static partial class JobDraft
 
     // Whether the hospitals say yes and no in different languages.
     private static bool IsMixed(List<string> values) => values.Count > 2 && values.Exists(IsYes)
-        && values.Exists(value => !IsYes(value)) && values.TrueForAll(value => IsYes(value) || No.Contains(value, StringComparer.OrdinalIgnoreCase));
+        && values.Exists(value => !IsYes(value))
+        && values.TrueForAll(value => IsYes(value) || No.Contains(value, StringComparer.OrdinalIgnoreCase));
 
     // The different values of a column, the rarest first.
     private static List<string> ValuesOf(Table table, ColumnProfile profile)
@@ -217,7 +244,8 @@ internal static partial class JobDraft
     private static bool CountsAnew(Column ids, Column? hospitals, int rows)
     {
         var places = Enumerable.Range(0, hospitals is null ? 0 : rows).Where(row => !ids.IsMissing(row))
-            .Select(row => (Id: ids.Text(row)!, Hospital: hospitals!.Text(row))).Distinct().CountBy(one => one.Id).ToList();
+            .Select(row => (Id: ids.Text(row)!, Hospital: hospitals!.Text(row))).Distinct()
+            .CountBy(one => one.Id).ToList();
         return places.Count(one => one.Value > 1) > places.Count / 2;
     }
 
@@ -231,14 +259,16 @@ internal static partial class JobDraft
         return column.IsText ? Sql.Text(value) : value;
 
         string? Among(string[] words) =>
-            words.Select(word => values.Find(one => one.Equals(word, StringComparison.OrdinalIgnoreCase))).FirstOrDefault(one => one is not null);
+            words.Select(word => values.Find(one => one.Equals(word, StringComparison.OrdinalIgnoreCase)))
+                .FirstOrDefault(one => one is not null);
     }
 
     private static bool IsCensoring(string name) => name.StartsWith("cens", StringComparison.OrdinalIgnoreCase)
         || name.StartsWith("zens", StringComparison.OrdinalIgnoreCase);
 
     private static int PlaceIn(string[] words, ColumnProfile profile) =>
-        Array.FindIndex(words, word => profile.Name.Contains(word, StringComparison.OrdinalIgnoreCase)) is >= 0 and var at
+        Array.FindIndex(words, word => profile.Name.Contains(word, StringComparison.OrdinalIgnoreCase))
+            is >= 0 and var at
             ? at
             : words.Length;
 

@@ -312,7 +312,8 @@ internal static class LedgerCommands
         foreach (var grant in ledger.Grants)
         {
             var cost = !grant.Counts ? "given back"
-                : grant.Terms.Release is DpEvent.DeclaredGaussian ? $"{grant.Terms.Cost} ({DpEvent.DeclaredGaussian.Caveat})"
+                : grant.Terms.Release is DpEvent.DeclaredGaussian
+                    ? $"{grant.Terms.Cost} ({DpEvent.DeclaredGaussian.Caveat})"
                 : $"{grant.Terms.Cost}";
             var closed = grant.IsClosed ? ", closed" : "";
             Line("job", $"{grant.Job}: {cost}, {grant.Charged} of {grant.Terms.Releases} rounds charged{closed}, "

@@ -46,7 +46,8 @@ internal static class OperatorClient
     /// <exception cref="FaultException">The node cannot be reached, or it refused the weights.</exception>
     public static async Task SendWeightsAsync(Uri node, GlobalModel weights, CancellationToken cancel)
     {
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
+        using var http =
+            new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
         using var content = new ReadOnlyMemoryContent(weights.ParameterBytes());
         using var response = await ReachAsync(
             node, () => http.PutAsync(new Uri(node, $"weights/{weights.Hash}"), content, cancel));

@@ -66,7 +66,8 @@ internal static class OperatorCommands
     public static async Task<JsonNode> AnswerAsync(
         string node, string group, string name, Dictionary<string, string> values, CancellationToken cancel)
     {
-        await foreach (var reply in OperatorClient.RunAsync(OperatorPalette.Find(group, name)!, UriOf(node), values, cancel))
+        await foreach (var reply in OperatorClient.RunAsync(
+            OperatorPalette.Find(group, name)!, UriOf(node), values, cancel))
             return reply.Document;
         throw new InvalidOperationException($"The hub did not answer '{group} {name}'.");
     }
@@ -123,7 +124,8 @@ internal static class OperatorCommands
     // A job of the hospitals' own program starts from weights that only this machine has.
     private static async Task SendStartAsync(string node, Dictionary<string, string> values, CancellationToken cancel)
     {
-        var submission = JobSubmission.Of(values["file"], values[OperatorRequest.PathOf("file")], ProgramFiles.DigestOf);
+        var submission =
+            JobSubmission.Of(values["file"], values[OperatorRequest.PathOf("file")], ProgramFiles.DigestOf);
         if (submission.Start is { } start)
             await OperatorClient.SendWeightsAsync(UriOf(node), start, cancel);
         values["file"] = submission.Text;

@@ -64,8 +64,8 @@ internal static class ProvisionCommands
         command.SetAction(parsed =>
         {
             var folder = parsed.GetValue(office)!;
-            CertificateAuthority.Init(folder, parsed.GetValue(federation)!, parsed.GetValue(hub)!, parsed.GetValue(host)!,
-                parsed.GetValue(port), terminal.Clock);
+            CertificateAuthority.Init(folder, parsed.GetValue(federation)!, parsed.GetValue(hub)!,
+                parsed.GetValue(host)!, parsed.GetValue(port), terminal.Clock);
             return Say(terminal, parsed.GetValue(json),
                 new { Office = folder, Federation = parsed.GetValue(federation) },
                 $"The federation is created in {folder}. Keep this folder off the network: anyone with its keys can "

@@ -54,7 +54,8 @@ internal static class SimulateCommand
         };
         var sweep = new Option<string[]>("--sweep")
         {
-            Description = "Runs the job once for each value of a key, and prints one table. The option may be repeated.",
+            Description =
+                "Runs the job once for each value of a key, and prints one table. The option may be repeated.",
             HelpName = "path=a,b,c",
         };
         var command = new CommandWithExample(

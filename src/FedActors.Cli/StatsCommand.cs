@@ -17,7 +17,10 @@ internal static class StatsCommand
 {
     public static Command Create(Terminal terminal, Option<bool> json)
     {
-        var job = new Argument<string>("JOB.conf") { Description = "A job file. Its inputs and its target are described." };
+        var job = new Argument<string>("JOB.conf")
+        {
+            Description = "A job file. Its inputs and its target are described.",
+        };
         var data = new Option<string?>("--data")
         {
             Description = "The folder of the job's data files. Default: the job file's folder.",
@@ -30,14 +33,15 @@ internal static class StatsCommand
         };
         var node = new Option<string?>("--node")
         {
-            Description = "Asks the hospitals of a federation, through the hub's management endpoint. Without this option, the "
-                + "job's own data are used.",
+            Description = "Asks the hospitals of a federation, through the hub's management endpoint. "
+                + "Without this option, the job's own data are used.",
             HelpName = "HOST:PORT",
         };
         var command = new CommandWithExample(
             "stats",
-            "Describes the patients of all hospitals together: counts, missing values, means, quantiles, shares and survival. "
-                + "Only secure sums leave a hospital, and small counts are not shown. Also writes a page for doctors.",
+            "Describes the patients of all hospitals together: "
+            + "counts, missing values, means, quantiles, shares and survival. "
+            + "Only secure sums leave a hospital, and small counts are not shown. Also writes a page for doctors.",
             "fedactors stats samples/breast-tumour/job.conf") { job, data, output, node };
         command.SetAction(async (parsed, cancel) =>
         {
@@ -126,7 +130,8 @@ internal static class StatsCommand
             Row(column.Column + unit, "", [], missing);
             foreach (var word in column.Words)
                 Row($"  {word.Word}", Share(word.Records, column.Known),
-                    [.. word.ByTarget.Select((count, k) => Share(count, column.Words.Sum(one => Math.Max(0, one.ByTarget[k]))))], "");
+                    [.. word.ByTarget.Select((count, k) =>
+                        Share(count, column.Words.Sum(one => Math.Max(0, one.ByTarget[k]))))], "");
         }
         console.Write(table);
         if (statistics.Survival is { } curve)
@@ -137,7 +142,8 @@ internal static class StatsCommand
         console.WriteLine($"Report: {page}");
 
         void Row(string name, string all, string[] byTarget, string missing) => table.AddRow(
-            [new Text(name), new Text(all), .. isByTarget ? byTarget.Concat(["", ""]).Take(2).Select(text => new Text(text)) : [],
+            [new Text(name), new Text(all),
+                .. isByTarget ? byTarget.Concat(["", ""]).Take(2).Select(text => new Text(text)) : [],
                 new Text(missing)]);
     }
 

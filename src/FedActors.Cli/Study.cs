@@ -12,8 +12,8 @@ using Spectre.Console;
 namespace FedActors.Cli;
 
 /// <summary>
-/// Runs a job several times: over the parts of a cross-validation, over seeds, and over settings. Prints one row for each
-/// setting, with means and 95 % intervals over the runs.
+/// Runs a job several times: over the parts of a cross-validation, over seeds, and over settings. Prints one row for
+/// each setting, with means and 95 % intervals over the runs.
 /// </summary>
 /// <param name="Folds">Parts of the cross-validation; 1 for none.</param>
 /// <param name="Repeats">Seeds for each setting.</param>
@@ -40,13 +40,16 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
             else
                 keys.Add((text[..equals].Trim(), [.. values]));
         }
-        return faults.Count == 0 ? new Study(folds ?? 1, repeats ?? 1, keys.ToImmutable()) : throw new FaultException(faults);
+        return faults.Count == 0
+            ? new Study(folds ?? 1, repeats ?? 1, keys.ToImmutable())
+            : throw new FaultException(faults);
     }
 
     /// <summary>Runs everything, one run after the other.</summary>
     /// <param name="options">The job. Each run has a folder of its own below the job's folder.</param>
     public async Task RunAsync(
-        SimulationOptions options, long seed, Func<SimulationOptions, Task<RunOutcome>> simulate, Terminal terminal, bool isJson)
+        SimulationOptions options, long seed, Func<SimulationOptions, Task<RunOutcome>> simulate,
+        Terminal terminal, bool isJson)
     {
         var rows = new List<(string Setting, List<Metrics> Runs)>();
         foreach (var setting in Settings())
@@ -132,7 +135,8 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
         if (values.Distinct().Count() < 2)
             return (values.Length == 0 ? double.NaN : values[0], null);
         var mean = values.Average();
-        var error = Math.Sqrt(values.Sum(value => (value - mean) * (value - mean)) / (values.Length - 1.0) / values.Length);
+        var error = Math.Sqrt(
+            values.Sum(value => (value - mean) * (value - mean)) / (values.Length - 1.0) / values.Length);
         var half = StudentT.InvCDF(0, 1, values.Length - 1, 0.975) * error;
         var lowest = metric == Metric.RSquared ? double.NegativeInfinity : 0;
         return (mean, (Math.Max(lowest, mean - half), Math.Min(MetricInfo.Of(metric).Largest, mean + half)));

@@ -25,8 +25,8 @@ namespace FedActors.Management;
 
 /// <summary>
 /// Offers health checks and metrics over HTTP: <c>/livez</c>, <c>/readyz</c>, and <c>/metrics</c> for Prometheus. A hub
-/// also offers the operator commands. A command is <c>/fed/GROUP/NAME</c>: GET reads, POST changes. An answer is JSON; a
-/// command that follows something answers with server-sent events. The endpoint has no login. So it listens only on
+/// also offers the operator commands. A command is <c>/fed/GROUP/NAME</c>: GET reads, POST changes. An answer is JSON;
+/// a command that follows something answers with server-sent events. The endpoint has no login. So it listens only on
 /// loopback, and refuses requests that a page in a browser could have sent.
 /// </summary>
 public sealed class ManagementEndpoint : IAsyncDisposable
@@ -88,7 +88,8 @@ public sealed class ManagementEndpoint : IAsyncDisposable
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.PortInUse,
                 $"The management endpoint cannot listen: {e.GetBaseException().Message.TrimEnd('.')}.",
                 $"{management.Listen}:{port}",
-                $"Stop the program that uses the port, or set another one in node.{Names.Of(plan.Role)}.management.port."));
+                "Stop the program that uses the port, "
+                + $"or set another one in node.{Names.Of(plan.Role)}.management.port."));
         }
     }
 
@@ -117,7 +118,8 @@ public sealed class ManagementEndpoint : IAsyncDisposable
             if (node.Operators is not { Palette: var hub })
                 throw NotUnderstood($"'{context.Request.Path}' is not a path of a hospital.",
                     "Use /livez, /readyz or /metrics. Only a hub has commands.");
-            if (context.Request.Path.Value!.Split('/') is ["", "weights", var hash] && context.Request.Method == HttpMethods.Put)
+            if (context.Request.Path.Value!.Split('/') is ["", "weights", var hash]
+                && context.Request.Method == HttpMethods.Put)
             {
                 await KeepStartAsync(context, hash, hub);
                 return;
@@ -144,7 +146,9 @@ public sealed class ManagementEndpoint : IAsyncDisposable
     private static async Task TellHealthAsync(HttpContext context, Node node)
     {
         var faults = context.Request.Path == "/readyz" ? await node.Health.CheckAsync(context.RequestAborted) : [];
-        context.Response.StatusCode = faults.IsEmpty ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
+        context.Response.StatusCode = faults.IsEmpty
+            ? StatusCodes.Status200OK
+            : StatusCodes.Status503ServiceUnavailable;
         context.Response.ContentType = "text/plain; charset=utf-8";
         await context.Response.WriteAsync(
             faults.IsEmpty ? "ok\n" : string.Concat(faults.Select(fault => $"{fault}\n")), context.RequestAborted);
@@ -161,7 +165,8 @@ public sealed class ManagementEndpoint : IAsyncDisposable
         if (name.ToString() != hash)
             throw NotUnderstood("The weights do not have the SHA-256 of the path.", "Send them again.");
         await hub.AskAsync<BlobStore.Stored>(
-            new JobScheduler.KeepStart(name, ImmutableCollectionsMarshal.AsImmutableArray(bytes)), context.RequestAborted);
+            new JobScheduler.KeepStart(name, ImmutableCollectionsMarshal.AsImmutableArray(bytes)),
+            context.RequestAborted);
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 

@@ -8,8 +8,8 @@ using FedActors.Tabular.Tables;
 
 namespace FedActors.Simulation;
 
-/// <summary>What only a simulation can do, because it has all patients: test a model on all held-out patients, and train the
-/// models that the federated model is compared with.</summary>
+/// <summary>What only a simulation can do, because it has all patients: test a model on all held-out patients, and
+/// train the models that the federated model is compared with.</summary>
 internal interface IComparison
 {
     /// <summary>Patients that judge the model after each round; null if that takes too long.</summary>
@@ -21,7 +21,9 @@ internal interface IComparison
     /// <summary>The model's predictions for <see cref="FederatedData.Test"/>.</summary>
     ValueTask<ReadOnlyMemory<double>> PredictAsync(ImmutableArray<double> parameters, CancellationToken cancel);
 
-    /// <summary>The images of some rows of <see cref="FederatedData.Test"/>. Those that no browser can show are left out.</summary>
+    /// <summary>
+    /// The images of some rows of <see cref="FederatedData.Test"/>. Those that no browser can show are left out.
+    /// </summary>
     Task<ImmutableArray<HeldOutImage>> ShowAsync(
         ImmutableArray<double> parameters, ImmutableArray<int> rows, CancellationToken cancel);
 
@@ -42,7 +44,8 @@ internal sealed class TabularComparison(SimulatedJob job, double threshold) : IC
     public Task<Baselines> TrainOthersAsync(CancellationToken cancel) =>
         Task.Run(() => Baselines.Of(job.Data, job.Plan, threshold), cancel);
 
-    public ValueTask<ReadOnlyMemory<double>> PredictAsync(ImmutableArray<double> parameters, CancellationToken cancel) =>
+    public ValueTask<ReadOnlyMemory<double>> PredictAsync(
+        ImmutableArray<double> parameters, CancellationToken cancel) =>
         ValueTask.FromResult(ModelCatalog.Create(job.Plan.Model).Predict(parameters.AsSpan(), job.Data.Test).Answers);
 
     // An encoder turned images into a table. If the query returns their files, the report can show them.
@@ -66,8 +69,8 @@ internal sealed class TabularComparison(SimulatedJob job, double threshold) : IC
 }
 
 /// <summary>
-/// For models that a hospital's own program trains. The program trains each other model in as many rounds as the federation,
-/// on the patients of one hospital or of all.
+/// For models that a hospital's own program trains. The program trains each other model in as many rounds as the
+/// federation, on the patients of one hospital or of all.
 /// </summary>
 internal sealed class ProgramComparison(
     SimulatedJob job, TrainerProgram program, double threshold, string folder) : IComparison
@@ -144,8 +147,8 @@ internal sealed class ProgramComparison(
         }
     }
 
-    // A network on all data takes as many steps as all hospitals together. With noise, the job's steps suit noisy sums only, so
-    // the other models take the usual steps.
+    // A network on all data takes as many steps as all hospitals together. With noise, the job's steps suit noisy sums
+    // only, so the other models take the usual steps.
     private JobPlan PlanFor(int hospitals)
     {
         var (plan, training) = (job.Plan, job.Plan.Training);

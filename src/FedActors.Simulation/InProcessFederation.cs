@@ -38,9 +38,10 @@ public sealed class InProcessFederation : IAsyncDisposable
     private readonly string _ledgers;
 
     private InProcessFederation(
-        ActorSystem system, IActorRef coordinator, ImmutableArray<IActorRef> hospitals, ImmutableArray<ITrainer> trainers,
-        string? ledgers) =>
-        (_system, _coordinator, _hospitals, _trainers, _ledgers) = (system, coordinator, hospitals, trainers, ledgers ?? "");
+        ActorSystem system, IActorRef coordinator, ImmutableArray<IActorRef> hospitals,
+        ImmutableArray<ITrainer> trainers, string? ledgers) =>
+        (_system, _coordinator, _hospitals, _trainers, _ledgers) =
+            (system, coordinator, hospitals, trainers, ledgers ?? "");
 
     /// <inheritdoc cref="Start(JobPlan, IReadOnlyCollection{KeyValuePair{HospitalId, ITrainer}}, SimulationStorage, PatientTable?, SimulatedPrivacy?)"/>
     /// <param name="patients">Each hospital with its training patients, already prepared.</param>
@@ -70,8 +71,8 @@ public sealed class InProcessFederation : IAsyncDisposable
         var isLarge = (long)plan.UpdateLength * trainers.Count > LargeModel;
         foreach (var (hospital, trainer) in trainers)
         {
-            // After a restart, the hospitals have new keys and mask their updates again. So only the size of the masked updates
-            // decides where they wait.
+            // After a restart, the hospitals have new keys and mask their updates again. So only the size of the masked
+            // updates decides where they wait.
             var security = consortium?.SecurityOf(
                 hospital, isLarge ? storage.SpoolOf(hospital) : new MemorySpool());
             // With plain sums and no noise, a hospital has nothing to remember. Its journal can stay in memory.
@@ -92,7 +93,8 @@ public sealed class InProcessFederation : IAsyncDisposable
             : system.ActorOf(ModelEvaluator.Props(judged, plan.Model), "evaluator");
         var hub = new HubServices(hospitals, blobs, models, TimeProvider.System, evaluator, consortium?.Hub);
         var coordinator = system.ActorOf(Coordinator.Props(hub), "coordinator");
-        return new InProcessFederation(system, coordinator, agents.ToImmutable(), [.. trainers.Select(pair => pair.Value)], privacy?.Folder);
+        return new InProcessFederation(
+            system, coordinator, agents.ToImmutable(), [.. trainers.Select(pair => pair.Value)], privacy?.Folder);
     }
 
     /// <summary>Completes when every hospital has started. Only benchmarks need to wait for this.</summary>

@@ -23,13 +23,16 @@ public static partial class NetworkPrediction
     /// <returns>The probability for each row. NaN if its image cannot be read.</returns>
     /// <exception cref="FaultException">The program or the column is missing, or the program failed.</exception>
     public static async Task<double[]> PredictAsync(
-        TrainedModel model, Table table, ImmutableArray<string> folders, ICollection<string> notes, CancellationToken cancel)
+        TrainedModel model, Table table, ImmutableArray<string> folders, ICollection<string> notes,
+        CancellationToken cancel)
     {
         if (table.Find(Files) is not { IsText: true } names)
-            throw new FaultException(new Fault(FaultNumber.UnknownColumn, "The table has no column 'file' with the names of images.",
+            throw new FaultException(new Fault(
+                FaultNumber.UnknownColumn, "The table has no column 'file' with the names of images.",
                 "the new patients", "Rename the column: --query \"SELECT *, image AS file FROM 'FILE'\"."));
         int[] rows = [.. Enumerable.Range(0, table.Rows)
-            .Where(row => names.Text(row) is { } name && folders.Any(folder => File.Exists(Path.Combine(folder, name))))];
+            .Where(row => names.Text(row) is { } name
+                && folders.Any(folder => File.Exists(Path.Combine(folder, name))))];
         var answers = Enumerable.Repeat(double.NaN, table.Rows).ToArray();
         var unread = new HashSet<string>();
         if (rows.Length > 0)
@@ -37,9 +40,11 @@ public static partial class NetworkPrediction
             var work = Directory.CreateTempSubdirectory("fedactors-predict-");
             try
             {
-                var found = await PredictAsync(model, WithTarget(table, model.Preparation.Target.Column), rows, folders, work.FullName, cancel);
+                var found = await PredictAsync(model, WithTarget(table, model.Preparation.Target.Column), rows, folders,
+                    work.FullName, cancel);
                 foreach (var log in work.EnumerateFiles(ProgramProcess.LogFile, SearchOption.AllDirectories))
-                    unread.UnionWith(LeftOut().Matches(await File.ReadAllTextAsync(log.FullName, cancel)).Select(one => one.Groups["file"].Value));
+                    unread.UnionWith(LeftOut().Matches(await File.ReadAllTextAsync(log.FullName, cancel))
+                        .Select(one => one.Groups["file"].Value));
                 for (var i = 0; i < rows.Length; i++)
                     answers[rows[i]] = unread.Contains(names.Text(rows[i])!) ? double.NaN : found[i];
             }
@@ -56,7 +61,8 @@ public static partial class NetworkPrediction
     }
 
     private static async Task<double[]> PredictAsync(
-        TrainedModel model, Table table, int[] rows, ImmutableArray<string> folders, string work, CancellationToken cancel)
+        TrainedModel model, Table table, int[] rows, ImmutableArray<string> folders, string work,
+        CancellationToken cancel)
     {
         // The program must have a patient to train on, although nobody needs what it learns.
         int[] patients = [.. Enumerable.Range(0, rows.Length)];
@@ -80,6 +86,7 @@ public static partial class NetworkPrediction
     private static Table WithTarget(Table table, string target) => table with
     {
         Columns = [.. table.Columns.Where(column => !PatientRoles.IsRole(column.Name)
-            && !string.Equals(column.Name, target, StringComparison.OrdinalIgnoreCase)), new Column(target, new double[table.Rows])],
+            && !string.Equals(column.Name, target, StringComparison.OrdinalIgnoreCase)),
+            new Column(target, new double[table.Rows])],
     };
 }

@@ -77,8 +77,8 @@ public sealed record SimulatedJob(
             plan = PreparationStatistics.Complete(
                 plan, SumsOf(PreparationStatistics.Before(plan), MayDecide(plan, cohort)), notes);
         if (!isDecided && plan.Privacy.Mode != PrivacyMode.Off)
-            notes.Add("The test patients decided how inputs are scaled, because epsilon protects the patients that the model "
-                + "learns from. In a federation, the job must give constants in its section 'inputs'.");
+            notes.Add("The test patients decided how inputs are scaled, because epsilon protects the patients that the "
+                + "model learns from. In a federation, the job must give constants in its section 'inputs'.");
         preparation = Preparation.Of(plan.Model);
         var data = FederatedData.Of(cohort, preparation, source.Where);
         plan = plan with { Patients = PatientsOf(data, plan, said, path) };
@@ -93,10 +93,12 @@ public sealed record SimulatedJob(
         var rows = cohort.Hospitals.Sum(one => (long)one.Train.Rows.Length);
         var compared = WithTime(preparation, data);
         var differences = cohort.Hospitals.AsParallel().AsOrdered().SelectMany(one =>
-            PreparationStatistics.Differences(compared, one.Train, rows).Select(note => $"{one.Hospital}: {note}")).ToList();
+            PreparationStatistics.Differences(compared, one.Train, rows).Select(note => $"{one.Hospital}: {note}"))
+            .ToList();
         notes.AddRange(differences.Take(MostDifferences));
         if (differences.Count > MostDifferences)
-            notes.Add($"{differences.Count - MostDifferences:#,0} more columns of single hospitals differ from the others.");
+            notes.Add(
+                $"{differences.Count - MostDifferences:#,0} more columns of single hospitals differ from the others.");
         var leftOut = data.LeftOut.IsEmpty ? 0 : cohort.Patients - PatientsIn(cohort, preparation);
         return new SimulatedJob(plan, source, cohort, data, [.. notes])
         {
@@ -150,8 +152,9 @@ public sealed record SimulatedJob(
             || secure.WeightCap != Reference.Config.GetInt("job.secure-aggregation.weight-cap"))
             return plan;
         secure = secure with { WeightCap = (int)BitOperations.RoundUpToPowerOf2((uint)largest.Value), RingBits = 64 };
-        notes.Add($"{largest.Key} trains on {largest.Value:#,0} patients. So this run uses a larger limit. A federation needs it in the "
-            + $"job: secure-aggregation {{ weight-cap = {secure.WeightCap}, ring-bits = 64 }}.");
+        notes.Add(
+            $"{largest.Key} trains on {largest.Value:#,0} patients. So this run uses a larger limit. A federation "
+            + $"needs it in the job: secure-aggregation {{ weight-cap = {secure.WeightCap}, ring-bits = 64 }}.");
         return plan with { SecureAggregation = secure };
     }
 
@@ -160,12 +163,14 @@ public sealed record SimulatedJob(
         cohort.Hospitals.SelectMany(one => (Records[])[one.Train, one.Test]).Append(cohort.OfNoHospital)
             .Select(records => records.Usable(preparation)));
 
-    // The patients whose values decide how inputs are prepared. Exact sums over training patients would reveal more than a job with noise promises.
+    // The patients whose values decide how inputs are prepared. Exact sums over training patients would reveal more
+    // than a job with noise promises.
     private static Cohort MayDecide(JobPlan plan, Cohort cohort) =>
         plan.Privacy.Mode == PrivacyMode.Off ? cohort : cohort.OfTestPatients;
 
     // The plan has the inputs that the query's columns give, but not yet what statistics decide.
-    private static (JobPlan Plan, PatientSource Source, Cohort Cohort, List<string> Notes, ImmutableArray<double>? Start,
+    private static (JobPlan Plan, PatientSource Source, Cohort Cohort, List<string> Notes,
+        ImmutableArray<double>? Start,
         TrainerProgram? Program) Open(SimulationOptions options, bool isStatistics, CancellationToken cancel)
     {
         var (faults, path) = (new List<Fault>(), options.JobFile);
@@ -208,8 +213,8 @@ public sealed record SimulatedJob(
         if (ignoresHeldOut)
             notes.Add("In a cross-validation, each patient tests once. So the column held_out decides nothing.");
         else if (options.IsRepeated && table.Find(PatientRoles.HeldOut) is not null)
-            notes.Add("The column held_out decides who tests, so the test patients are the same with every seed. To draw others, leave the "
-                + "column out.");
+            notes.Add("The column held_out decides who tests, so the test patients are the same with every seed. "
+                + "To draw others, leave the column out.");
         var preparation = earlier?.Preparation
             ?? InputsOf(plan.Model, MayDecide(plan, cohort), source.Where, isStatistics ? null : notes);
         var start = earlier?.Parameters
@@ -217,8 +222,8 @@ public sealed record SimulatedJob(
         return (plan with { Model = preparation.In(plan.Model) }, source, cohort, notes, start, program);
     }
 
-    /// <summary>The parameters that training starts from: an earlier job's, or those of a program. Null: they follow from
-    /// the seed.</summary>
+    /// <summary>The parameters that training starts from: an earlier job's, or those of a program. Null: they follow
+    /// from the seed.</summary>
     public ImmutableArray<double>? Start { get; private init; }
 
     // The weights of a model only fit the inputs that they were trained on. So the earlier job also decides the inputs.
@@ -227,12 +232,13 @@ public sealed record SimulatedJob(
         if (plan.StartFrom is not { } name)
             return null;
         var model = TrainedModel.Read(OutputFolder.Beside(options.FolderOf(plan), name));
-        return (model.Model.Kind, model.Preparation.Target.Name) == (plan.Model.Kind, Preparation.Of(plan.Model).Target.Name)
+        return (model.Model.Kind, model.Preparation.Target.Name)
+                == (plan.Model.Kind, Preparation.Of(plan.Model).Target.Name)
             && model.Model.Hidden.SequenceEqual(plan.Model.Hidden)
             ? model
             : throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom,
-                "The model to start from is of another kind, or has another target.", $"{options.JobFile}: job.start-from",
-                "Give both jobs the same job.model and job.target."));
+                "The model to start from is of another kind, or has another target.",
+                $"{options.JobFile}: job.start-from", "Give both jobs the same job.model and job.target."));
     }
 
     /// <summary>The job's plan, and the number of hospitals.</summary>
@@ -274,13 +280,15 @@ public sealed record SimulatedJob(
         // Columns are read from front to back several times as fast as in another order.
         var (rows, before) = (cohort.Hospitals.SelectMany(one => one.Train.Rows).Order().ToArray(), notes?.Count ?? 0);
         // The name of an image is not a measurement. The report shows the image.
-        var free = table.Columns.Where(column => !wanted.Target.Columns.Contains(column.Name, StringComparer.OrdinalIgnoreCase)
+        var free = table.Columns.Where(column =>
+            !wanted.Target.Columns.Contains(column.Name, StringComparer.OrdinalIgnoreCase)
             && !(column.IsText && column.Name == "file")).ToList();
         var inputs = ImmutableArray.CreateBuilder<InputPlan>();
         int[][] rowsOf = [.. cohort.Hospitals.Select(one => one.Train.Rows)];
         var suspicions = notes is null ? []
-            : free.AsParallel().AsOrdered().Select(column => ColumnChecks.Suspicion(column, wanted.Target, table, rows, rowsOf)
-                ?? (cohort.HasPatientIds ? null : HospitalChecks.TellsPatients(column, table, rows))).ToList();
+            : free.AsParallel().AsOrdered().Select(column =>
+                ColumnChecks.Suspicion(column, wanted.Target, table, rows, rowsOf)
+                    ?? (cohort.HasPatientIds ? null : HospitalChecks.TellsPatients(column, table, rows))).ToList();
         var hospitals = cohort.Hospitals.Select(one => ($"{one.Hospital}", one.Train.Rows)).ToList();
         foreach (var column in notes is null ? [] : table.Columns)
         {

@@ -54,7 +54,8 @@ public sealed record SimulationOptions(
 public static class SimulationRun
 {
     private const string Untested =
-        "The program sent no predictions, so nobody knows how good the model is. docs/trainers.md shows how to send them.";
+        "The program sent no predictions, so nobody knows how good the model is. "
+            + "docs/trainers.md shows how to send them.";
 
     /// <exception cref="FaultException">The job, its data or the folder do not allow the run. Most of
     /// these faults are found before round 1.</exception>
@@ -70,7 +71,8 @@ public static class SimulationRun
         var storage = folder.OpenStorage();
         var threshold = ThresholdOf(plan, data);
         var comparison = IComparison.Of(job, threshold, folder.Trainers);
-        // FedActors trains the other models at the same time. A program would compete with itself, for example for a GPU.
+        // FedActors trains the other models at the same time. A program would compete with itself, for example for a
+        // GPU.
         var comparing = options.Compares && job.Program is null ? comparison.TrainOthersAsync(cancel) : null;
         using var privacy = PrivacyOf(job, folder);
         var results = new ResultFolder(folder.Path);
@@ -107,13 +109,15 @@ public static class SimulationRun
         var answers = predicted.IsEmpty ? null : new Predictions(predicted, data.Test.Outcomes);
         var compares = options.Compares && answers is not null;
         if (compares && comparing is null)
-            observer.Note($"The model is saved. For the comparison, the program trains {data.Hospitals.Length + 1} other models.");
+            observer.Note("The model is saved. "
+                + $"For the comparison, the program trains {data.Hospitals.Length + 1} other models.");
         var others = compares
             ? await (comparing ?? comparison.TrainOthersAsync(cancel)).WaitAsync(cancel)
             : Baselines.LeftOut(data);
         var summary = Summary(
             job, file, answers, threshold, records, model!, others, privacy);
-        var examples = answers is not null && ReportPlots.HasBoth(answers) ? HeldOutExamples.Of(answers, threshold) : [];
+        var examples =
+            answers is not null && ReportPlots.HasBoth(answers) ? HeldOutExamples.Of(answers, threshold) : [];
         var images = await comparison.ShowAsync(
             file.Parameters, [.. examples.SelectMany(one => one.Rows).Distinct()], cancel);
         var extras = new ReportExtras(
@@ -191,7 +195,8 @@ public static class SimulationRun
         job.Plan.Privacy.Mode == PrivacyMode.Off
             ? SimulatedPrivacy.None
             : SimulatedPrivacy.Open(
-                folder.Ledgers, job.Data.Hospitals.Select(one => KeyValuePair.Create(one.Hospital, (long)one.Train.Units)),
+                folder.Ledgers,
+                job.Data.Hospitals.Select(one => KeyValuePair.Create(one.Hospital, (long)one.Train.Units)),
                 TimeProvider.System, patientId: job.Cohort.HasPatientIds ? PatientSource.PatientColumn : null);
 
     // A run can continue only with the same plan and the same patients.
@@ -210,8 +215,8 @@ public static class SimulationRun
         return new Digest(hash.GetHashAndReset());
     }
 
-    // The share of positive patients, to two digits: a number that people can remember. A job with noise may not reveal the
-    // share of its training patients.
+    // The share of positive patients, to two digits: a number that people can remember. A job with noise may not reveal
+    // the share of its training patients.
     private static double ThresholdOf(JobPlan plan, FederatedData data)
     {
         if (plan.Evaluation.Threshold is { } given)
@@ -242,7 +247,8 @@ public static class SimulationRun
     }
 
     private static RunSummary Summary(
-        SimulatedJob job, TrainedModel file, Predictions? answers, double threshold, ImmutableArray<RoundRecord> records,
+        SimulatedJob job, TrainedModel file, Predictions? answers, double threshold,
+        ImmutableArray<RoundRecord> records,
         JobProtocol.JobFinished model, Baselines baselines, SimulatedPrivacy privacy)
     {
         var (plan, data) = (job.Plan, job.Data);
@@ -274,8 +280,8 @@ public static class SimulationRun
             {
                 Caveat = plan.Privacy.Declared ? $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}."
                     : plan.Privacy.Groups is not null && ProgramTrainer.WhatIsNotEnforced(job.Program!).Count > 0
-                    ? "Trainer trusted: this machine did not isolate the training program. Epsilon holds only if the program keeps "
-                        + "the groups of patients apart."
+                    ? "Trainer trusted: this machine did not isolate the training program. "
+                        + "Epsilon holds only if the program keeps the groups of patients apart."
                     : "",
             },
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
@@ -289,7 +295,9 @@ public static class SimulationRun
         {
             Patients = PatientsOf(job, file.Preparation),
             Threshold = plan.Model.Outcome == OutcomeKind.Binary ? threshold : null,
-            AtSpecificity = answers is not null && ReportPlots.HasBoth(answers) ? AtSpecificity(answers, plan.Evaluation.Specificity) : null,
+            AtSpecificity = answers is not null && ReportPlots.HasBoth(answers)
+                ? AtSpecificity(answers, plan.Evaluation.Specificity)
+                : null,
             Coefficients = Coefficient.Of(file, data, job.Cohort.Table, plan.Training.L2),
         };
     }

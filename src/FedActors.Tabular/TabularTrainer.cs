@@ -16,8 +16,8 @@ using FedActors.Tabular.Training;
 namespace FedActors.Tabular;
 
 /// <summary>
-/// Trains regressions, survival models and perceptrons on a table of patients, in this process, and answers the questions
-/// of statistics jobs. The same job, round and patients give the same bits.
+/// Trains regressions, survival models and perceptrons on a table of patients, in this process, and answers the
+/// questions of statistics jobs. The same job, round and patients give the same bits.
 /// </summary>
 public sealed class TabularTrainer : ITrainer, IClipsPatients
 {
@@ -34,7 +34,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     private IModel? _model;
     private ElementType _element;
     private ImmutableArray<GroupsQuestion>? _counts;                            // statistics with noise
-    private bool _isNode;                                                       // else a simulation, which tells its user
+    private bool _isNode;                                                     // else a simulation, which tells its user
 
     /// <param name="records">The patients that the hospital trains on.</param>
     /// <param name="heldOut">The patients that it evaluates on. If there are none, it uses the training
@@ -58,8 +58,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         var table = PatientQuery.Read(patients, PatientRoles.IsName);
         if (table.Find(PatientRoles.Hospital) is not null)
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                "The query has a column 'hospital'. Only a simulation needs it, because all patients of a node belong to one "
-                    + "hospital.", patients.Where, "Leave the column out: SELECT * EXCLUDE (hospital)."));
+                "The query has a column 'hospital'. Only a simulation needs it, because all patients of a node "
+                + "belong to one hospital.", patients.Where, "Leave the column out: SELECT * EXCLUDE (hospital)."));
         var cohort = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout(holdoutKey),
             !patients.KeepsPatientsApart && !patients.KeepsPlaceholders, patients.Where);
         var own = cohort.Hospitals[0];
@@ -96,7 +96,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     }
 
     private IEnumerable<string> NotesOn(Preparation preparation, long patients) =>
-        PreparationStatistics.Differences(preparation, _records!, patients).Concat(PreparationStatistics.Suspicions(preparation, _records!));
+        PreparationStatistics.Differences(preparation, _records!, patients)
+            .Concat(PreparationStatistics.Suspicions(preparation, _records!));
 
     private Fault? PrepareToCount(JobPlan job)
     {
@@ -128,7 +129,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             return misfit;
         var usable = _records.Usable(preparation, isPrivate: isPrivate);
         if (usable.Rows.Length == 0 && !isPrivate)
-            return new Fault(FaultNumber.HospitalUnfit, "No patient of this hospital has the job's target.", "job.target",
+            return new Fault(FaultNumber.HospitalUnfit,
+                "No patient of this hospital has the job's target.", "job.target",
                 "Let the hospital's query return the target.");
         try
         {

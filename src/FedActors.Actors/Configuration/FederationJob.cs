@@ -6,7 +6,9 @@ using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Configuration;
 
-/// <summary>Reads a job file at a hub. The hub ignores the data section: each hospital has a query of its own.</summary>
+/// <summary>
+/// Reads a job file at a hub. The hub ignores the data section: each hospital has a query of its own.
+/// </summary>
 public static class FederationJob
 {
     /// <param name="members">The hospitals of the federation.</param>
@@ -65,7 +67,8 @@ public static class FederationJob
             faults.Add(new Fault(FaultNumber.JobNotForFederation,
                 "The job does not name its inputs. A hub has no patients, so it cannot read the names from a query.",
                 $"{path}: job.inputs",
-                "List the columns that every hospital's query returns: inputs = [age, sex]. 'fedactors simulate' shows them."));
+                "List the columns that every hospital's query returns: inputs = [age, sex]. "
+                + "'fedactors simulate' shows them."));
         else if (plan.Model.Kind != ModelKind.Statistics && preparation.IsDecided)
         {
             if (plan.Patients == 0)
@@ -88,8 +91,8 @@ public static class FederationJob
         if (plan.Model.IsUnknownProgram && plan.Model.Program.Length == 0)
             yield return new Fault(FaultNumber.JobNotForFederation,
                 "The job does not say which version of the program the hospitals run.", $"{path}: job.model.sha256",
-                "Describe the program in job.data.trainer, as for a simulation. 'fedactors job submit' then adds the SHA-256 of "
-                    + "its files. Or copy the SHA-256 that the hospitals' nodes log at their start.");
+                "Describe the program in job.data.trainer, as for a simulation. 'fedactors job submit' then adds the "
+                + "SHA-256 of its files. Or copy the SHA-256 that the hospitals' nodes log at their start.");
         if (!plan.Model.IsUnknownProgram && plan.Patients == 0)
             yield return new Fault(FaultNumber.JobNotForFederation,
                 "The job does not give the number of training patients.", $"{path}: job.patients",
@@ -98,8 +101,8 @@ public static class FederationJob
             yield return fault;
     }
 
-    /// <summary>A job with noise cannot ask for statistics without noise, because they would reveal more than its epsilon
-    /// says.</summary>
+    /// <summary>A job with noise cannot ask for statistics without noise, because they would reveal more than its
+    /// epsilon says.</summary>
     /// <param name="path">The job file.</param>
     public static Fault ConstantsNeeded(ModelKind kind, Preparation preparation, string path)
     {
@@ -110,8 +113,8 @@ public static class FederationJob
                 "Give minimum and maximum for each number, and values for each category.");
         var open = preparation.Inputs.FirstOrDefault(input => !input.IsDecided)?.Column ?? preparation.Target.Name;
         return new Fault(FaultNumber.NotAllowedTogether,
-            $"The job protects patients with noise, but does not say how to scale '{open}'. Means over all patients have no "
-                + "noise.", $"{path}: job.inputs",
+            $"The job protects patients with noise, but does not say how to scale '{open}'. "
+            + "Means over all patients have no noise.", $"{path}: job.inputs",
             "Give public constants: inputs { " + open + " { centre = 60, scale = 12 } }, or values for a category. "
                 + "inputs { \"*\" { centre = 0, scale = 1 } } takes all other columns as the query returns them.");
     }

@@ -57,7 +57,9 @@ public sealed class JobFile
         new() { ["cnn"] = NetworkKind.Cnn, ["resnet-18"] = NetworkKind.ResNet18 };
 
     private static string KindOf(Config config) =>
-        config.HasPath("job.model.kind") && config.GetValue("job.model.kind").IsString() ? config.GetString("job.model.kind") : "";
+        config.HasPath("job.model.kind") && config.GetValue("job.model.kind").IsString()
+            ? config.GetString("job.model.kind")
+            : "";
 
     // A program may train for hours. A network needs other steps than a regression.
     private static Config DefaultsOf(string kind) =>
@@ -246,7 +248,8 @@ public sealed class JobFile
         if (kind == ModelKind.External && algorithm is Algorithm.Scaffold or Algorithm.FedProx)
             training.Report(FaultNumber.NotAllowedTogether,
                 $"{Names.Of(algorithm)} changes the steps of the training. A program takes its steps itself.",
-                "algorithm", "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the program.");
+                "algorithm",
+                "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the program.");
         Digest? start = null;
         if (kind == ModelKind.External)
             (plan, start) = reader.Has("network") ? ReadNetwork(reader, plan) : ReadStart(reader, plan);
@@ -266,23 +269,26 @@ public sealed class JobFile
             reader.Report(FaultNumber.UnknownName, $"'{unknown}' is not an accepted value.", "augmentation",
                 $"Accepted values: {string.Join(", ", NetworkPlan.Augmentations)}.");
         if (network.Widths.IsEmpty || network.Widths.Length > Math.Log2(network.ImageSize))
-            reader.Report(FaultNumber.ValueOutOfRange, $"{network.Widths.Length} layers do not fit an image of {network.ImageSize} pixels.",
+            reader.Report(FaultNumber.ValueOutOfRange,
+                $"{network.Widths.Length} layers do not fit an image of {network.ImageSize} pixels.",
                 "widths", "Each layer halves the image. Use fewer layers, or larger images.");
         foreach (var width in network.Widths.Where(width => width % 16 != 0))
             reader.Report(FaultNumber.ValueOutOfRange, $"{width} filters are not a multiple of 16.", "widths",
                 $"Write {(width + 15) / 16 * 16}. With other numbers, some processors compute wrong gradients.");
         var hasFile = reader.Text("start", "").Length > 0;
         if (network.Norm == NetworkNorm.None && kind == NetworkKind.ResNet18 && !hasFile)
-            reader.Report(FaultNumber.MissingKey, "A resnet-18 without a norm cannot learn from random weights.", "start",
+            reader.Report(FaultNumber.MissingKey,
+                "A resnet-18 without a norm cannot learn from random weights.", "start",
                 "Name a file with pretrained weights, or remove norm.");
         plan = plan with { Network = $"{network}", Tensors = plan.Tensors.IsEmpty ? network.Tensors : plan.Tensors };
         if (!hasFile)
             return (plan, null);
         var (started, start) = ReadStart(reader, plan);
         if (start is not null && !started.Tensors.Order().SequenceEqual(network.Tensors.Order()))
-            reader.Report(FaultNumber.ValueOutOfRange, "The start weights belong to another network: "
-                + $"'{started.Tensors.Except(network.Tensors).Concat(network.Tensors.Except(started.Tensors)).First()}' is only in one of them.",
-                "start", "Correct norm, colours or widths, or use another file. docs/images.md says what each file needs.");
+            reader.Report(FaultNumber.ValueOutOfRange, "The start weights belong to another network: '"
+                + started.Tensors.Except(network.Tensors).Concat(network.Tensors.Except(started.Tensors)).First()
+                + "' is only in one of them.", "start",
+                "Correct norm, colours or widths, or use another file. docs/images.md says what each file needs.");
         return (started, start);
     }
 

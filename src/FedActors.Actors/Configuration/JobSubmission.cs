@@ -6,7 +6,8 @@ using FedActors.Core.Jobs;
 namespace FedActors.Actors.Configuration;
 
 /// <summary>A job as it is sent to a hub. A hub cannot read the files that a job file names.</summary>
-/// <param name="Text">The job file. If a program of the hospitals trains, the text also says what its files contain.</param>
+/// <param name="Text">The job file. If a program of the hospitals trains, the text also says what its files
+/// contain.</param>
 /// <param name="Start">The weights that the job starts from; null if the text is enough.</param>
 public sealed record JobSubmission(string Text, GlobalModel? Start)
 {

@@ -44,7 +44,8 @@ public sealed record HubPlan(
 
     /// <summary>The management port if hospitals connect to <paramref name="address"/>; 0 if it is off.</summary>
     public int ManagementPortBeside(HostPort address) =>
-        Management is null ? 0 : Management.Port ?? (address.Port < FirstFreePort ? DefaultManagementPort : address.Port + 1);
+        Management is null ? 0
+            : Management.Port ?? (address.Port < FirstFreePort ? DefaultManagementPort : address.Port + 1);
 
     /// <summary>A fault if two services would use the same port; else null.</summary>
     /// <param name="file">The path of the node file, for the fault.</param>
@@ -55,11 +56,13 @@ public sealed record HubPlan(
             (address.Port, "door"), (ManagementPortBeside(address), "management.port"),
             (Cluster?.Self.Port ?? 0, "cluster.self"),
         ];
-        var taken = ports.GroupBy(one => one.Port, one => one.Key).FirstOrDefault(one => one.Key > 0 && one.Count() > 1);
+        var taken = ports.GroupBy(one => one.Port, one => one.Key)
+            .FirstOrDefault(one => one.Key > 0 && one.Count() > 1);
         return taken is null ? null : new Fault(FaultNumber.PortTakenTwice,
             $"Port {taken.Key} is set for {string.Join(" and for ", taken)}.",
             $"{file}: node.hub.{taken.Last()}",
-            "Write another port. For the management port, auto is one above the hospitals' port, or 7072 if that is below 1024.");
+            "Write another port. "
+            + "For the management port, auto is one above the hospitals' port, or 7072 if that is below 1024.");
     }
 
     /// <summary>The address to listen on if hospitals connect to <paramref name="address"/>.</summary>
@@ -99,8 +102,8 @@ public enum Attachment
 /// <param name="Privacy">The privacy policy and ledger. Null if the hospital declines all jobs with noise.</param>
 /// <param name="Cluster">The hub's cluster if the hospital is a member of it; else null.</param>
 public sealed record HospitalPlan(
-    ImmutableArray<HostPort> Hubs, ProxyPlan Proxy, bool SecureSumsOnly, WithoutNoise WithoutNoise, PatientSource Patients,
-    PrivacyFiles? Privacy = null, ClusterPlan? Cluster = null)
+    ImmutableArray<HostPort> Hubs, ProxyPlan Proxy, bool SecureSumsOnly, WithoutNoise WithoutNoise,
+    PatientSource Patients, PrivacyFiles? Privacy = null, ClusterPlan? Cluster = null)
 {
     /// <summary>The hospital's own training programs.</summary>
     public ImmutableArray<TrainerProgram> Trainers { get; init; } = [];

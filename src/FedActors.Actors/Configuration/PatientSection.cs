@@ -11,7 +11,8 @@ namespace FedActors.Actors.Configuration;
 public static class PatientSection
 {
     /// <param name="data">The section. Receives the faults.</param>
-    /// <param name="folder">The folder to look for the query's files in before the folder of this file; or null.</param>
+    /// <param name="folder">The folder to look for the query's files in before the folder of this file; or
+    /// null.</param>
     public static PatientSource Read(HoconReader data, string? folder = null)
     {
         var own = Path.GetDirectoryName(Path.GetFullPath(data.File))!;
@@ -48,7 +49,9 @@ public static class PatientSection
         if (data.Has("query") == data.Has("query-file"))
         {
             data.Report(data.Has("query") ? FaultNumber.NotAllowedTogether : FaultNumber.MissingKey,
-                data.Has("query") ? "Both query and query-file are set." : "There is no query that presents the patients.",
+                data.Has("query")
+                    ? "Both query and query-file are set."
+                    : "There is no query that presents the patients.",
                 "query", "Write query = \"SELECT * FROM 'patients.csv'\", or name a file with query-file.");
             return ("", "");
         }

@@ -22,13 +22,17 @@ public sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel Mo
         }
         catch (FormatException e)
         {
-            throw new FaultException(new Fault(FaultNumber.WrongType, $"The start weights cannot be used. {e.Message}", path,
-                "Run the training program once on its own, for example 'python3 train.py'. It writes start.safetensors."));
+            throw new FaultException(new Fault(
+                FaultNumber.WrongType, $"The start weights cannot be used. {e.Message}", path,
+                "Run the training program once on its own, for example 'python3 train.py'. "
+                + "It writes start.safetensors."));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(new Fault(FaultNumber.DataFileMissing, $"The start weights cannot be read: {path}.", path,
-                "Run the training program once on its own, for example 'python3 train.py'. It writes start.safetensors."));
+            throw new FaultException(new Fault(
+                FaultNumber.DataFileMissing, $"The start weights cannot be read: {path}.", path,
+                "Run the training program once on its own, for example 'python3 train.py'. "
+                + "It writes start.safetensors."));
         }
     }
 }

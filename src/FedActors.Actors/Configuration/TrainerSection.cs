@@ -22,8 +22,8 @@ public static class TrainerSection
                 command.IsEmpty
                     ? "Nothing says how the program starts."
                     : "The node cannot both start the program and wait for the hospital to start it.", "command",
-                "Write command = [python3, train.py]. If you start the program yourself, for example on a GPU server, write "
-                    + "folder = \"DIR\" instead.");
+                "Write command = [python3, train.py]. "
+                + "If you start the program yourself, for example on a GPU server, write folder = \"DIR\" instead.");
         // The arguments that name files are the program, if nothing else is said.
         var files = reader.Has("files")
             ? reader.Texts("files").ToImmutableArray()
@@ -43,7 +43,8 @@ public static class TrainerSection
             Meets = meets.Length == 0 ? "" : Path.Combine(folder, meets),
             Reads = [.. reader.Texts("reads").Select(path => Path.Combine(folder, path))],
             Gpus = (int)reader.Integer("gpus", 0, 64, 0),
-            Patience = reader.Duration("patience", TimeSpan.FromSeconds(1), TimeSpan.FromDays(7), TimeSpan.FromMinutes(10)),
+            Patience = reader.Duration("patience", TimeSpan.FromSeconds(1), TimeSpan.FromDays(7),
+                TimeSpan.FromMinutes(10)),
         };
         reader.Done();
         return program;

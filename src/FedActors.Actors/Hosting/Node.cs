@@ -144,7 +144,8 @@ public sealed class Node : IAsyncDisposable
                 $"The hospitals are: {string.Join(", ", roster.Hospitals)}.");
         if (job is null)
             yield break;
-        foreach (var fault in FederationJob.Faults(FederationJob.Parse(job.Text, job.Where), roster.Hospitals, job.Where))
+        foreach (var fault in FederationJob.Faults(
+            FederationJob.Parse(job.Text, job.Where), roster.Hospitals, job.Where))
             yield return fault;
     }
 
@@ -155,7 +156,8 @@ public sealed class Node : IAsyncDisposable
         var identity = new HubIdentity(_identity.SiteKey, () => kit.Roster);
         // For a node that was built with Petabridge.Cmd. By default, it would listen on every address of the machine.
         var common = ConfigurationFactory
-            .ParseString($"petabridge.cmd {{ host = \"127.0.0.1\", port = {hub.PetabridgePort} }}").WithFallback(Logging);
+            .ParseString($"petabridge.cmd {{ host = \"127.0.0.1\", port = {hub.PetabridgePort} }}")
+            .WithFallback(Logging);
         if (hub.Cluster is { } cluster && !cluster.Roles.Contains(ClusterRole.Coordinating))
         {
             var aggregator = OpenCluster(cluster, null, clock, common);
@@ -201,14 +203,16 @@ public sealed class Node : IAsyncDisposable
         }
         else
         {
-            Scheduler = system.ActorOf(HubLeader.Props(settings with { Aggregator = () => AggregatorOf(system) }), "hub");
+            Scheduler = system.ActorOf(
+                HubLeader.Props(settings with { Aggregator = () => AggregatorOf(system) }), "hub");
             if (hub.Cluster.Roles.Contains(ClusterRole.Aggregating))
                 system.ActorOf(AggregatorHost.Props(identity), HubCluster.AggregatorsName);
             var turns = ClusterSingletonManagerSettings.Create(system).WithRole(ClusterRole.Coordinating);
             system.ActorOf(
                 ClusterSingletonManager.Props(HubTurn.Props(Scheduler), HubLeader.Resign.Instance, turns), "turn");
         }
-        var alone = new HubNode($"{address}", [ClusterRole.Coordinating, ClusterRole.Aggregating], "up", IsLeader: true);
+        var alone = new HubNode($"{address}", [ClusterRole.Coordinating, ClusterRole.Aggregating],
+            "up", IsLeader: true);
         Operators = (system, new OperatorHub(Scheduler, () => hub.Cluster is null ? [alone] : NodesOf(system), clock)
         {
             Storage = () => StorageTrouble.Of(system).Now,
@@ -218,7 +222,8 @@ public sealed class Node : IAsyncDisposable
     private ActorSystem OpenCluster(ClusterPlan cluster, HostPort? hospitalsAt, TimeProvider clock, Config more)
     {
         var system = OpenSystem(
-            () => HubCluster.Join(cluster, _identity.Kit, _identity.TlsKey, hospitalsAt, clock, more), cluster.Self.Port);
+            () => HubCluster.Join(cluster, _identity.Kit, _identity.TlsKey, hospitalsAt, clock, more),
+            cluster.Self.Port);
         system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
         return system;
     }
@@ -231,7 +236,9 @@ public sealed class Node : IAsyncDisposable
             .Where(member => member.HasRole(ClusterRole.Aggregating)
                 && !member.UniqueAddress.Equals(cluster.SelfUniqueAddress) && IsThere(member))
             .OrderBy(member => member.Address, Member.AddressOrdering).FirstOrDefault();
-        return found is null ? null : new AggregatorNode(HubCluster.AggregatorsOf(found.Address, system), () => IsThere(found));
+        return found is null
+            ? null
+            : new AggregatorNode(HubCluster.AggregatorsOf(found.Address, system), () => IsThere(found));
 
         bool IsThere(Member member) => cluster.State.Members.Any(one => one.Status == MemberStatus.Up
             && one.UniqueAddress.Equals(member.UniqueAddress)) && !cluster.State.Unreachable.Contains(member);

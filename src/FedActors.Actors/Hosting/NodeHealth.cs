@@ -52,7 +52,8 @@ public sealed class NodeHealth : IDisposable
             RoundUp(ledger.Ledger.Spent.Epsilon), Label("scope", scope)), null,
             "Privacy budget that all jobs together have spent, rounded up.");
         _meter.CreateObservableGauge("fedactors.privacy.epsilon.limit",
-            () => new Measurement<double>(limit.Epsilon, Label("scope", scope)), null, "The policy's limit for all jobs.");
+            () => new Measurement<double>(limit.Epsilon, Label("scope", scope)), null,
+            "The policy's limit for all jobs.");
     }
 
     /// <summary>Finds the reasons why the node cannot do its work now. There are none if it can.</summary>
@@ -60,7 +61,8 @@ public sealed class NodeHealth : IDisposable
     {
         var faults = new List<Fault>();
         if (FreeBytes() is var free && free < Doctor.LeastFreeBytes)
-            faults.Add(new Fault(FaultNumber.DiskLow, $"Only {free >> 20} MiB are free for the data folder.", _plan.Data,
+            faults.Add(new Fault(
+                FaultNumber.DiskLow, $"Only {free >> 20} MiB are free for the data folder.", _plan.Data,
                 "Free some disk space. The node then continues by itself."));
         var trouble = await StorageTroubleAsync(cancel);
         if (_node.Operators is { Palette: var hub })
@@ -133,7 +135,8 @@ public sealed class NodeHealth : IDisposable
                 "The node keeps trying. Its log shows why the hub does not answer.");
         // The original text is about a hub.
         if (trouble is not null)
-            yield return new Fault(trouble.Number, "This hospital's database cannot be read or written.", "node.storage",
+            yield return new Fault(
+                trouble.Number, "This hospital's database cannot be read or written.", "node.storage",
                 "Read the node's log. The hospital takes part again once the database can be written.");
         if ((_node.Privacy?.Unavailable ?? _node.Privacy?.Ledger?.Refusal) is { } refusal)
             yield return refusal.ToFault(_plan.Hospital!.Privacy!.Ledger);

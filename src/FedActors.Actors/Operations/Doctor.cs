@@ -345,7 +345,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             using var client = new HubClient(kit, key, [hub], proxy, clock);
             var asked = clock.GetUtcNow();
             var answer = await client.AskAsync(new SessionProtocol.Hello(
-                new HospitalId(kit.Manifest.Site), Digest.Of(Guid.NewGuid().ToByteArray())), Patience, CancellationToken.None);
+                new HospitalId(kit.Manifest.Site), Digest.Of(Guid.NewGuid().ToByteArray())), Patience,
+                CancellationToken.None);
             Add("access to the hub", $"{hub} is the hub and accepts this site");
             if (answer is SessionProtocol.Challenge { At: { } said })
                 Compare("the hub's", Ahead(asked, said, clock.GetUtcNow()));
@@ -368,8 +369,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     }
 
     /// <summary>
-    /// By how much the other clock is ahead of this one. If both agree, the other machine's time lies between question and
-    /// answer.
+    /// By how much the other clock is ahead of this one. If both agree, the other machine's time lies between question
+    /// and answer.
     /// </summary>
     internal static TimeSpan Ahead(DateTimeOffset asked, DateTimeOffset said, DateTimeOffset answered) =>
         said < asked ? said - asked : said > answered ? said - answered : TimeSpan.Zero;

@@ -14,9 +14,10 @@ namespace FedActors.Actors.Operations;
 
 /// <summary>
 /// Runs a hub's jobs while this node leads. It claims the lead in the database, opens the gateway for hospitals, and
-/// passes every request to the job scheduler. While another node leads, this actor refuses operators' requests: a request
-/// that waited here could run much later than its sender expects. The actor has already read the journal once, so that
-/// it can take over quickly. Parent: the hub. Children: blob store and job scheduler, only while this node leads.
+/// passes every request to the job scheduler. While another node leads, this actor refuses operators' requests: a
+/// request that waited here could run much later than its sender expects. The actor has already read the journal once,
+/// so that it can take over quickly. Parent: the hub. Children: blob store and job scheduler, only while this node
+/// leads.
 /// </summary>
 public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
 {
@@ -251,12 +252,12 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
             Folder = _settings.Folder,
             Trainers = _settings.Trainers,
         };
-        // The job scheduler stops while its journal is full or unreachable. The supervisor restarts it, and it recovers from
-        // its events.
+        // The job scheduler stops while its journal is full or unreachable. The supervisor restarts it, and it recovers
+        // from its events.
         _scheduler = Context.ActorOf(
             BackoffSupervisor.Props(Backoff.OnStop(
-                JobScheduler.Props(services, hospitals, _settings.Results, _settings.Job), "scheduler", TimeSpan.FromSeconds(1),
-                TimeSpan.FromSeconds(15), 0.2, maxNrOfRetries: -1)),
+                JobScheduler.Props(services, hospitals, _settings.Results, _settings.Job), "scheduler",
+                TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(15), 0.2, maxNrOfRetries: -1)),
             "scheduler");
         Stash.UnstashAll();
     }

@@ -80,7 +80,9 @@ public sealed partial class JobScheduler
             _plan!, _rounds, finished.Model, finished.Parameters).ToJsonString(Json));
     }
 
-    /// <summary>The content of a job's result file. <c>fedactors predict</c> and <c>fedactors stats</c> read it.</summary>
+    /// <summary>
+    /// The content of a job's result file. <c>fedactors predict</c> and <c>fedactors stats</c> read it.
+    /// </summary>
     internal static JsonObject ResultOf(JobPlan plan, int rounds, Digest model, ImmutableArray<double> parameters)
     {
         var result = new JsonObject
@@ -117,7 +119,8 @@ public sealed partial class JobScheduler
 
     private void EndJob(ScheduledJob job, JobStage stage, string reason, SchedulerEvent? before = null)
     {
-        var decision = (Decision<SchedulerEvent>.Accepted)_state.DecideEnd(job.Name, stage, reason, _hub.Clock.GetUtcNow());
+        var decision = (Decision<SchedulerEvent>.Accepted)_state.DecideEnd(
+            job.Name, stage, reason, _hub.Clock.GetUtcNow());
         Record(before is null ? decision.Events : [before, .. decision.Events], () =>
         {
             _waits.Remove(job.Name);

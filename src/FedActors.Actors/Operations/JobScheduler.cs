@@ -23,12 +23,14 @@ namespace FedActors.Actors.Operations;
 /// which sums they take part in.
 /// A job that leaves the preparation of its inputs open gets a statistics job, which has the same text and runs first.
 /// An operator's command to the job also applies to its statistics job.
-/// Parent: the hub. Children: a Coordinator for each job, created when it is first needed. Persistence id: <c>scheduler</c>.
+/// Parent: the hub. Children: a Coordinator for each job, created when it is first needed. Persistence id:
+/// <c>scheduler</c>.
 /// </summary>
 public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWithTimers
 {
     /// <summary>
-    /// Operator → scheduler. Submits a job, or continues it. Answered by <see cref="Accepted"/> or <see cref="Refused"/>.
+    /// Operator → scheduler. Submits a job, or continues it. Answered by <see cref="Accepted"/> or
+    /// <see cref="Refused"/>.
     /// </summary>
     /// <param name="Text">The text of a job file.</param>
     /// <param name="Where">The path of the job file, for error messages.</param>
@@ -120,14 +122,14 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     }
 
     /// <summary>
-    /// Anyone → scheduler. Forwards a question to the job's Coordinator, which answers it. Answered by <see cref="Refused"/>
-    /// if there is no such job.
+    /// Anyone → scheduler. Forwards a question to the job's Coordinator, which answers it. Answered by
+    /// <see cref="Refused"/> if there is no such job.
     /// </summary>
     public sealed record Ask(string Job, JobProtocol.IJobMessage Question) : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// Operator → scheduler. Reads the job's journal again from its first event, and checks that it is consistent. Answered
-    /// by <see cref="JournalAudit.Audited"/> or <see cref="Refused"/>.
+    /// Operator → scheduler. Reads the job's journal again from its first event, and checks that it is consistent.
+    /// Answered by <see cref="JournalAudit.Audited"/> or <see cref="Refused"/>.
     /// </summary>
     public sealed record AuditWanted(string Job) : INoSerializationVerificationNeeded;
 
@@ -157,7 +159,8 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     // Akka hangs if the callback of a write starts another write. So this message starts the second write.
     private sealed record Conclude(string Job) : INoSerializationVerificationNeeded;
 
-    // How often the scheduler looks for newly attached hospitals. A planned hand-over waits until all are attached again.
+    // How often the scheduler looks for newly attached hospitals. A planned hand-over waits until all are attached
+    // again.
     private static readonly TimeSpan Rhythm = TimeSpan.FromMilliseconds(200);
 
     // How long to wait for the ledger states that hospitals remember. A hospital with an older version never answers.
@@ -387,7 +390,8 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
             Begin(_plan.Model.Layout.Start(_plan.Seed));
     }
 
-    // While the scheduler waited for answers, an operator may have aborted or paused the job. The Coordinator cannot know.
+    // While the scheduler waited for answers, an operator may have aborted or paused the job. The Coordinator cannot
+    // know.
     private void Begin(ImmutableArray<double> initial)
     {
         if (Turn is { IsToEnd: true } ended)
@@ -397,7 +401,8 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         else if (_plan!.StartFrom is not null && Turn!.Start is null)
         {
             var start = GlobalModel.Of(initial.AsSpan(), element: _plan.Model.Element);
-            Record([new SchedulerEvent.StartChosen(_hub.Clock.GetUtcNow(), _plan.Name, start.Hash)], () => Start(initial));
+            Record([new SchedulerEvent.StartChosen(_hub.Clock.GetUtcNow(), _plan.Name, start.Hash)],
+                () => Start(initial));
         }
         else
             Start(initial);
@@ -418,12 +423,14 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private JobProgress ProgressOf(ImmutableArray<RoundRecord> committed)
     {
         var now = _hub.Clock.GetUtcNow();
-        return committed.Aggregate(new JobProgress(0, now, TimeSpan.Zero), (progress, record) => progress.After(record, now));
+        return committed.Aggregate(
+            new JobProgress(0, now, TimeSpan.Zero), (progress, record) => progress.After(record, now));
     }
 
     private void OnRecordsOfEarlier(JobProtocol.JobRecords records)
     {
-        if (_state.Jobs.FirstOrDefault(job => job.IsPaused && Sender.Equals(_coordinators.GetValueOrDefault(job.Name))) is { } paused)
+        if (_state.Jobs.FirstOrDefault(job => job.IsPaused && Sender.Equals(_coordinators.GetValueOrDefault(job.Name)))
+            is { } paused)
             _progress.TryAdd(paused.Name, ProgressOf(records.Committed));
         if (!_isRunning || _isBeginning || _plan?.StartFrom is not { } earlier
             || !Sender.Equals(CoordinatorOf(earlier)))

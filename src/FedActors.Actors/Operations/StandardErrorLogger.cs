@@ -28,7 +28,9 @@ public sealed partial class StandardErrorLogger : ReceiveActor, IRequiresMessage
     /// <summary>Akka creates the logger here. <c>fedactors.log</c> is the format of the lines.</summary>
     public StandardErrorLogger() : this(
         Console.Error,
-        Context.System.Settings.Config.GetString("fedactors.log") == Names.Of(LogFormat.Json) ? LogFormat.Json : LogFormat.Text)
+        Context.System.Settings.Config.GetString("fedactors.log") == Names.Of(LogFormat.Json)
+            ? LogFormat.Json
+            : LogFormat.Text)
     {
     }
 
@@ -51,7 +53,8 @@ public sealed partial class StandardErrorLogger : ReceiveActor, IRequiresMessage
                 line.TryGetProperties(out values);
             output.WriteLine(format == LogFormat.Json
                 ? JsonLine(line.Timestamp, level, line.LogSource, text, values)
-                : string.Create(CultureInfo.InvariantCulture, $"{line.Timestamp:yyyy-MM-dd HH:mm:ss.fff} {level} {text}"));
+                : string.Create(CultureInfo.InvariantCulture,
+                    $"{line.Timestamp:yyyy-MM-dd HH:mm:ss.fff} {level} {text}"));
         });
     }
 

@@ -45,7 +45,8 @@ public sealed class CertificateAuthority
             using var root = Certificates.NewRoot($"{federation} {what}", key, now, RootLifetime);
             File.WriteAllText(Path.Combine(folder, file), root.ExportCertificatePem() + "\n");
         }
-        var office = new CertificateAuthority(folder, new State(federation, 1, new Place(hub, host, port), [], []), clock);
+        var office = new CertificateAuthority(
+            folder, new State(federation, 1, new Place(hub, host, port), [], []), clock);
         office.Save();
         return office;
     }
@@ -127,7 +128,8 @@ public sealed class CertificateAuthority
             throw new FaultException(new Fault(FaultNumber.SiteNameTaken, "Another site already uses this key.",
                 requestFile, "Each site must make its own key. Run 'fedactors provision csr' at that site."));
         if (known is null && KeyOfRevoked(name) == key)
-            throw new FaultException(new Fault(FaultNumber.CertificateRevoked, $"The key of '{name}' is revoked.", requestFile,
+            throw new FaultException(new Fault(
+                FaultNumber.CertificateRevoked, $"The key of '{name}' is revoked.", requestFile,
                 "Move the old key away at the site, and make a new request there: 'fedactors provision csr'."));
         File.WriteAllText(IssuedFile(name), certificate.ExportCertificatePem() + "\n");
         var others = _state.Members.Where(member => member.Name != name);

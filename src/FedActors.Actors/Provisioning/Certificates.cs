@@ -108,8 +108,8 @@ public static class Certificates
                 where, "Use the kit that this federation's office made for this site.");
         if (revoked.Contains(certificate.SerialNumber))
             return new Fault(FaultNumber.CertificateRevoked, $"The certificate of '{name}' is revoked.", where,
-                "Ask the federation's office for the reason. For a new certificate, move the old key away and make a new request: "
-                    + "'fedactors provision csr'.");
+                "Ask the federation's office for the reason. "
+                + "For a new certificate, move the old key away and make a new request: 'fedactors provision csr'.");
         var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
             .SelectMany(extension => extension.EnhancedKeyUsages.Cast<Oid>());
         return usages.Any(oid => oid.Value == usage)

@@ -25,7 +25,8 @@ public sealed class HospitalPatients
     public LoadedTrainer Loaded { get; }
 
     /// <summary>Runs the query in the node file. Writes nothing.</summary>
-    /// <param name="isOnScreen">Whether a person reads the faults, so that they may quote the hospital's own data.</param>
+    /// <param name="isOnScreen">Whether a person reads the faults, so that they may quote the hospital's own
+    /// data.</param>
     /// <param name="open">Opens the hospital's trainer.</param>
     /// <param name="log">Hears what happens to the hospital's own programs.</param>
     /// <exception cref="FaultException">FA-20nn: the query, its result or the holdout key has a fault.</exception>
@@ -33,8 +34,10 @@ public sealed class HospitalPatients
         NodePlan plan, TrainerFactory open, bool isOnScreen = false, Action<string>? log = null)
     {
         var key = KeyOf(plan, out var isNew);
-        var programs = new HospitalPrograms(plan.Hospital!.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }));
-        return new HospitalPatients(open(plan.Hospital.Patients with { MayQuote = isOnScreen }, programs, key), key, isNew);
+        var programs =
+            new HospitalPrograms(plan.Hospital!.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }));
+        return new HospitalPatients(
+            open(plan.Hospital.Patients with { MayQuote = isOnScreen }, programs, key), key, isNew);
     }
 
     /// <summary>Saves the number of patients and the key's fingerprint for the next start.</summary>

@@ -60,8 +60,8 @@ public sealed record SitePrivacy(
     HospitalPolicy Policy, PrivacyLedgerFile? Ledger, PrivacyRefusal? Unavailable, IRandomSource Random,
     TimeProvider Clock, string? PatientId = null)
 {
-    /// <summary>Whether a round with groups of patients takes a time that does not depend on them. A simulation has nobody to
-    /// hide it from.</summary>
+    /// <summary>Whether a round with groups of patients takes a time that does not depend on them. A simulation has
+    /// nobody to hide it from.</summary>
     public bool HidesTime { get; init; } = true;
 }
 

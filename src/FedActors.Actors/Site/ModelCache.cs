@@ -39,8 +39,8 @@ public sealed class ModelCache
     public void Remember(ModelStep step, GlobalModelName next) => _next = Tuple.Create(step, next);
 
     /// <summary>
-    /// Whether a hospital of this process has already checked the newest model, or the hub of this process has committed it.
-    /// Only a simulation has several hospitals, or a hub and a hospital, in one process.
+    /// Whether a hospital of this process has already checked the newest model, or the hub of this process has
+    /// committed it. Only a simulation has several hospitals, or a hub and a hospital, in one process.
     /// </summary>
     public bool Trusts(ModelClaim claim) => _trusted == claim;
 

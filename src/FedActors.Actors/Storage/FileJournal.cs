@@ -8,9 +8,9 @@ using Microsoft.Data.Sqlite;
 namespace FedActors.Actors.Storage;
 
 /// <summary>
-/// The journal in a SQLite file. Its table is the one of Akka.Persistence.Sql, which keeps the journals on servers. For a
-/// file, that library needs a tenth of the processor time of a short simulation. Events that arrive together reach the disk
-/// together.
+/// The journal in a SQLite file. Its table is the one of Akka.Persistence.Sql, which keeps the journals on servers. For
+/// a file, that library needs a tenth of the processor time of a short simulation. Events that arrive together reach
+/// the disk together.
 /// </summary>
 public class FileJournal : AsyncWriteJournal
 {
@@ -67,20 +67,22 @@ public class FileJournal : AsyncWriteJournal
             using var rows = command.ExecuteReader();
             var found = new List<(long Number, byte[] Message, int Serializer, string Manifest, string Writer)>();
             while (rows.Read())
-                found.Add((rows.GetInt64(0), (byte[])rows.GetValue(1), rows.GetInt32(2), rows.GetString(3), rows.GetString(4)));
+                found.Add((rows.GetInt64(0), (byte[])rows.GetValue(1), rows.GetInt32(2),
+                    rows.GetString(3), rows.GetString(4)));
             return Task.FromResult(found);
         });
         // One by one, so that a damaged event is reported by its number.
         foreach (var (number, message, serializer, manifest, writer) in events)
-            recoveryCallback(new Persistent(_serialization.Deserialize(message, serializer, manifest), number, persistenceId,
-                manifest, writerGuid: writer));
+            recoveryCallback(new Persistent(_serialization.Deserialize(message, serializer, manifest),
+                number, persistenceId, manifest, writerGuid: writer));
     }
 
     protected override Task<IImmutableList<Exception>> WriteMessagesAsync(
         IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
     {
         // A fault of one event must not end the transaction of others.
-        var rows = messages.SelectMany(write => (IEnumerable<IPersistentRepresentation>)write.Payload).Select(RowOf).ToList();
+        var rows = messages.SelectMany(write => (IEnumerable<IPersistentRepresentation>)write.Payload)
+            .Select(RowOf).ToList();
         return Use(connection =>
         {
             if (_written is null)

@@ -33,13 +33,15 @@ public sealed class StateDatabase
     /// <summary>A database in memory, for benchmarks and tests that resume nothing.</summary>
     public static StateDatabase InMemory { get; } = OfFile(Memory);
 
-    /// <summary>The classes of the journals. A test build of a node replaces them to observe and disturb writes.</summary>
+    /// <summary>
+    /// The classes of the journals. A test build of a node replaces them to observe and disturb writes.
+    /// </summary>
     internal static (Type File, Type Server) Journals { get; set; } = (typeof(FileJournal), typeof(SqlWriteJournal));
 
     public string ConnectionString { get; }
 
-    /// <summary>Whether each write of the journal waits for the disk. Otherwise, a power failure can undo the last writes. A
-    /// killed process still loses nothing.</summary>
+    /// <summary>Whether each write of the journal waits for the disk. Otherwise, a power failure can undo the last
+    /// writes. A killed process still loses nothing.</summary>
     public bool IsFlushed { get; init; } = true;
 
     /// <summary>

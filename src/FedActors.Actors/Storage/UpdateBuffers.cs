@@ -12,7 +12,8 @@ public static class UpdateBuffers
     // A shorter array costs the garbage collector less than a lock.
     private const int LeastBytes = 1 << 10;
 
-    // For each length, the pool keeps this many arrays, or this many bytes if that is more arrays. It keeps no longer array.
+    // For each length, the pool keeps this many arrays, or this many bytes if that is more arrays. It keeps no longer
+    // array.
     private const int MostKept = 64;
     private const int MostBytes = 1 << 25;
 

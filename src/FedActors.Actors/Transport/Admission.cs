@@ -13,7 +13,8 @@ public sealed record Admission(
     Kit Kit, bool IsHubWelcome, Func<ImmutableArray<HospitalId>> Hospitals, TimeProvider Clock)
 {
     /// <summary>
-    /// The reason to refuse a peer, or null if the peer is accepted. The certificate needs a valid root, valid dates and the right usage. Its key must be the roster's key for its name.
+    /// The reason to refuse a peer, or null if the peer is accepted. The certificate needs a valid root, valid dates
+    /// and the right usage. Its key must be the roster's key for its name.
     /// </summary>
     public string? RefusalOf(X509Certificate2? certificate)
     {

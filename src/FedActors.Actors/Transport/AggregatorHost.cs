@@ -8,12 +8,14 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// Opens secure sums for the leading node. Each node with the role aggregator starts its own host. A peer that signs with the hub's key gets a seat. Parent: the hub's system. Children: a seat for each session.
+/// Opens secure sums for the leading node. Each node with the role aggregator starts its own host. A peer that signs
+/// with the hub's key gets a seat. Parent: the hub's system. Children: a seat for each session.
 /// </summary>
 public sealed class AggregatorHost : ReceiveActor
 {
     /// <summary>
-    /// Both nodes sign their session under this name. The name changes with the protocol. So nodes with different protocols do not connect, and the leading node opens the sum itself.
+    /// Both nodes sign their session under this name. The name changes with the protocol. So nodes with different
+    /// protocols do not connect, and the leading node opens the sum itself.
     /// </summary>
     internal static readonly HospitalId LineName = new("aggregator-3");
 
@@ -31,7 +33,8 @@ public sealed class AggregatorHost : ReceiveActor
         Span<byte> nonce = stackalloc byte[Digest.Size];
         SecureRandomSource.Instance.Fill(nonce);
         var reception = new SessionAcceptor(identity.Key, new Digest(nonce), epoch: 0);
-        Receive<SessionProtocol.Hello>(hello => hello.Hospital == LineName, hello => Sender.Tell(reception.Answer(hello)));
+        Receive<SessionProtocol.Hello>(
+            hello => hello.Hospital == LineName, hello => Sender.Tell(reception.Answer(hello)));
         Receive<SessionProtocol.Envelope>(piece =>
         {
             if (piece.Hospital == LineName
@@ -43,7 +46,8 @@ public sealed class AggregatorHost : ReceiveActor
     public static Props Props(HubIdentity identity) => Akka.Actor.Props.Create<AggregatorHost>(identity);
 
     /// <summary>
-    /// Represents the supervisor and the hospitals to one session's aggregator. Parent: the host. Children: the session's aggregator. Runs on the default dispatcher, so that unmasking does not delay its heartbeats.
+    /// Represents the supervisor and the hospitals to one session's aggregator. Parent: the host. Children: the
+    /// session's aggregator. Runs on the default dispatcher, so that unmasking does not delay its heartbeats.
     /// </summary>
     private sealed class Seat : ReceiveActor, IWithTimers
     {

@@ -15,7 +15,9 @@ using static FedActors.Core.Rounds.SupervisionProtocol;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// Serializes the control messages between a hub's nodes with Hyperion. The bytes name the types to create, and no constructor runs. So they are read only if the hub signed them, and can create only the types listed here. These types contain only names, numbers and texts.
+/// Serializes the control messages between a hub's nodes with Hyperion. The bytes name the types to create, and no
+/// constructor runs. So they are read only if the hub signed them, and can create only the types listed here. These
+/// types contain only names, numbers and texts.
 /// </summary>
 internal static class ControlSerializer
 {
@@ -76,7 +78,9 @@ internal static class ControlSerializer
         return reason is null;
     }
 
-    // Hyperion allocates up to two gigabytes for a length before it checks that the bytes exist. It also reads numbers, texts and arrays without asking the filter. So Hyperion only gets bytes that have the shape of a listed type, and whose lengths all fit.
+    // Hyperion allocates up to two gigabytes for a length before it checks that the bytes exist. It also reads numbers,
+    // texts and arrays without asking the filter. So Hyperion only gets bytes that have the shape of a listed type, and
+    // whose lengths all fit.
     private static bool IsOne(ReadOnlySpan<byte> bytes, Type type) => Passes(ref bytes, type) && bytes.IsEmpty;
 
     // Checks one value and advances past it. Null values are refused.
@@ -129,7 +133,8 @@ internal static class ControlSerializer
 
     private static string ShortNameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 
-    // Hyperion asks the filter for a type's short name when it reads, and for the long name when it writes. Its own filter knows only short names, so it refuses every write.
+    // Hyperion asks the filter for a type's short name when it reads, and for the long name when it writes. Its own
+    // filter knows only short names, so it refuses every write.
     private sealed class AllowList(IEnumerable<Type> types) : ITypeFilter
     {
         private readonly FrozenSet<string> _names = types

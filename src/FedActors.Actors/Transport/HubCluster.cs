@@ -13,8 +13,8 @@ using FedActors.Actors.Provisioning;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// The Akka cluster of a hub: its nodes, and the hospitals that are members. It reads only FedActors' own messages, uses TLS
-/// with certificates on both sides, and allows no remote deployment, no selections and no control messages.
+/// The Akka cluster of a hub: its nodes, and the hospitals that are members. It reads only FedActors' own messages,
+/// uses TLS with certificates on both sides, and allows no remote deployment, no selections and no control messages.
 /// </summary>
 public static class HubCluster
 {
@@ -37,12 +37,14 @@ public static class HubCluster
         }
         """;
 
-    // With TLS, the receiver may not read a connection's first bytes until more arrive. With Akka's default of 4 s between heartbeats, this delayed every third connection by 3 s.
+    // With TLS, the receiver may not read a connection's first bytes until more arrive. With Akka's default of 4 s
+    // between heartbeats, this delayed every third connection by 3 s.
     private const string Lively = "akka.remote.transport-failure-detector.heartbeat-interval = 500ms";
 
     /// <summary>The hospital gateway of a node, for a hospital that is a member.</summary>
-    public static IActorRef GatewayOf(HostPort node, ActorSystem site) => ((ExtendedActorSystem)site).Provider.ResolveActorRef(
-        $"akka.ssl.tcp://{Name}@{node}/user/{GatewayName}");
+    public static IActorRef GatewayOf(HostPort node, ActorSystem site) =>
+        ((ExtendedActorSystem)site).Provider.ResolveActorRef(
+            $"akka.ssl.tcp://{Name}@{node}/user/{GatewayName}");
 
     /// <summary>The node that leads the hub: the oldest one that is up and may lead. Null if there is none.</summary>
     public static Member? LeaderOf(ClusterEvent.CurrentClusterState cluster) => cluster.Members
@@ -51,7 +53,8 @@ public static class HubCluster
 
     /// <summary>Where a node accepts hospitals, as host:port; empty if it does not.</summary>
     public static string HospitalsPortOf(Member? node) =>
-        node?.Roles.FirstOrDefault(role => role.StartsWith(HospitalsAt, StringComparison.Ordinal))?[HospitalsAt.Length..] ?? "";
+        node?.Roles.FirstOrDefault(role =>
+            role.StartsWith(HospitalsAt, StringComparison.Ordinal))?[HospitalsAt.Length..] ?? "";
 
     /// <summary>A node's roles, as its node file names them.</summary>
     public static IEnumerable<string> RolesOf(Member node) =>

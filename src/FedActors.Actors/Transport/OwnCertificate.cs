@@ -6,8 +6,8 @@ using FedActors.Actors.Provisioning;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// This site's certificate with its private key, for TLS. After the office has renewed the certificate, new connections use
-/// the new one. Thread-safe.
+/// This site's certificate with its private key, for TLS. After the office has renewed the certificate, new connections
+/// use the new one. Thread-safe.
 /// </summary>
 /// <param name="key">The private key of the kit's certificate.</param>
 internal sealed class OwnCertificate(Kit kit, ECDsa key)

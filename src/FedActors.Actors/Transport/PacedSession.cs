@@ -6,7 +6,8 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// One end of a session between two nodes of a hub. Sends messages in pieces, and limits the number of unconfirmed pieces. Otherwise a long vector would delay the cluster's heartbeats, which use the same connection.
+/// One end of a session between two nodes of a hub. Sends messages in pieces, and limits the number of unconfirmed
+/// pieces. Otherwise a long vector would delay the cluster's heartbeats, which use the same connection.
 /// </summary>
 internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRef self)
 {
@@ -38,7 +39,8 @@ internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRe
     /// <summary>Reads a message from the other node.</summary>
     /// <param name="reason">Why it cannot be read.</param>
     public static bool TryRead(
-        SessionStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message, [NotNullWhen(false)] out string? reason) =>
+        SessionStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message,
+        [NotNullWhen(false)] out string? reason) =>
         whole.Manifest == ControlSerializer.Manifest
             ? ControlSerializer.TryRead(whole.Bytes, out message, out reason)
             : WireSerializer.TryRead(whole, out message, out reason);

@@ -6,11 +6,14 @@ using Akka.Serialization;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// Replaces the Akka serializer with the same number, and refuses every message. So a message without a FedActors serializer is never sent, stored or read.
+/// Replaces the Akka serializer with the same number, and refuses every message. So a message without a FedActors
+/// serializer is never sent, stored or read.
 /// </summary>
 /// <remarks>
 /// Akka's <c>untrusted-mode</c> is not enough. In Akka.NET it drops a message only if its type is marked
-/// <see cref="IPossiblyHarmful"/>. <see cref="Kill"/> and all system messages except <c>Terminate</c> lack this mark. So a peer with a valid certificate could stop any actor or suspend it forever. Akka deserializes a message before delivery, so a refused message reaches no actor.
+/// <see cref="IPossiblyHarmful"/>. <see cref="Kill"/> and all system messages except <c>Terminate</c> lack this mark.
+/// So a peer with a valid certificate could stop any actor or suspend it forever. Akka deserializes a message before
+/// delivery, so a refused message reaches no actor.
 /// </remarks>
 public abstract class RefusingSerializer(ExtendedActorSystem system, int number, string reason) : Serializer(system)
 {

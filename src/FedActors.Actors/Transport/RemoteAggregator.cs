@@ -10,7 +10,9 @@ using FedActors.Core.SecureAggregation;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// The leading node's proxy for a SecureAggregator on another node. Forwards messages between that aggregator and the supervisor and hospitals. Losing the other node only costs time, because the supervisor journals the session's decisions. Parent: RoundSupervisor. Children: none.
+/// The leading node's proxy for a SecureAggregator on another node. Forwards messages between that aggregator and the
+/// supervisor and hospitals. Losing the other node only costs time, because the supervisor journals the session's
+/// decisions. Parent: RoundSupervisor. Children: none.
 /// <code>
 ///   remote aggregator                    aggregator host, seat
 ///      │ ── Hello ──────────────────────────▶ │

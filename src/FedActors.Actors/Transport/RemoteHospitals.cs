@@ -8,8 +8,8 @@ using FedActors.Core.Identity;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// Hospitals on other nodes, behind the <see cref="HospitalGateway"/>. A message to a hospital that is away for a moment
-/// waits for it. A hospital that is away for longer than the hub's patience is gone: no round waits for it.
+/// Hospitals on other nodes, behind the <see cref="HospitalGateway"/>. A message to a hospital that is away for a
+/// moment waits for it. A hospital that is away for longer than the hub's patience is gone: no round waits for it.
 /// </summary>
 /// <param name="members">The hospitals of the federation at this moment, sorted.</param>
 /// <param name="patience">How long a hospital may be away.</param>
@@ -80,7 +80,8 @@ public sealed class RemoteHospitals(
 
     // The text comes from another node and is shown to operators.
     internal void HearVersion(HospitalId hospital, string version) =>
-        _versions[hospital] = version.Length <= 40 && version.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-') ? version : "?";
+        _versions[hospital] =
+            version.Length <= 40 && version.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-') ? version : "?";
 
     internal void HearKit(HospitalId hospital, Digest roster, int version) => _kits[hospital] = (roster, version);
 

@@ -24,7 +24,9 @@ internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long epoch)
         return challenge with { Signature = key.Sign(challenge.Statement()) };
     }
 
-    /// <summary>Begins a session if the piece holds the session's unused nonce, signed by the caller. Otherwise returns null.</summary>
+    /// <summary>
+    /// Begins a session if the piece holds the session's unused nonce, signed by the caller. Otherwise returns null.
+    /// </summary>
     /// <param name="peer">The caller's key.</param>
     /// <param name="cap">The size limit in bytes for a message from the caller.</param>
     public SessionEndpoint? Begin(SessionProtocol.Envelope piece, SitePublicKey peer, int cap)

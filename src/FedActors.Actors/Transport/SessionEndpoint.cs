@@ -5,7 +5,8 @@ using static FedActors.Actors.Transport.SessionProtocol;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// One end of a session. Splits outgoing messages into numbered, signed pieces. Checks incoming pieces and joins them. Drops every piece that the other end did not sign.
+/// One end of a session. Splits outgoing messages into numbered, signed pieces. Checks incoming pieces and joins them.
+/// Drops every piece that the other end did not sign.
 /// </summary>
 public sealed class SessionEndpoint
 {
@@ -20,7 +21,8 @@ public sealed class SessionEndpoint
 
     /// <param name="isHospital">Whether this end started the session, as a hospital does.</param>
     /// <param name="cap">The size limit in bytes for a message from the other end.</param>
-    public SessionEndpoint(Digest session, HospitalId hospital, bool isHospital, SiteKey key, SitePublicKey peer, int cap) =>
+    public SessionEndpoint(Digest session, HospitalId hospital, bool isHospital, SiteKey key,
+        SitePublicKey peer, int cap) =>
         (_session, _hospital, _isHospital, _key, _peer, _cap) = (session, hospital, isHospital, key, peer, cap);
 
     public Digest Session => _session;

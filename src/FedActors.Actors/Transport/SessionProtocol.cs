@@ -4,9 +4,9 @@ using FedActors.Core.Identity;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// A hospital's HubConnection ↔ the hub's hospital gateway. Every other message between the two travels in an envelope of this
-/// protocol. The hospital asks each question, as an HTTPS request or as a message to the hub's cluster. So the hub never
-/// connects to a hospital.
+/// A hospital's HubConnection ↔ the hub's hospital gateway. Every other message between the two travels in an envelope
+/// of this protocol. The hospital asks each question, as an HTTPS request or as a message to the hub's cluster. So the
+/// hub never connects to a hospital.
 /// <code>
 ///   hub connection                           gateway
 ///      │ ── Hello ───────────────────────────▶ │
@@ -17,13 +17,13 @@ namespace FedActors.Actors.Transport;
 ///      │ ◀────────────────────────── Mail ──── │   signed messages, repeated until the next question confirms them
 ///      │ ◀──────── Broken or NotLeading ────── │   in reply to any question
 /// </code>
-/// TLS proves that a peer belongs to the federation. The signature proves who sent a message, on any connection. Two nodes
-/// of a hub use the same envelopes, and confirm them with <see cref="Pulse"/>.
+/// TLS proves that a peer belongs to the federation. The signature proves who sent a message, on any connection. Two
+/// nodes of a hub use the same envelopes, and confirm them with <see cref="Pulse"/>.
 /// </summary>
 public static class SessionProtocol
 {
-    /// <summary>The largest piece in one <see cref="Envelope"/>, in bytes. Akka drops frames over 128,000 bytes, and arrays
-    /// above 85,000 are slow to collect.</summary>
+    /// <summary>The largest piece in one <see cref="Envelope"/>, in bytes. Akka drops frames over 128,000 bytes, and
+    /// arrays above 85,000 are slow to collect.</summary>
     public const int PieceBytes = 80_000;
 
     // With the largest piece, still less than Akka's limit of 128,000 bytes for a frame.
@@ -58,14 +58,14 @@ public static class SessionProtocol
     public sealed record Heard(long Number) : IWireMessage;
 
     /// <summary>
-    /// Hospital → hub. All messages up to <paramref name="Heard"/> have arrived. The hub sends the next ones, and waits for
-    /// them if there are none.
+    /// Hospital → hub. All messages up to <paramref name="Heard"/> have arrived. The hub sends the next ones, and waits
+    /// for them if there are none.
     /// </summary>
     /// <param name="Wait">How long the hub waits at most. The hub may choose a shorter time.</param>
     public sealed record MailWanted(HospitalId Hospital, Digest Session, long Heard, TimeSpan Wait) : IQuestion
     {
-        /// <summary>The hash of the sender's list of members. A secure sum needs the same list at hub and hospital. Null without
-        /// a kit.</summary>
+        /// <summary>The hash of the sender's list of members. A secure sum needs the same list at hub and hospital.
+        /// Null without a kit.</summary>
         public Digest? Roster { get; init; }
 
         /// <summary>The version of the kit that holds the list.</summary>
@@ -77,7 +77,8 @@ public static class SessionProtocol
         /// <summary>The hospital's signature of <see cref="Statement"/>.</summary>
         public Signature Signature { get; init; }
 
-        public Digest Statement() => new CanonicalWriter("FA/mail/v1").Hospital(Hospital).Digest(Session).Int64(Heard).Seal();
+        public Digest Statement() =>
+            new CanonicalWriter("FA/mail/v1").Hospital(Hospital).Digest(Session).Int64(Heard).Seal();
     }
 
     /// <summary>Hub → hospital. The next messages; empty if there are none yet.</summary>
@@ -102,7 +103,9 @@ public static class SessionProtocol
         /// <summary>The hub's signature of <see cref="Statement"/>.</summary>
         public Signature Signature { get; init; }
 
-        /// <summary>The hub's time. Sites compare their clocks with it. It decides nothing, so it is not signed.</summary>
+        /// <summary>
+        /// The hub's time. Sites compare their clocks with it. It decides nothing, so it is not signed.
+        /// </summary>
         public DateTimeOffset? At { get; init; }
 
         /// <summary>The version of the hub's software.</summary>
@@ -140,14 +143,17 @@ public static class SessionProtocol
     /// <summary>Hospital → hub. The first message of a session. Contains the hospital's nonce.</summary>
     public sealed record Attach(Digest Nonce) : IWireMessage;
 
-    /// <summary>Between two nodes of a hub, every second. All messages up to <paramref name="Heard"/> have arrived.</summary>
+    /// <summary>
+    /// Between two nodes of a hub, every second. All messages up to <paramref name="Heard"/> have arrived.
+    /// </summary>
     public sealed record Pulse(long Heard) : IWireMessage;
 
     /// <summary>The first messages of a queue, as many as fit one question or answer. They stay in the queue.</summary>
     public static ImmutableArray<Envelope> Batch(IEnumerable<Envelope> queue)
     {
         var bytes = 0;
-        return [.. queue.TakeWhile((piece, index) => (bytes += piece.Bytes.Length + OverheadBytes) <= BatchBytes || index == 0)];
+        return [.. queue.TakeWhile((piece, index) =>
+            (bytes += piece.Bytes.Length + OverheadBytes) <= BatchBytes || index == 0)];
     }
 
     /// <summary>The session that the two nonces name.</summary>

@@ -9,7 +9,10 @@ using Google.Protobuf;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// Serializes the messages between a federation's nodes as Protobuf. Handles only the records in <see cref="WireSchema"/>. Refuses a message that does not fit a frame: Akka would drop it with a log line at the sender, and the receiver would wait. Only messages of the session protocol are read from the network. All others travel in signed envelopes, so a peer can only talk to the actor at the end of its session.
+/// Serializes the messages between a federation's nodes as Protobuf. Handles only the records in
+/// <see cref="WireSchema"/>. Refuses a message that does not fit a frame: Akka would drop it with a log line at the
+/// sender, and the receiver would wait. Only messages of the session protocol are read from the network. All others
+/// travel in signed envelopes, so a peer can only talk to the actor at the end of its session.
 /// </summary>
 public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
@@ -18,7 +21,8 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
 
     private static readonly FrozenSet<Type> Bare =
     [
-        typeof(SessionProtocol.Hello), typeof(SessionProtocol.Challenge), typeof(SessionProtocol.Posted), typeof(SessionProtocol.Heard),
+        typeof(SessionProtocol.Hello), typeof(SessionProtocol.Challenge), typeof(SessionProtocol.Posted),
+        typeof(SessionProtocol.Heard),
         typeof(SessionProtocol.MailWanted), typeof(SessionProtocol.Mail), typeof(SessionProtocol.Broken),
         typeof(SessionProtocol.NotLeading), typeof(SessionProtocol.Envelope), typeof(SessionProtocol.Pulse),
     ];
@@ -53,7 +57,8 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
 
     /// <summary>The message in signed pieces, to be sent in this order.</summary>
     /// <exception cref="SerializationException">The schema does not list the message.</exception>
-    public static IReadOnlyList<SessionProtocol.Envelope> Seal(SessionEndpoint end, long conversation, IWireMessage message) =>
+    public static IReadOnlyList<SessionProtocol.Envelope> Seal(
+        SessionEndpoint end, long conversation, IWireMessage message) =>
         end.Seal(conversation, ManifestOf(message), Write(message));
 
     /// <exception cref="SerializationException">An unknown manifest, or bytes that are not what

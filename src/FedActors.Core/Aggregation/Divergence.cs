@@ -13,8 +13,10 @@ public static class Divergence
         + "3. If the data are right, divide job.training.learning-rate by 10.";
 
     /// <summary>The fault of a job whose model a program of the hospitals trains.</summary>
-    public static Fault OfPrograms { get; } = new(FaultNumber.NotFinite, "The training program failed at all hospitals.",
-        "job.model.trainer", "The log of each hospital's node says why. 'fedactors simulate' shows what the program says.");
+    public static Fault OfPrograms { get; } =
+        new(FaultNumber.NotFinite, "The training program failed at all hospitals.",
+            "job.model.trainer",
+            "The log of each hospital's node says why. 'fedactors simulate' shows what the program says.");
 
     /// <param name="what">What diverged, with the round if it is known.</param>
     public static Fault Fault(string what) => new(

@@ -1,7 +1,8 @@
 //  Exact sums
 //      next = the sum of the hospitals' whole numbers.
-//  Why:      the code of secure sums gives the mean of n hospitals with weight 1, rounded to a double. n times that mean
-//            is off by less than 2^-20 for sums below the limit of a model's numbers, so rounding gives the exact sum.
+//  Why:      the code of secure sums gives the mean of n hospitals with weight 1, rounded to a double. n times that
+//            mean is off by less than 2^-20 for sums below the limit of a model's numbers, so rounding gives the exact
+//            sum.
 
 namespace FedActors.Core.Aggregation;
 

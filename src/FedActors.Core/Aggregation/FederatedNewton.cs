@@ -50,7 +50,8 @@ public sealed class FederatedNewton(ImmutableArray<ModelTensor> views, double l2
                 right[i] -= l2 * parameters[i];
             }
         }
-        // An input that is 0 for all patients keeps its weight. Such an input stands for rare words of which no hospital could tell.
+        // An input that is 0 for all patients keeps its weight. Such an input stands for rare words of which no
+        // hospital could tell.
         var largest = matrix.Diagonal().Maximum();
         for (var i = 0; i < d; i++)
         {

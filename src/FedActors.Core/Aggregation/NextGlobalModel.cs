@@ -58,7 +58,8 @@ public static class NextGlobalModel
     {
         const int Block = 1 << 16;
         if (mean.Length != model.Length)
-            throw new ArgumentException($"The update has {mean.Length} numbers, and the model {model.Length}.", nameof(mean));
+            throw new ArgumentException(
+                $"The update has {mean.Length} numbers, and the model {model.Length}.", nameof(mean));
         var (size, before) = (model.Element.Size(), model.ParameterBytes());
         var (content, block) = (new byte[before.Length], new double[Math.Min(Block, mean.Length)]);
         for (var at = 0; at < mean.Length; at += Block)

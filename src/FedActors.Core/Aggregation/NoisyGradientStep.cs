@@ -1,8 +1,8 @@
 //  From a noisy sum to an update
 //      Mode patient-distributed: update = -rate * (clip / q * mean + (l2 / N) w). The mean is the noisy sum of the
 //      hospitals' clipped gradients divided by their public number of patients, in units of the clip.
-//      Mode hospital: update = clip * mean over the hospitals in the sum. Groups of patients: twice the clip * mean over the
-//      groups, because noise and sum are in units of what one patient can change.
+//      Mode hospital: update = clip * mean over the hospitals in the sum. Groups of patients: twice the clip * mean
+//      over the groups, because noise and sum are in units of what one patient can change.
 //  Source:   Abadi et al., CCS 2016, Algorithm 1, with a public divisor. The update uses only released numbers.
 
 using System.Numerics.Tensors;

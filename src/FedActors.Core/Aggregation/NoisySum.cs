@@ -1,6 +1,6 @@
 //  Counts with noise
-//      next = clip * the noisy sum. The code of noisy sums gives the mean over the hospitals' public numbers of patients, in
-//      units of the clip.
+//      next = clip * the noisy sum. The code of noisy sums gives the mean over the hospitals' public numbers of
+//      patients, in units of the clip.
 
 using System.Numerics.Tensors;
 using FedActors.Core.Jobs;

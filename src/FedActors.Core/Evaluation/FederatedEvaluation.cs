@@ -31,8 +31,9 @@ public static class FederatedEvaluation
     /// Counts one hospital's cases, however few. If small hospitals did not count, a sum could hold the figures of a
     /// single large hospital.
     /// </summary>
-    /// <param name="predictions">The model's predictions for the cases that the hospital evaluates on. If there are more
-    /// cases than the weight cap, only the first ones count: as many as the largest power of two up to the cap.</param>
+    /// <param name="predictions">The model's predictions for the cases that the hospital evaluates on. If there are
+    /// more cases than the weight cap, only the first ones count: as many as the largest power of two up to the
+    /// cap.</param>
     /// <param name="counts">Length <see cref="Counts"/>; overwritten.</param>
     /// <exception cref="ArgumentException">A length does not fit, the ring has no room, an answer is not a probability,
     /// or a count is too large for the code.</exception>

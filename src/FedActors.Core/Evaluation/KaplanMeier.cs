@@ -34,7 +34,9 @@ public sealed class KaplanMeier
         return new KaplanMeier(steps.ToImmutable(), sorted);
     }
 
-    /// <summary>The time until which this share of the patients was observed. Later, a curve rests on too few.</summary>
+    /// <summary>
+    /// The time until which this share of the patients was observed. Later, a curve rests on too few.
+    /// </summary>
     /// <param name="share">Above 0.</param>
     public double EndOf(double share) => _times[^(int)Math.Ceiling(share * _times.Length)];
 

@@ -33,7 +33,10 @@ public record Metrics
     /// <summary>The share of the cases with label 0 that the model cleared.</summary>
     public double? Specificity { get; init; }
 
-    /// <summary>The mean over all cases of |predicted share - observed share| in the case's group. With several classes, only the most probable class counts.</summary>
+    /// <summary>
+    /// The mean over all cases of |predicted share - observed share| in the case's group. With several classes, only
+    /// the most probable class counts.
+    /// </summary>
     public double? CalibrationError { get; init; }
 
     /// <summary>The root of the mean squared error, in the units of the column. A lower bound if

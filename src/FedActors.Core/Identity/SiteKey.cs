@@ -22,8 +22,8 @@ public sealed class SiteKey : IDisposable
     public SitePublicKey Public { get; }
 
     /// <summary>Creates a new key from <paramref name="random"/>.</summary>
-    /// <param name="isSimulated">Whether everybody who checks its signatures is in this process. <see cref="Public"/> then
-    /// recognises the last ones, which takes less time than to verify them.</param>
+    /// <param name="isSimulated">Whether everybody who checks its signatures is in this process. <see cref="Public"/>
+    /// then recognises the last ones, which takes less time than to verify them.</param>
     public static SiteKey Create(IRandomSource random, bool isSimulated = false)
     {
         Span<byte> scalar = stackalloc byte[P256Scalar.Size];

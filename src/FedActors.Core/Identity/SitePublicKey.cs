@@ -81,8 +81,8 @@ public sealed class SitePublicKey : IEquatable<SitePublicKey>
 
     public override string ToString() => $"P-256 key {Digest.Of(Point.Span).ToString()[..16]}";
 
-    /// <summary>For a simulation: makes the public key recognise a signature, so that nobody computes again whether it is
-    /// valid.</summary>
+    /// <summary>For a simulation: makes the public key recognise a signature, so that nobody computes again whether it
+    /// is valid.</summary>
     internal void Recognise(Digest statement, Signature signature) =>
         _signed[(uint)Interlocked.Increment(ref _next) % _signed.Length] = new Signed(statement, signature);
 

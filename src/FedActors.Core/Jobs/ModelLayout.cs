@@ -1,7 +1,8 @@
 //  The layout of a model
 //      A model is one flat vector. The layout lists the tensors in the vector, one after another, without gaps.
-//  Start:    each tensor starts with one number, most often 0, or with normal numbers of its own standard deviation. They are drawn in the
-//            order of the coordinates from SplitMix64 with the job's seed, so that hub and hospitals get the same bits.
+//  Start:    each tensor starts with one number, most often 0, or with normal numbers of its own standard deviation.
+//            They are drawn in the order of the coordinates from SplitMix64 with the job's seed, so that hub and
+//            hospitals get the same bits.
 
 using System.Collections.Immutable;
 using System.Globalization;
@@ -69,7 +70,8 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
         {
             var space = line.LastIndexOf(' ');
             ImmutableArray<int> shape =
-                [.. line[(space + 1)..].Split('x').Select(size => int.Parse(size, NumberStyles.None, CultureInfo.InvariantCulture))];
+                [.. line[(space + 1)..].Split('x')
+                    .Select(size => int.Parse(size, NumberStyles.None, CultureInfo.InvariantCulture))];
             var length = shape.Aggregate(1, (product, size) => checked(product * size));
             if (space < 1 || length < 1)
                 throw new FormatException($"'{line}' is not a tensor's name and sizes.");
@@ -108,7 +110,9 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
 /// <param name="IsRegularized">Whether the l2 penalty covers the tensor. It does not cover biases.</param>
 public sealed record ModelTensor(string Name, int Offset, ImmutableArray<int> Shape, int Length, bool IsRegularized)
 {
-    /// <summary>Standard deviation of the tensor's numbers at the start of training. With 0 they are all the same.</summary>
+    /// <summary>
+    /// Standard deviation of the tensor's numbers at the start of training. With 0 they are all the same.
+    /// </summary>
     public double StartSpread { get; init; }
 
     /// <summary>The tensor's numbers at the start of training, if they are all the same.</summary>

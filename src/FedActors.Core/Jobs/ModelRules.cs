@@ -26,8 +26,8 @@ public static class ModelRules
         kind is ModelKind.LogisticRegression or ModelKind.LinearRegression or ModelKind.Cox;
 
     /// <summary>
-    /// Whether the loss is a sum over patients. Only then can a trainer limit what one patient adds to a gradient. Programs of
-    /// hospitals train on groups of patients instead.
+    /// Whether the loss is a sum over patients. Only then can a trainer limit what one patient adds to a gradient.
+    /// Programs of hospitals train on groups of patients instead.
     /// </summary>
     public static bool CanClipPatients(ModelPlan model) => model.Kind != ModelKind.Cox && !model.IsUnknownProgram;
 

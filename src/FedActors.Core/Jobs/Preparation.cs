@@ -7,8 +7,8 @@ namespace FedActors.Core.Jobs;
 
 /// <summary>
 /// How the columns of the patients' table become the inputs and the target of a model. A plan carries it as lines of
-/// JSON, one for each column and one for the target. <c>model.json</c> contains the same lines, so that anyone can apply
-/// the model to new patients.
+/// JSON, one for each column and one for the target. <c>model.json</c> contains the same lines, so that anyone can
+/// apply the model to new patients.
 /// </summary>
 /// <param name="Inputs">In the order of the model's inputs. Empty if the query's columns decide.</param>
 public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Target)
@@ -33,7 +33,8 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
         : new Preparation(
             [.. plan.Meaning[..^1].Select(line => JsonSerializer.Deserialize<InputPlan>(line, Json)!)
                 // Readers of statistics want the measurement, not its logarithm.
-                .Select(input => plan.Kind == ModelKind.Statistics ? input with { Transform = Transform.None } : input)],
+                .Select(input =>
+                    plan.Kind == ModelKind.Statistics ? input with { Transform = Transform.None } : input)],
             JsonSerializer.Deserialize<TargetPlan>(plan.Meaning[^1], Json)!);
 
     /// <summary>The model with this preparation.</summary>

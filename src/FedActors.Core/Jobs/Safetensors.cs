@@ -21,12 +21,14 @@ public static class Safetensors
     /// <param name="numbers">All numbers of the layout, in its type.</param>
     /// <param name="metadata">Texts for people who open the file.</param>
     public static void Write(
-        Stream file, ModelLayout layout, ReadOnlySpan<byte> numbers, params IEnumerable<(string Key, string Value)> metadata)
+        Stream file, ModelLayout layout, ReadOnlySpan<byte> numbers,
+        params IEnumerable<(string Key, string Value)> metadata)
     {
         var size = layout.Element.Size();
         if (numbers.Length != size * layout.Length)
             throw new ArgumentException(
-                $"A model of {layout.Length} numbers has {size * layout.Length} bytes, not {numbers.Length}.", nameof(numbers));
+                $"A model of {layout.Length} numbers has {size * layout.Length} bytes, not {numbers.Length}.",
+                nameof(numbers));
         var header = new JsonObject();
         var texts = new JsonObject([.. metadata.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value))]);
         if (texts.Count > 0)
@@ -51,8 +53,8 @@ public static class Safetensors
     /// <summary>The layout of the model in a file: its tensors in the order of their numbers.</summary>
     /// <param name="file">Can seek.</param>
     /// <param name="outcome">What the model predicts. The file does not tell.</param>
-    /// <exception cref="FormatException">The file is damaged, or has tensors of other types. The message can contain the name
-    /// of a tensor.</exception>
+    /// <exception cref="FormatException">The file is damaged, or has tensors of other types. The message can contain
+    /// the name of a tensor.</exception>
     public static ModelLayout LayoutOf(Stream file, OutcomeKind outcome = OutcomeKind.Binary, int outputs = 1) =>
         Open(file).Layout is { Length: > 0 } layout
             ? layout with { Outcome = outcome, Outputs = outputs }
@@ -78,11 +80,13 @@ public static class Safetensors
         var (start, found) = Open(file);
         var size = layout.Element.Size();
         var byName = found.Tensors.ToDictionary(tensor => tensor.Name);
-        if (found.Element != layout.Element || byName.Count != layout.Tensors.Length || numbers.Length != size * layout.Length)
+        if (found.Element != layout.Element || byName.Count != layout.Tensors.Length
+            || numbers.Length != size * layout.Length)
             throw new FormatException("The file has another number of tensors than the model, or another type.");
         foreach (var tensor in layout.Tensors)
         {
-            if (!byName.TryGetValue(tensor.Name, out var same) || !same.Shape.AsSpan().SequenceEqual(tensor.Shape.AsSpan()))
+            if (!byName.TryGetValue(tensor.Name, out var same)
+                || !same.Shape.AsSpan().SequenceEqual(tensor.Shape.AsSpan()))
                 throw new FormatException($"The file has no tensor '{tensor.Name}' of the model's shape.");
             file.Position = start + (long)size * same.Offset;
             file.ReadExactly(numbers.Slice(size * tensor.Offset, size * tensor.Length));
@@ -97,7 +101,8 @@ public static class Safetensors
             file.Position = 0;
             Span<byte> length = stackalloc byte[sizeof(ulong)];
             file.ReadExactly(length);
-            var text = new byte[checked((int)Math.Min(BinaryPrimitives.ReadUInt64LittleEndian(length), LongestHeader + 1))];
+            var text =
+                new byte[checked((int)Math.Min(BinaryPrimitives.ReadUInt64LittleEndian(length), LongestHeader + 1))];
             if (text.Length > LongestHeader || text.Length > file.Length)
                 throw new FormatException("This is not a safetensors file.");
             file.ReadExactly(text);
@@ -129,8 +134,9 @@ public static class Safetensors
                 throw new FormatException("The file is incomplete, or too long.");
             return (file.Position, new ModelLayout(layout.ToImmutable(), OutcomeKind.Binary, 1) { Element = element });
         }
-        catch (Exception e) when (e is EndOfStreamException or JsonException or KeyNotFoundException or InvalidOperationException
-            or OverflowException or IndexOutOfRangeException)
+        catch (Exception e)
+            when (e is EndOfStreamException or JsonException or KeyNotFoundException or InvalidOperationException
+                or OverflowException or IndexOutOfRangeException)
         {
             throw new FormatException("This is not a safetensors file.");
         }

@@ -3,21 +3,25 @@ using FedActors.Core.Identity;
 
 namespace FedActors.Core.Jobs;
 
-/// <summary>A hospital's own program that trains models. <c>docs/trainers.md</c> describes how a node talks to it.</summary>
+/// <summary>
+/// A hospital's own program that trains models. <c>docs/trainers.md</c> describes how a node talks to it.
+/// </summary>
 /// <param name="Name">The name that jobs use.</param>
-/// <param name="Command">The program and its arguments. Empty if the hospital starts the program itself, for example on a
-/// GPU server.</param>
+/// <param name="Command">The program and its arguments. Empty if the hospital starts the program itself, for example on
+/// a GPU server.</param>
 /// <param name="Where">The file and the key that describe the program, for error messages.</param>
 public sealed record TrainerProgram(string Name, ImmutableArray<string> Command, string Where)
 {
     /// <summary>The folder of the file that describes the program. <see cref="Files"/> start there.</summary>
     public string Folder { get; init; } = "";
 
-    /// <summary>The files of the program, as relative paths. Their SHA-256 identifies the program. The program runs on a copy
-    /// of these files, so that nobody can change them meanwhile.</summary>
+    /// <summary>The files of the program, as relative paths. Their SHA-256 identifies the program. The program runs on
+    /// a copy of these files, so that nobody can change them meanwhile.</summary>
     public ImmutableArray<string> Files { get; init; } = [];
 
-    /// <summary>A file with weights from which jobs may start at this hospital; empty to let the policy decide.</summary>
+    /// <summary>
+    /// A file with weights from which jobs may start at this hospital; empty to let the policy decide.
+    /// </summary>
     public string Start { get; init; } = "";
 
     /// <summary>The only <see cref="Digest"/> of the files that the hospital runs; null to accept any.</summary>

@@ -37,8 +37,8 @@ public abstract record DpEvent
     }
 
     /// <summary>
-    /// As <see cref="SampledGaussian"/>, but a hospital's own training program clips and adds the noise. Nobody checks this.
-    /// Whatever shows the cost must say <see cref="Caveat"/>.
+    /// As <see cref="SampledGaussian"/>, but a hospital's own training program clips and adds the noise. Nobody checks
+    /// this. Whatever shows the cost must say <see cref="Caveat"/>.
     /// </summary>
     /// <inheritdoc cref="SampledGaussian" path="/param"/>
     public sealed record DeclaredGaussian(double SamplingRate, double NoiseMultiplier, long Steps) : DpEvent

@@ -6,8 +6,8 @@ using FedActors.Core.Identity;
 namespace FedActors.Core.Privacy;
 
 //  Keyed holdout
-//      HMAC-SHA256(key, patient), read as a fraction, puts each patient into one of several equal parts. The patients of one
-//      part test models.
+//      HMAC-SHA256(key, patient), read as a fraction, puts each patient into one of several equal parts. The patients
+//      of one part test models.
 //  Why:      differential privacy limits the effect of one patient on a sum. So the decision about a patient may depend
 //            only on that patient, never on the number, the order or the values of others.
 //  Input:    canonical encoding: "holdout" and the patient's id. Without an id: "holdout-row" and a hash of the row's
@@ -36,8 +36,8 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     /// <inheritdoc cref="HoldsOut(IReadOnlyList{string})"/>
     public bool[] HoldsOut(UInt128[] rows) => HoldsOut(Draw("holdout-row", rows));
 
-    /// <summary>A number for each patient, from which <see cref="PartOf"/> gives the patient's group. It says nothing about
-    /// who is held out.</summary>
+    /// <summary>A number for each patient, from which <see cref="PartOf"/> gives the patient's group. It says nothing
+    /// about who is held out.</summary>
     /// <inheritdoc cref="HoldsOut(IReadOnlyList{string})" path="/param"/>
     public ulong[] LotsOf(IReadOnlyList<string> patients) => Draw("group", patients);
 
@@ -61,7 +61,8 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     {
         var lots = new ulong[patients];
         // Setting up the key takes longer than a hash, so each thread does it once.
-        Parallel.For(0, patients, () => (Code: IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, key), Input: new CanonicalWriter(label)),
+        Parallel.For(0, patients,
+            () => (Code: IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, key), Input: new CanonicalWriter(label)),
             (i, _, own) =>
             {
                 Span<byte> hash = stackalloc byte[HMACSHA256.HashSizeInBytes];

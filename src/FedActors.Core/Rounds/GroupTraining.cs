@@ -1,6 +1,6 @@
 //  Training by code that nobody needs to trust
-//      The hospital divides its patients into fixed groups. The code trains on one group after another, each alone and in its own
-//      time. Each result is clipped. So one patient changes one result, by at most twice the clip.
+//      The hospital divides its patients into fixed groups. The code trains on one group after another, each alone and
+//      in its own time. Each result is clipped. So one patient changes one result, by at most twice the clip.
 //  Source:   Nissim, Raskhodnikova, Smith, STOC 2007 ("sample and aggregate"); Mohan et al., "GUPT", SIGMOD 2012.
 //  Time:     groups * group-time, whatever the patients are.
 //  Proof:    GroupTraining.md
@@ -12,10 +12,14 @@ using FedActors.Core.Privacy;
 
 namespace FedActors.Core.Rounds;
 
-/// <summary>The groups of a hospital in one round. They take the place of patients in <see cref="PrivateTraining"/>.</summary>
+/// <summary>
+/// The groups of a hospital in one round. They take the place of patients in <see cref="PrivateTraining"/>.
+/// </summary>
 /// <param name="task">Its job has groups.</param>
-/// <param name="hidesTime">Whether each group takes its whole time. A simulation has nobody to hide the time from.</param>
-public sealed class GroupTraining(ITrainsGroups trainer, TrainingTask task, TimeProvider clock, bool hidesTime) : IClipsPatients
+/// <param name="hidesTime">Whether each group takes its whole time. A simulation has nobody to hide the time
+/// from.</param>
+public sealed class GroupTraining(ITrainsGroups trainer, TrainingTask task, TimeProvider clock, bool hidesTime)
+    : IClipsPatients
 {
     // The hospital needs the rest of a group's time to end the training and to delete what it left.
     private const double ShareOfTraining = 0.9;
@@ -31,7 +35,8 @@ public sealed class GroupTraining(ITrainsGroups trainer, TrainingTask task, Time
     /// <inheritdoc />
     /// <param name="patients">All groups: the sampling rate is 1.</param>
     public async ValueTask ClippedSumAsync(
-        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum, CancellationToken stop)
+        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
+        CancellationToken stop)
     {
         sum.Span.Clear();
         var element = task.Job.Model.Layout.Element;

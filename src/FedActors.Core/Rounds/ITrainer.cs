@@ -47,12 +47,12 @@ public interface IClipsPatients
         CancellationToken stop);
 }
 
-/// <summary>A trainer that can train on a group of its patients as if there were no others. So the code that trains need not be
-/// trusted.</summary>
+/// <summary>A trainer that can train on a group of its patients as if there were no others. So the code that trains
+/// need not be trusted.</summary>
 public interface ITrainsGroups
 {
-    /// <summary>Trains on one of the groups that the job divides patients into. Whatever the training changes is gone before the
-    /// next group begins.</summary>
+    /// <summary>Trains on one of the groups that the job divides patients into. Whatever the training changes is gone
+    /// before the next group begins.</summary>
     /// <param name="group">From 0.</param>
     /// <param name="update">As in <see cref="ITrainer.TrainAsync"/>. Zeros if the group is empty.</param>
     /// <param name="stop">The group's time is over.</param>
@@ -77,7 +77,9 @@ public sealed record TrainingTask(JobPlan Job, int Round, ReadOnlyMemory<byte> M
     /// <summary>SCAFFOLD: add this vector to each gradient. Empty for other algorithms.</summary>
     public ReadOnlyMemory<double> Correction { get; init; }
 
-    /// <summary>Identifies the model, so that a trainer need not read a large one twice; null if it is not known.</summary>
+    /// <summary>
+    /// Identifies the model, so that a trainer need not read a large one twice; null if it is not known.
+    /// </summary>
     public Digest? ModelHash { get; init; }
 
     /// <summary>Hears of the steps that are done. The hub does not: steps can tell the number of patients.</summary>

@@ -12,8 +12,8 @@ namespace FedActors.Core.Rounds;
 /// cost.</summary>
 public static class JobPrivacy
 {
-    /// <summary>Noisy sums in one round: one for each local step. It is a single one if hospitals share the noise, or if a
-    /// program trains on groups: its own steps release nothing.</summary>
+    /// <summary>Noisy sums in one round: one for each local step. It is a single one if hospitals share the noise, or
+    /// if a program trains on groups: its own steps release nothing.</summary>
     public static long StepsPerRound(JobPlan plan) =>
         plan.Privacy.IsDistributed || plan.Privacy.Groups is not null ? 1 : plan.Training.LocalSteps;
 
@@ -96,9 +96,10 @@ public static class JobPrivacy
             var noises = cohort / (plan.Privacy.IsDistributed ? (double)plan.Privacy.HonestSharesOf(cohort) : 1);
             var ratio = 2 * length * Math.Sqrt(noises) / ((double)groups * cohort);
             if (ratio > 1)
-                yield return FormattableString.Invariant($"The noise of a round is {ratio:0.#} times as long as the largest ")
-                    + $"possible update. A model of {dimension:#,0} weights will hardly learn anything. Groups suit tiny models "
-                    + "only. More groups or hospitals need less noise.";
+                yield return FormattableString.Invariant(
+                    $"The noise of a round is {ratio:0.#} times as long as the largest ")
+                    + $"possible update. A model of {dimension:#,0} weights will hardly learn anything. "
+                    + "Groups suit tiny models only. More groups or hospitals need less noise.";
             yield break;
         }
         if (plan.Privacy.Mode == PrivacyMode.Hospital && length > cohort)
@@ -239,12 +240,14 @@ public static class JobPrivacy
         if (privacy.Declared)
         {
             if (!plan.Model.IsUnknownProgram || privacy.Mode != PrivacyMode.PatientLocal)
-                yield return Misfit("Only a program of the hospitals can add noise itself, and only all of it.", "declared",
+                yield return Misfit(
+                    "Only a program of the hospitals can add noise itself, and only all of it.", "declared",
                     "Remove declared, or set mode = patient-local and model.kind = external.");
             if (privacy.Groups is not null)
                 yield return Misfit("A program that clips each patient needs no groups.", "groups", "Remove groups.");
             if (privacy.NoiseMultiplier is null)
-                yield return Misfit("The program must add the noise that the job declares, but the job does not name it.",
+                yield return Misfit(
+                    "The program must add the noise that the job declares, but the job does not name it.",
                     "noise-multiplier", "Write the noise-multiplier of the program, instead of epsilon.");
             yield break;
         }
@@ -252,16 +255,18 @@ public static class JobPrivacy
         {
             if (privacy.Mode != PrivacyMode.Hospital)
                 yield return new Fault(FaultNumber.PrivacyNotTrained,
-                    "Nobody knows what one patient adds to the result of a program. So the program must train on groups of "
-                        + "patients.",
-                    "groups", "Give the number of groups, for example 20, or set mode = hospital. Read docs/trainers.md first.");
+                    "Nobody knows what one patient adds to the result of a program. "
+                    + "So the program must train on groups of patients.",
+                    "groups",
+                    "Give the number of groups, for example 20, or set mode = hospital. Read docs/trainers.md first.");
             yield break;
         }
         if (!plan.Model.IsUnknownProgram || privacy.Mode == PrivacyMode.Hospital)
         {
             yield return Misfit(privacy.Mode == PrivacyMode.Hospital
                     ? "Mode hospital protects whole hospitals and needs no groups of patients."
-                    : "Groups are only for programs of the hospitals. FedActors itself clips each patient, with less noise.",
+                    : "Groups are only for programs of the hospitals. "
+                        + "FedActors itself clips each patient, with less noise.",
                 "groups", "Remove groups.");
             yield break;
         }
@@ -274,10 +279,12 @@ public static class JobPrivacy
             yield return Misfit($"The groups need {groups * privacy.GroupTime:c}, but job.cohort.deadline is "
                 + $"{plan.Cohort.Deadline:c}.", "group-time", "Raise the deadline, or give the groups less time.");
         if (plan.Cohort.MinimumSampleShare > 0)
-            yield return Misfit("With groups, all hospitals count the same. So nobody knows the share of patients in a sum.",
+            yield return Misfit(
+                "With groups, all hospitals count the same. So nobody knows the share of patients in a sum.",
                 "groups", "Remove job.cohort.minimum-sample-share.");
 
-        static Fault Misfit(string what, string key, string fix) => new(FaultNumber.ModeNeedsOtherSettings, what, key, fix);
+        static Fault Misfit(string what, string key, string fix) =>
+            new(FaultNumber.ModeNeedsOtherSettings, what, key, fix);
     }
 
     private static Fault[] OfGrid(JobPlan plan, int cohort)

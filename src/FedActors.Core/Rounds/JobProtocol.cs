@@ -61,8 +61,8 @@ public static class JobProtocol
         public static LedgersWanted Instance { get; } = new();
     }
 
-    /// <summary>Coordinator → requester: the newest heads in the coordinator's journal. Scheduler → coordinator: heads that
-    /// hospitals sent after the job had begun.</summary>
+    /// <summary>Coordinator → requester: the newest heads in the coordinator's journal. Scheduler → coordinator: heads
+    /// that hospitals sent after the job had begun.</summary>
     public sealed record LedgersSeen(ImmutableArray<SignedLedgerHead> Heads) : IJobMessage;
 
     /// <summary>Anyone → coordinator. Asks for the bytes of a model. The blob store answers, or the

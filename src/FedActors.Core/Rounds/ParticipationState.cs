@@ -115,7 +115,8 @@ public readonly record struct ParticipationState
             return Refuse(FaultNumber.HospitalUnfit,
                 "The job asks this hospital to keep a state, and it has no place for one "
                     + "(job.training.algorithm, job.training.local-layers).");
-        // The public number decides. With the true number, the hub could find it by trying caps. Exact statistics have no weights.
+        // The public number decides. With the true number, the hub could find it by trying caps. Exact statistics have
+        // no weights.
         if (offer.Plan is not { Model.Kind: ModelKind.Statistics, Privacy.Mode: PrivacyMode.Off }
             && facts.Policy?.NominalPatients > offer.Plan.SecureAggregation.WeightCap)
             return Refuse(FaultNumber.ValueOutOfRange,

@@ -56,7 +56,8 @@ public static class PolicyRules
                 $"{releases} rounds, spare ones included", $"at most {policy.MaximumRounds}");
             if (privacy.Declared)
                 Rule("declared-noise", policy.AllowsDeclaredNoise, FaultNumber.ModeNotAllowed,
-                    "noise that nobody can check", policy.AllowsDeclaredNoise ? "noise of the trainer" : "noise of the node");
+                    "noise that nobody can check",
+                    policy.AllowsDeclaredNoise ? "noise of the trainer" : "noise of the node");
             if (privacy.IsDistributed)
             {
                 var survivors = privacy.SurvivorsOf(cohort ?? 0);
@@ -116,8 +117,9 @@ public static class PolicyRules
             (plan.Training, plan.SecureAggregation.Range, plan.SecureAggregation.WeightCap);
         var (path, weights) = (training.LocalSteps * training.LearningRate, UpdateLimits.WeightsOf(plan.Model));
         var mu = training.Algorithm == Algorithm.FedProx ? training.ProximalMu : 0;
-        var algorithms = Rule("algorithms", limits.Algorithms.Contains(training.Algorithm), EnumText.Of(training.Algorithm),
-            string.Join(" or ", limits.Algorithms.Select(algorithm => EnumText.Of(algorithm))));
+        var algorithms =
+            Rule("algorithms", limits.Algorithms.Contains(training.Algorithm), EnumText.Of(training.Algorithm),
+                string.Join(" or ", limits.Algorithms.Select(algorithm => EnumText.Of(algorithm))));
         // Statistics have no steps, and each hospital's numbers count once.
         if (training.Algorithm == Algorithm.Sum)
             return [algorithms];

@@ -73,7 +73,7 @@ public sealed record PrivacyForecast(
 
     /// <summary>One sentence for an ethics board.</summary>
     public string Meaning(PrivacyMode mode) =>
-        "An attacker who sees all releases, and wrongly suspects 1 in 100 of those who did not take part, finds at most "
+        "An attacker who sees all releases, and wrongly suspects 1 in 100 of those who took no part, finds at most "
         + FormattableString.Invariant($"{Found * 100:0.0} in 100 of the ")
         + (mode == PrivacyMode.Hospital ? "hospitals that did" : "patients who did") + "; blind guessing finds 1.";
 

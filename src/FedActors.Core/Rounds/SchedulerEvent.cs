@@ -3,7 +3,9 @@ using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Rounds;
 
-/// <summary>An event in the journal of the job scheduler. New kinds may be added; existing kinds never change.</summary>
+/// <summary>
+/// An event in the journal of the job scheduler. New kinds may be added; existing kinds never change.
+/// </summary>
 public abstract record SchedulerEvent(DateTimeOffset At)
 {
     /// <summary>A job waits for its turn. It is new, or it ended and was submitted again.</summary>

@@ -17,7 +17,9 @@ public sealed record ScheduledJob(
     /// it.</summary>
     public Digest? Start { get; init; }
 
-    /// <summary>What statistics decided; null if the job's text decides everything, or nothing is decided yet.</summary>
+    /// <summary>
+    /// What statistics decided; null if the job's text decides everything, or nothing is decided yet.
+    /// </summary>
     public SchedulerEvent.JobPrepared? Prepared { get; init; }
 }
 
@@ -73,7 +75,8 @@ public sealed record SchedulerState
     public Decision<SchedulerEvent> DecidePause(string job, string reason, DateTimeOffset now) => Find(job) switch
     {
         null => Decision<SchedulerEvent>.Reject($"There is no job '{job}'."),
-        { Stage: JobStage.Waiting, IsToEnd: true } => Decision<SchedulerEvent>.Reject($"The job '{job}' is about to end."),
+        { Stage: JobStage.Waiting, IsToEnd: true } =>
+            Decision<SchedulerEvent>.Reject($"The job '{job}' is about to end."),
         { Stage: JobStage.Waiting, IsPaused: true } => Decision<SchedulerEvent>.Accept(),
         { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobPaused(now, job, reason)),
         var over => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {over.Stage}."),
@@ -83,7 +86,8 @@ public sealed record SchedulerState
     public Decision<SchedulerEvent> DecideResume(string job, DateTimeOffset now) => Find(job) switch
     {
         null => Decision<SchedulerEvent>.Reject($"There is no job '{job}'."),
-        { Stage: JobStage.Waiting, IsPaused: true } => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobResumed(now, job)),
+        { Stage: JobStage.Waiting, IsPaused: true } =>
+            Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobResumed(now, job)),
         { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(),
         var over => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {over.Stage}."),
     };

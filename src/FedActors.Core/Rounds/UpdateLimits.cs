@@ -9,8 +9,8 @@ namespace FedActors.Core.Rounds;
 /// </summary>
 /// <param name="Algorithms">The allowed algorithms.</param>
 /// <param name="MinimumRange">The smallest <see cref="SecureAggregationPlan.Range"/>.</param>
-/// <param name="MinimumRangePerPath">The smallest range divided by steps times their length. A smaller range shortens nearly
-/// every update to the same size, and a sum of such updates tells the signs of single hospitals.</param>
+/// <param name="MinimumRangePerPath">The smallest range divided by steps times their length. A smaller range shortens
+/// nearly every update to the same size, and a sum of such updates tells the signs of single hospitals.</param>
 /// <param name="MaximumLearningRate">The largest learning rate.</param>
 /// <param name="MaximumLocalSteps">The most local steps in a round.</param>
 /// <param name="MaximumL2PerPatient">Largest l2 divided by all training patients of the job: the weight decay of a
@@ -18,9 +18,9 @@ namespace FedActors.Core.Rounds;
 /// <param name="MaximumProximalMu">The largest weight of the proximal term of FedProx.</param>
 /// <param name="MinimumBatchSize">The fewest patients in a step, if the job sets a number.</param>
 /// <param name="MaximumWeights">The largest number of weights in a model.</param>
-/// <param name="MinimumWeightCap">The smallest <see cref="SecureAggregationPlan.WeightCap"/> of secure sums without noise. A
-/// hospital evaluates a model on no more patients than the cap, and figures over a few patients tell each one's
-/// values.</param>
+/// <param name="MinimumWeightCap">The smallest <see cref="SecureAggregationPlan.WeightCap"/> of secure sums without
+/// noise. A hospital evaluates a model on no more patients than the cap, and figures over a few patients tell each
+/// one's values.</param>
 public sealed record UpdateLimits(
     ImmutableArray<Algorithm> Algorithms,
     double MinimumRange,

@@ -6,8 +6,8 @@ using FedActors.Core.SecureAggregation;
 namespace FedActors.Core.Rounds;
 
 /// <summary>
-/// JobScheduler ↔ HospitalAgent, before a job begins, and when an absent hospital returns. A hub with a new database can
-/// learn this only from the hospitals:
+/// JobScheduler ↔ HospitalAgent, before a job begins, and when an absent hospital returns. A hub with a new database
+/// can learn this only from the hospitals:
 /// <code>
 ///   scheduler                                hospital
 ///      │ ── LedgersAsked ────────────────▶ │

@@ -14,10 +14,11 @@ namespace FedActors.Core.SecureAggregation;
 //  Limit:    Hospitals cannot check the hub's sum. The chain gives all hospitals the same model, not an honest one.
 
 /// <summary>A statement that a hospital signs for another: this is the model of that round.</summary>
-/// <param name="Training">Identifies the plan, like <see cref="RoundSpec.Training"/>. Default for a start, which belongs to no
-/// plan yet.</param>
+/// <param name="Training">Identifies the plan, like <see cref="RoundSpec.Training"/>. Default for a start, which
+/// belongs to no plan yet.</param>
 /// <param name="Round">The round that trains on the model. 0 for a start.</param>
-/// <param name="Model">SHA-256 of the model. For a start: SHA-256 of its parameters, without a strategy's state.</param>
+/// <param name="Model">SHA-256 of the model. For a start: SHA-256 of its parameters, without a strategy's
+/// state.</param>
 public sealed record ModelClaim(Digest Training, long Round, Digest Model)
 {
     /// <summary>States that these parameters are those of a model that hospitals trained together.</summary>

@@ -8,8 +8,8 @@ namespace FedActors.Core.SecureAggregation;
 /// process, the first one computes it, and the second one takes it. No hospital needs to import the key of another one.
 /// The class is thread-safe. Real hospitals never use it.
 /// </summary>
-/// <param name="capacity">The most secrets and the most keys to keep. When the limit is reached, all are removed, because most
-/// are from past rounds.</param>
+/// <param name="capacity">The most secrets and the most keys to keep. When the limit is reached, all are removed,
+/// because most are from past rounds.</param>
 public sealed class SharedAgreements(int capacity = 1 << 14)
 {
     private readonly ConcurrentDictionary<(ByteString Mine, ByteString Theirs), byte[]> _secrets = [];

@@ -34,7 +34,8 @@ internal sealed record Characteristics(
             .. hospitals.Count <= MostHospitals + 1 ? hospitals : [],
         ];
         // A column is read from front to back several times as fast as in another order.
-        int[][] rows = [.. groups.Select(group => (int[])[.. group.Records.SelectMany(records => records.Rows).Order()])];
+        int[][] rows =
+            [.. groups.Select(group => (int[])[.. group.Records.SelectMany(records => records.Rows).Order()])];
         var lines = new List<CharacteristicsLine>
         {
             new(cases, [.. groups.Select(group => FigureText.Count(cohort.PatientsOf(group.Records)))]),

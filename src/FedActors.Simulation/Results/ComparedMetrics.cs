@@ -88,7 +88,10 @@ public record ComparedMetrics : Metrics
                     RmseInterval = new Interval(Math.Sqrt(Math.Max(0, squares.Low)), Math.Sqrt(squares.High)),
                 };
             default:
-                return metrics with { CIndexInterval = RatioEstimate.CIndex(scores, patients.Outcomes, units).Interval };
+                return metrics with
+                {
+                    CIndexInterval = RatioEstimate.CIndex(scores, patients.Outcomes, units).Interval,
+                };
         }
     }
 

@@ -18,6 +18,7 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
 
     /// <summary>A sentence about patients that no number covers; empty if there are none.</summary>
     /// <param name="cases">What the patients are called, in the plural.</param>
-    public string LeftOut(string cases) => Shown.LeftOut == 0 ? "" : $"{(Shown.LeftOut < 0 ? "A few" : $"{Shown.LeftOut:#,0}")} {cases} are "
-        + $"not counted, because they have no usable value in '{string.Join("' or '", Shown.Needed)}'.";
+    public string LeftOut(string cases) =>
+        Shown.LeftOut == 0 ? "" : $"{(Shown.LeftOut < 0 ? "A few" : $"{Shown.LeftOut:#,0}")} {cases} are not counted, "
+            + $"because they have no usable value in '{string.Join("' or '", Shown.Needed)}'.";
 }

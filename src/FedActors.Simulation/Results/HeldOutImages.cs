@@ -22,7 +22,9 @@ internal sealed record HeldOutExamples(string Title, ImmutableArray<int> Rows)
 {
     private const int Most = 4;
 
-    /// <summary>The surest right and wrong predictions, half with and half without the outcome, and the least sure ones.</summary>
+    /// <summary>
+    /// The surest right and wrong predictions, half with and half without the outcome, and the least sure ones.
+    /// </summary>
     /// <param name="threshold">The probability from which a case counts as positive.</param>
     public static ImmutableArray<HeldOutExamples> Of(Predictions heldOut, double threshold)
     {
@@ -32,8 +34,10 @@ internal sealed record HeldOutExamples(string Title, ImmutableArray<int> Rows)
             rows.Where(row => answers[row] < threshold).OrderBy(row => answers[row]).ToList());
         return
         [
-            new("Sure and right", [.. high.Where(IsPositive).Take(Most / 2), .. low.Where(row => !IsPositive(row)).Take(Most / 2)]),
-            new("Sure and wrong", [.. high.Where(row => !IsPositive(row)).Take(Most / 2), .. low.Where(IsPositive).Take(Most / 2)]),
+            new("Sure and right",
+                [.. high.Where(IsPositive).Take(Most / 2), .. low.Where(row => !IsPositive(row)).Take(Most / 2)]),
+            new("Sure and wrong",
+                [.. high.Where(row => !IsPositive(row)).Take(Most / 2), .. low.Where(IsPositive).Take(Most / 2)]),
             new("Unsure", [.. rows.OrderBy(row => Math.Abs(answers[row] - threshold)).Take(Most)]),
         ];
 

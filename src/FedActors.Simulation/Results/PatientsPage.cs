@@ -5,8 +5,8 @@ using FedActors.Tabular.Statistics;
 namespace FedActors.Simulation.Results;
 
 /// <summary>
-/// <c>report.html</c> of <c>fedactors stats</c>: a page about the patients of all hospitals together. Its readers need no
-/// training in statistics.
+/// <c>report.html</c> of <c>fedactors stats</c>: a page about the patients of all hospitals together. Its readers need
+/// no training in statistics.
 /// </summary>
 internal sealed class PatientsPage(DescribedPatients patients)
 {
@@ -146,7 +146,9 @@ internal sealed class PatientsPage(DescribedPatients patients)
         // The groups of the counts allow no more digits.
         string Number(double value)
         {
-            var spread = column.Quantiles is [_, var low, _, var high, _] && high > low ? Math.Min(column.Deviation, high - low) : column.Deviation;
+            var spread = column.Quantiles is [_, var low, _, var high, _] && high > low
+                ? Math.Min(column.Deviation, high - low)
+                : column.Deviation;
             return !double.IsFinite(value) ? FigureText.None
                 : spread > 0 ? FigureText.Fixed(value, (int)Math.Ceiling(-Math.Log10(spread / 5)))
                 : FigureText.Short(value);
@@ -161,7 +163,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
         new RowPlot(Shares, double.NaN).Cell(new Interval(0, all), "half", Dots(byTarget)), missing);
 
     private Html Row(
-        string style, string name, Html all, IReadOnlyList<double> byTarget, Func<double, string> text, Html drawn, Html missing) =>
+        string style, string name, Html all, IReadOnlyList<double> byTarget, Func<double, string> text,
+        Html drawn, Html missing) =>
         Html.Of($"""
             <tr class="{style}"><th scope="row">{name}</th><td>{all}</td>{Html.Join((HasGroups ? Sides : []).Select(one =>
                 Html.Of($"<td>{text(Of(byTarget, one.Side))}</td>")))}{drawn}{missing}</tr>
@@ -171,7 +174,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
     private static IEnumerable<(double Value, string Style)> Dots(IReadOnlyList<double> byTarget) =>
         Sides.Select(one => (Of(byTarget, one.Side), one.Style));
 
-    private static double Of(IReadOnlyList<double> byTarget, int side) => side < byTarget.Count ? byTarget[side] : double.NaN;
+    private static double Of(IReadOnlyList<double> byTarget, int side) =>
+        side < byTarget.Count ? byTarget[side] : double.NaN;
 
     private Html Survival(SurvivalCurve curve)
     {

@@ -51,8 +51,10 @@ internal sealed class Plot(string label, Axis x, Axis y, int names = 12, int bel
         if (!double.IsFinite(atX + atY))
             return this;
         if (interval is var (low, high))
-            Add(Html.Of($"""<path class="bar {style}" d="M{AcrossOf(atX):0.#} {DownOf(low):0.#}V{DownOf(high):0.#}"/>"""));
-        return Add(Html.Of($"""<circle class="dot {style}" cx="{AcrossOf(atX):0.#}" cy="{DownOf(atY):0.#}" r="4.5"/>"""));
+            Add(Html.Of(
+                $"""<path class="bar {style}" d="M{AcrossOf(atX):0.#} {DownOf(low):0.#}V{DownOf(high):0.#}"/>"""));
+        return Add(
+            Html.Of($"""<circle class="dot {style}" cx="{AcrossOf(atX):0.#}" cy="{DownOf(atY):0.#}" r="4.5"/>"""));
     }
 
     /// <summary>A text beside a point.</summary>
@@ -64,7 +66,8 @@ internal sealed class Plot(string label, Axis x, Axis y, int names = 12, int bel
     public Plot Below(int line, string style, Func<double, string> text)
     {
         foreach (var (at, _) in x.Ticks)
-            Add(Html.Of($"""<text class="middle {style}" x="{AcrossOf(at):0.#}" y="{BelowOf(line):0.#}">{text(at)}</text>"""));
+            Add(Html.Of(
+                $"""<text class="middle {style}" x="{AcrossOf(at):0.#}" y="{BelowOf(line):0.#}">{text(at)}</text>"""));
         return this;
     }
 

@@ -41,8 +41,8 @@ internal sealed partial class Report
             (new RocPoint(0.5, half.Sensitivity!.Value, half.Specificity!.Value), "more likely than not"),
         ];
         if (summary.AtSpecificity is { } at && double.IsFinite(at.Threshold))
-            choices.Add((new RocPoint(at.Threshold, at.Sensitivity, at.Specificity), $"the most {_words.Plural} with at "
-                + $"least {FigureText.Choice(extras.Specificity)} of the others cleared"));
+            choices.Add((new RocPoint(at.Threshold, at.Sensitivity, at.Specificity), $"the most {_words.Plural} with "
+                + $"at least {FigureText.Choice(extras.Specificity)} of the others cleared"));
         return Html.Of($"""
             <div class="pair">
             <figure>{ReportPlots.Roc(curve, point, _words)}
@@ -162,8 +162,8 @@ internal sealed partial class Report
             OutcomeKind.Binary => ("Odds ratio",
                 $"An odds ratio of 2 doubles the odds of “{_words.Positive}”, 0.5 halves them, and 1 changes nothing."),
             OutcomeKind.Survival => ("Hazard ratio",
-                $"A hazard ratio of 2 doubles the risk of “{_words.Positive}” at any time, 0.5 halves it, and 1 changes "
-                    + "nothing."),
+                $"A hazard ratio of 2 doubles the risk of “{_words.Positive}” at any time, 0.5 halves it, "
+                + "and 1 changes nothing."),
             _ => ("Change", $"The change of “{Target}” that the model expects."),
         };
         var hasRatio = _outcome != OutcomeKind.Real;
@@ -265,7 +265,8 @@ internal sealed partial class Report
     private static string BecomesOf(InputPlan input)
     {
         if (input.Kind == ColumnKind.Category)
-            return $"1 for its value, else 0: {string.Join(", ", [.. input.Values.Skip(1), .. input.HasOthers ? (string[])["other"] : []])}. "
+            return "1 for its value, else 0: "
+                + $"{string.Join(", ", [.. input.Values.Skip(1), .. input.HasOthers ? (string[])["other"] : []])}. "
                 + $"All 0: {input.Values.FirstOrDefault()}";
         var value = input.Transform == Transform.Log ? "logarithm" : "value";
         return (input.Centre, input.Scale) == (0, 1)

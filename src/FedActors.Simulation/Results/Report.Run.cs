@@ -134,8 +134,8 @@ internal sealed partial class Report
                 + $"because {FigureText.Count(counted.Beyond)} cases had values too large to count exactly",
             OutcomeKind.Real => $"RMSE {Within(counted.Rmse, counted.RmseError)}, "
                 + $"R² {Within(counted.RSquared, counted.RSquaredError)}",
-            OutcomeKind.Survival => $"C-index {FigureText.Score(counted.CIndex)} (comparing cases of the same hospital only), "
-                + $"partial log loss {FigureText.Score(counted.PartialLogLoss)}",
+            OutcomeKind.Survival => $"C-index {FigureText.Score(counted.CIndex)} (comparing cases of the same hospital "
+                + $"only), partial log loss {FigureText.Score(counted.PartialLogLoss)}",
             OutcomeKind.Binary => $"AUROC {Within(counted.Auroc, counted.AurocError)}, {shares}",
             _ => throw new ArgumentOutOfRangeException(nameof(counted), counted.Outcome, "There is no such outcome."),
         };
@@ -152,7 +152,8 @@ internal sealed partial class Report
         var hospitals = extras.Hospitals.Select(hospital => hospital.Hospital)
             .Union(included.Keys).Union(dropped.Keys).ToList();
         var rows = hospitals.Select(hospital => (
-            Name: hospital, In: included.GetValueOrDefault(hospital), Out: dropped.GetValueOrDefault(hospital))).ToList();
+            Name: hospital, In: included.GetValueOrDefault(hospital), Out: dropped.GetValueOrDefault(hospital)))
+            .ToList();
         var always = rows.Where(row => row.In == rounds.Count).Select(row => row.Name).ToList();
         var sentence = always.Count == hospitals.Count
             ? $"All {Plural(hospitals.Count, "hospital")} took part in every round."

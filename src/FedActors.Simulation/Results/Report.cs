@@ -27,7 +27,8 @@ internal sealed partial class Report(
             new("comparison", "Alone or together?", summary.IsCompared ? Comparison() : Html.Empty),
             new("quality", "How good are the predictions?", summary.Federated.Failed is null ? Quality() : Html.Empty),
             new("images", "Where can I trust it?", Images()),
-            new("hospitals", "Results at each hospital", summary.Federated.Failed is null ? AtEachHospital() : Html.Empty),
+            new("hospitals", "Results at each hospital",
+                summary.Federated.Failed is null ? AtEachHospital() : Html.Empty),
             new("inputs", "What the model uses", Inputs()),
             new("patients", "The patients", Patients()),
             new("privacy", "Privacy", Protection()),
@@ -124,12 +125,14 @@ internal sealed partial class Report(
                 Likely(federated.AccuracyInterval, FigureText.Percent));
         if (_outcome == OutcomeKind.Real)
             yield return ("R²", FigureText.Score(federated.RSquared), "1 is perfect, 0 is a guess");
-        if (_outcome == OutcomeKind.Survival && extras.HeldOut is { } heldOut && model.Baseline is { Horizon: var horizon })
+        if (_outcome == OutcomeKind.Survival && extras.HeldOut is { } heldOut
+            && model.Baseline is { Horizon: var horizon })
         {
             var thirds = ReportPlots.Thirds(heldOut);
             var after = $"after {model.Preparation.Target.Time} = {FigureText.Short(horizon, 1)}";
             foreach (var (third, risk) in ((KaplanMeier, string)[])[(thirds[0], "lowest"), (thirds[2], "highest")])
-                yield return ($"No {_words.Positive}, third with the {risk} risk", FigureText.Percent(third.At(horizon)), after);
+                yield return ($"No {_words.Positive}, third with the {risk} risk",
+                    FigureText.Percent(third.At(horizon)), after);
         }
     }
 
@@ -214,7 +217,8 @@ internal sealed partial class Report(
                 + $"{FigureText.Count(summary.Pooled.FalseAlarms)} false alarms."
             : "";
         var hospitalsAlone = alone.Count > 0
-            ? $" The hospitals alone miss {Range(one => one.Missed)} and give {Range(one => one.FalseAlarms)} false alarms."
+            ? $" The hospitals alone miss {Range(one => one.Missed)} and give "
+                + $"{Range(one => one.FalseAlarms)} false alarms."
             : "";
         return $"The federated model misses {FigureText.Count(summary.Federated.Missed)} of "
             + $"{summary.Test.Positives:#,0} {_words.Plural} and gives "

@@ -148,8 +148,8 @@ public sealed record PrivacySummary(
     /// hospital adds all the noise itself.</summary>
     public int Shares { get; init; } = 1;
 
-    /// <summary>What people must read beside epsilon, because it relies on the hospitals' own program; empty if the hospitals
-    /// enforce it.</summary>
+    /// <summary>What people must read beside epsilon, because it relies on the hospitals' own program; empty if the
+    /// hospitals enforce it.</summary>
     public string Caveat { get; init; } = "";
 
     /// <summary>The difference between the two data sets that the bound compares.</summary>
@@ -170,8 +170,8 @@ public sealed record PrivacySummary(
                 "A coordinator that breaks the protocol: the hospitals share the noise, and the bound holds only if "
                     + $"each sum includes {Shares} honest hospitals.",
             ],
-            "The comparison with single hospitals and pooled data, the intervals of the coefficients, and the results on "
-                + "held-out patients: they were made without any privacy protection. Only a simulation may do this.",
+            "The comparison with single hospitals and pooled data, the intervals of the coefficients, and the results "
+            + "on held-out patients: they were made without any privacy protection. Only a simulation may do this.",
             "The choice of settings: epsilon does not include a search for settings on patient data.",
         ];
 

@@ -3,9 +3,9 @@ using FedActors.Core.Jobs;
 namespace FedActors.Tabular.Export;
 
 /// <summary>
-/// Writes a trained model in the ONNX format, so that other programs can apply it. The file takes the columns as the query
-/// returned them: numbers as binary64, with NaN for a missing one, and words as text, empty for a missing one. Each input
-/// has one row for each patient and one column.
+/// Writes a trained model in the ONNX format, so that other programs can apply it. The file takes the columns as the
+/// query returned them: numbers as binary64, with NaN for a missing one, and words as text, empty for a missing one.
+/// Each input has one row for each patient and one column.
 /// </summary>
 public static class OnnxFile
 {
@@ -32,7 +32,8 @@ public static class OnnxFile
         if (input.Maximum is { } maximum)
             value = graph.Add("Where", graph.Add("Greater", value, graph.Constant(maximum)), missing, value);
         if (input.Transform == Transform.Log)
-            value = graph.Add("Log", graph.Add("Where", graph.Add("Greater", value, graph.Constant(0)), value, missing));
+            value = graph.Add("Log",
+                graph.Add("Where", graph.Add("Greater", value, graph.Constant(0)), value, missing));
         var isMissing = graph.Add("IsNaN", value);
         value = graph.Add("Where", isMissing, graph.Constant(input.Fill), value);
         value = graph.Add("Sub", value, graph.Constant(input.Centre!.Value));
@@ -63,7 +64,8 @@ public static class OnnxFile
         }
         var has = graph.HasWord(graph.Input(input.Column, OnnxGraph.Strings), words);
         yield return graph.Add(
-            "Add", graph.Add("MatMul", has, graph.Constant(matrix, words.Length, width)), graph.Constant(unknown, 1, width));
+            "Add", graph.Add("MatMul", has, graph.Constant(matrix, words.Length, width)),
+            graph.Constant(unknown, 1, width));
     }
 
     private static string Linear(OnnxGraph graph, TrainedModel model, string inputs)
@@ -104,12 +106,14 @@ public static class OnnxFile
                 return graph.Add("Softmax", scores);
             case OutcomeKind.Real:
                 return graph.Add(
-                    "Add", graph.Add("Mul", scores, graph.Constant(target.Scale!.Value)), graph.Constant(target.Centre!.Value));
+                    "Add", graph.Add("Mul", scores, graph.Constant(target.Scale!.Value)),
+                    graph.Constant(target.Centre!.Value));
             default:
                 var hazard = graph.Add("Exp", scores);
                 if (model.Baseline is not { } baseline)
                     return hazard;
-                var survival = graph.Add("Exp", graph.Add("Mul", hazard, graph.Constant(-baseline.At(baseline.Horizon))));
+                var survival =
+                    graph.Add("Exp", graph.Add("Mul", hazard, graph.Constant(-baseline.At(baseline.Horizon))));
                 return graph.Add("Sub", graph.Constant(1), survival);
         }
     }

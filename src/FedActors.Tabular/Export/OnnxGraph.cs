@@ -96,7 +96,8 @@ internal sealed class OnnxGraph
     }
 
     private string Add(
-        string operation, string domain, ReadOnlySpan<string> inputs, ReadOnlySpan<byte[]> attributes, string? output = null)
+        string operation, string domain, ReadOnlySpan<string> inputs, ReadOnlySpan<byte[]> attributes,
+        string? output = null)
     {
         var node = new Message();
         foreach (var input in inputs)

@@ -11,8 +11,8 @@ using FedActors.Tabular.Training;
 namespace FedActors.Tabular.Export;
 
 /// <summary>
-/// A trained model with everything that a prediction needs: the preparation of the columns, the weights, and the scale or
-/// the baseline of the target.
+/// A trained model with everything that a prediction needs: the preparation of the columns, the weights, and the scale
+/// or the baseline of the target.
 /// </summary>
 /// <param name="Job">The name of the job.</param>
 /// <param name="Parameters">In the order of the model's layout.</param>
@@ -53,9 +53,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             ["job"] = Job,
             ["kind"] = EnumText.Of(Model.Kind),
             ["formula"] = Formula,
-            ["preparation"] = isExternal ? "" : "number: (value - centre) / scale, with fill for a missing value; with transform log, of the "
-                + "logarithm. category: one input for each value but the first, 1 if the column has it, else 0. The inputs "
-                + "stand in the order of the columns.",
+            ["preparation"] = isExternal ? "" : "number: (value - centre) / scale, with fill for a missing value; "
+                + "with transform log, of the logarithm. category: one input for each value but the first, "
+                + "1 if the column has it, else 0. The inputs stand in the order of the columns.",
             ["inputs"] = new JsonArray([.. Model.Features.Select(feature => JsonValue.Create(feature))]),
             ["columns"] = inputs,
             ["target"] = JsonNode.Parse(Model.Meaning[^1]),
@@ -64,7 +64,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
                 ["name"] = one.Tensor.Name,
                 ["shape"] = new JsonArray([.. one.Tensor.Shape.Select(size => JsonValue.Create(size))]),
                 // The weights of such a model are only in model.safetensors, because there may be millions.
-                ["values"] = isExternal ? null : new JsonArray([.. one.Values.Select(value => JsonValue.Create(value))]),
+                ["values"] =
+                    isExternal ? null : new JsonArray([.. one.Values.Select(value => JsonValue.Create(value))]),
             })]),
             ["modelSha256"] = Sha256,
         };
@@ -84,7 +85,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             {
                 ["horizon"] = baseline.Horizon,
                 ["times"] = new JsonArray([.. baseline.Times.Select(time => JsonValue.Create(time))]),
-                ["cumulativeHazard"] = new JsonArray([.. baseline.CumulativeHazard.Select(sum => JsonValue.Create(sum))]),
+                ["cumulativeHazard"] =
+                    new JsonArray([.. baseline.CumulativeHazard.Select(sum => JsonValue.Create(sum))]),
             };
         return JsonSerializer.SerializeToUtf8Bytes(file, Json);
     }
@@ -103,7 +105,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             var model = new ModelPlan(EnumText.Parse<ModelKind>((string)json["kind"]!), [])
             {
                 Hidden = [.. Numbers<int>(json["hidden"])],
-                Activation = json["activation"] is { } activation ? EnumText.Parse<Activation>((string)activation!) : default,
+                Activation = json["activation"] is { } activation
+                    ? EnumText.Parse<Activation>((string)activation!)
+                    : default,
                 Trainer = (string?)json["trainer"] ?? "",
                 Network = json["network"]?.ToJsonString() ?? "",
                 // A hub's result has all lines in one list.
@@ -113,7 +117,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             };
             double[]? weights = null;
             if (model.Kind == ModelKind.External)
-                (model, weights) = WithWeights(model, Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, WeightsFile));
+                (model, weights) =
+                    WithWeights(model, Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, WeightsFile));
             model = Preparation.Of(model).In(model);
             var parameters = weights ?? (json["parameters"] is { } flat
                 ? Numbers<double>(flat)
@@ -122,8 +127,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             {
                 Threshold = (double?)json["threshold"],
                 Baseline = json["baseline"] is { } baseline
-                    ? new Baseline([.. Numbers<double>(baseline["times"])], [.. Numbers<double>(baseline["cumulativeHazard"])],
-                        (double)baseline["horizon"]!)
+                    ? new Baseline([.. Numbers<double>(baseline["times"])],
+                        [.. Numbers<double>(baseline["cumulativeHazard"])], (double)baseline["horizon"]!)
                     : null,
             };
             return trained.Parameters.Length == model.Layout.Length ? trained : throw new FormatException();
@@ -153,12 +158,13 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     private static IEnumerable<T> Numbers<T>(JsonNode? array) =>
         array?.AsArray().Select(value => value!.GetValue<T>()) ?? [];
 
-    /// <summary>The same table with words as the model knows them. The query of the training may have written m for M, or 1.0 for
-    /// 1.</summary>
+    /// <summary>The same table with words as the model knows them. The query of the training may have written m for M,
+    /// or 1.0 for 1.</summary>
     public Table Known(Table table) => table with
     {
         Columns = [.. table.Columns.Select(column => column.IsText && Preparation.Inputs.FirstOrDefault(input =>
-            input.Kind == ColumnKind.Category && input.Column.Equals(column.Name, StringComparison.OrdinalIgnoreCase)) is { } input
+            input.Kind == ColumnKind.Category && input.Column.Equals(column.Name, StringComparison.OrdinalIgnoreCase))
+            is { } input
             ? column.With(word => KnownWord(input, word))
             : column)],
     };
@@ -173,15 +179,16 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     }
 
     /// <summary>
-    /// The prediction for each row of a table: the probability, the number, or the risk until the baseline's horizon. For
-    /// classes, the probability of each class, row after row.
+    /// The prediction for each row of a table: the probability, the number, or the risk until the baseline's horizon.
+    /// For classes, the probability of each class, row after row.
     /// </summary>
-    /// <exception cref="FaultException">FA-4010: the table lacks a column that the model needs. FA-4050: only a program can apply
-    /// this model.</exception>
+    /// <exception cref="FaultException">FA-4010: the table lacks a column that the model needs. FA-4050: only a program
+    /// can apply this model.</exception>
     public double[] Predict(Table table)
     {
         if (Model.Kind == ModelKind.External)
-            throw new FaultException(new Fault(FaultNumber.TrainerMissing, $"Only the program '{Model.Trainer}' can apply this model.",
+            throw new FaultException(new Fault(
+                FaultNumber.TrainerMissing, $"Only the program '{Model.Trainer}' can apply this model.",
                 "model.json", "Load model.safetensors in that program."));
         // The new patients have no target.
         var preparation = Preparation with { Target = new TargetPlan() };
@@ -207,7 +214,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     public byte[] ToSafetensors()
     {
         using var file = new MemoryStream();
-        Safetensors.Write(file, Model.Layout with { Element = ElementType.Float64 }, MemoryMarshal.AsBytes(Parameters.AsSpan()),
+        Safetensors.Write(file, Model.Layout with { Element = ElementType.Float64 },
+            MemoryMarshal.AsBytes(Parameters.AsSpan()),
             ("format", Schema), ("job", Job), ("kind", EnumText.Of(Model.Kind)), ("modelSha256", Sha256));
         return file.ToArray();
     }

@@ -12,7 +12,9 @@ public interface IModel
     /// <summary>The tensors in the flat vector, and what the model predicts.</summary>
     ModelLayout Layout { get; }
 
-    /// <summary>How to compute a prediction from the parameters and the inputs. People read it in <c>model.json</c>.</summary>
+    /// <summary>
+    /// How to compute a prediction from the parameters and the inputs. People read it in <c>model.json</c>.
+    /// </summary>
     string Formula { get; }
 
     /// <summary>Mean loss over the batch, in nats. It is not finite if the parameters have diverged.</summary>

@@ -21,7 +21,8 @@ public readonly struct SquaredErrorLink : ILink
     public static OutcomeKind Outcome => OutcomeKind.Real;
 
     /// <inheritdoc />
-    public static string Formula => "number = centre + scale * (bias + sum of weight * input), with those of the target";
+    public static string Formula =>
+        "number = centre + scale * (bias + sum of weight * input), with those of the target";
 
     /// <inheritdoc />
     public static double NoRow => 0;

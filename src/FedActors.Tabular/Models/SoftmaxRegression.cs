@@ -120,7 +120,8 @@ public sealed class SoftmaxRegression : IPerPatientModel
         return loss / batch.Count;
     }
 
-    private double LossAndResidual(ReadOnlySpan<double> parameters, PatientTable patients, int row, Span<double> residuals)
+    private double LossAndResidual(ReadOnlySpan<double> parameters, PatientTable patients, int row,
+        Span<double> residuals)
     {
         var truth = (int)patients.Labels[row];
         Score(parameters, patients.Row(row), residuals);

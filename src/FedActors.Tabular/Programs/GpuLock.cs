@@ -1,8 +1,8 @@
 //  Who uses a GPU
-//      One locked file for each card, for all nodes and simulations on the machine. The program inherits the lock. So a card
-//      stays taken while the program or one of its children lives, also if the node crashed.
-//  Order:    cards are tried from the first to the last. A program that does not get all of its cards gives them back and
-//            tries again. So no two programs wait for each other.
+//      One locked file for each card, for all nodes and simulations on the machine. The program inherits the lock. So a
+//      card stays taken while the program or one of its children lives, also if the node crashed.
+//  Order:    cards are tried from the first to the last. A program that does not get all of its cards gives them back
+//            and tries again. So no two programs wait for each other.
 
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;

@@ -29,8 +29,9 @@ public sealed class HospitalTrainers(
         return (new HospitalTrainers(tables, all, programs.Log),
             [
                 .. programs.All.Where(program => !program.Command.IsEmpty).Select(program =>
-                    $"The files of the training program '{program.Name}' have the SHA-256 {ProgramFiles.DigestOf(program)}. "
-                        + $"Its output goes to {Path.Combine(programs.Folder, program.Name, ProgramProcess.LogFile)}."),
+                    $"The files of the training program '{program.Name}' have the SHA-256 "
+                    + $"{ProgramFiles.DigestOf(program)}. "
+                    + $"Its output goes to {Path.Combine(programs.Folder, program.Name, ProgramProcess.LogFile)}."),
                 .. all.Values.SelectMany(one => one.WhatIsNotEnforced()),
             ],
             [.. programs.All.Select(ProgramFiles.StartOf).OfType<Digest>()]);
@@ -56,7 +57,8 @@ public sealed class HospitalTrainers(
         if (job.Privacy.Groups is not null && next is ProgramTrainer trusted)
         {
             foreach (var sentence in trusted.WhatIsNotEnforced())
-                log($"Trainer trusted: the epsilon of '{job.Name}' holds only if the program keeps the groups apart. {sentence}");
+                log($"Trainer trusted: the epsilon of '{job.Name}' holds only if the program keeps the groups apart. "
+                    + $"{sentence}");
         }
         return await next.PrepareAsync(job, stop);
     }

@@ -1,5 +1,6 @@
 //  Folders that a program could write to
-//      A program can nest folders deeper than a path may be long, and take rights away. The system's own tools cope with that.
+//      A program can nest folders deeper than a path may be long, and take rights away. The system's own tools cope
+//      with that.
 
 using System.Diagnostics;
 
@@ -20,7 +21,8 @@ internal static class Leftovers
                 Directory.Delete(folder, recursive: true);
             else if (Path.Exists(folder))
             {
-                using var remove = Process.Start(new ProcessStartInfo("sh", ["-c", $"{{ {Script}; }} 2> /dev/null", folder]))!;
+                using var remove =
+                    Process.Start(new ProcessStartInfo("sh", ["-c", $"{{ {Script}; }} 2> /dev/null", folder]))!;
                 await remove.WaitForExitAsync();
             }
         }

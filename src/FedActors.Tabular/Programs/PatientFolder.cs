@@ -1,6 +1,7 @@
 //  Patients as a training program reads them
-//      patients.csv: all columns of the hospital's query but hospital and patient, then held_out (0 or 1). Missing values are
-//      empty. If the query has a column 'file', the folder also has these files, under the same relative names.
+//      patients.csv: all columns of the hospital's query but hospital and patient, then held_out (0 or 1). Missing
+//      values are empty. If the query has a column 'file', the folder also has these files, under the same relative
+//      names.
 //  Size:     a file is a second name of the same bytes where the disk allows it. Else it is a copy.
 
 using System.Collections.Immutable;
@@ -39,7 +40,8 @@ public sealed class PatientFolder
             return;
         var files = train.Rows.Concat(heldOut.Rows).Select(column.Text).OfType<string>().Distinct()
             .Select(name => (Name: name, Path: Find(source, name))).ToArray();
-        _files = _files.AddRange(files.Where(file => file.Path is not null).Select(file => KeyValuePair.Create(file.Name, file.Path!)));
+        _files = _files.AddRange(
+            files.Where(file => file.Path is not null).Select(file => KeyValuePair.Create(file.Name, file.Path!)));
         _missing = [.. files.Where(file => file.Path is null).Select(file => file.Name)];
     }
 
@@ -62,18 +64,20 @@ public sealed class PatientFolder
     /// <inheritdoc cref="PatientSource.MayQuote"/>
     public bool MayQuote => _source.MayQuote;
 
-    /// <summary>Why this model cannot train with the files that exist; null if it can. A network for images leaves out patients
-    /// without an image. A hospital's own program may not expect gaps.</summary>
+    /// <summary>Why this model cannot train with the files that exist; null if it can. A network for images leaves out
+    /// patients without an image. A hospital's own program may not expect gaps.</summary>
     public Fault? MissingFiles(ModelPlan model) =>
         _missing.Length == 0 || !model.IsUnknownProgram && !_files.IsEmpty ? null : new Fault(
             FaultNumber.DataFileMissing, Gaps, _source.Where,
-            "A training program gets the files that this column names. Correct the names, or leave these patients out.");
+            "A training program gets the files that this column names. "
+            + "Correct the names, or leave these patients out.");
 
     /// <summary>How many files do not exist, in a sentence; empty if all do.</summary>
     // The name of a file can tell who the patient is.
     public string Gaps => _missing.Length == 0 ? ""
         : $"{_missing.Length:#,0} of the {_missing.Length + _files.Count:#,0} files in the column 'file' "
-            + $"{(_missing.Length == 1 ? "does" : "do")} not exist{(MayQuote ? $", for example '{_missing[0]}'" : "")}.";
+            + $"{(_missing.Length == 1 ? "does" : "do")} not "
+            + $"exist{(MayQuote ? $", for example '{_missing[0]}'" : "")}.";
 
     /// <summary>The patients that have the target of a job.</summary>
     /// <exception cref="FaultException">FA-4010: the query does not return the target.</exception>
@@ -112,7 +116,9 @@ public sealed class PatientFolder
     /// <summary>The rows to evaluate on.</summary>
     internal int HeldOutRows => _heldOut.Rows.Length;
 
-    /// <summary>Writes the patients. Files that are already there stay, because a program may be reading them.</summary>
+    /// <summary>
+    /// Writes the patients. Files that are already there stay, because a program may be reading them.
+    /// </summary>
     /// <returns>The SHA-256 of the table.</returns>
     internal Digest WriteTo(string folder)
     {
@@ -178,7 +184,8 @@ public sealed class PatientFolder
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                 $"{file} in the column 'file' has a name that leaves the folder.", source.Where,
                 "Use names relative to the folder of the data, without '..'."));
-        return source.Folders.Select(folder => Path.GetFullPath(Path.Combine(folder, name))).FirstOrDefault(File.Exists);
+        return source.Folders.Select(folder => Path.GetFullPath(Path.Combine(folder, name)))
+            .FirstOrDefault(File.Exists);
     }
 
     private static void Link(FileInfo original, FileInfo copy)

@@ -32,7 +32,9 @@ public static class ProgramFiles
         return Digest.Of(Encoding.UTF8.GetBytes(list.ToString()));
     }
 
-    /// <summary>SHA-256 of the weights from which jobs may start at this hospital; null if the policy decides.</summary>
+    /// <summary>
+    /// SHA-256 of the weights from which jobs may start at this hospital; null if the policy decides.
+    /// </summary>
     /// <exception cref="FaultException">The file cannot be read.</exception>
     public static Digest? StartOf(TrainerProgram program)
     {
@@ -46,8 +48,8 @@ public static class ProgramFiles
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
             throw new FaultException(new Fault(FaultNumber.TrainerMissing,
-                $"The start weights of the training program '{program.Name}' cannot be read: {e.Message}", program.Where,
-                "Give the file start.safetensors that came with the program."));
+                $"The start weights of the training program '{program.Name}' cannot be read: {e.Message}",
+                program.Where, "Give the file start.safetensors that came with the program."));
         }
     }
 

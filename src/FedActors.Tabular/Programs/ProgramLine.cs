@@ -1,9 +1,11 @@
 //  The connection between a node and a training program
-//      A program says hello on a Unix socket, or in files if it cannot reach the socket: from another machine, on Windows, or
-//      if the path is too long. The program that said hello last gets the current task, unless it already has it.
+//      A program says hello on a Unix socket, or in files if it cannot reach the socket: from another machine, on
+//      Windows, or if the path is too long. The program that said hello last gets the current task, unless it already
+//      has it.
 //  Format:   docs/trainers.md
-//  Trust:    the program can say anything. This class keeps its newest message only, and no text of it. It never waits for a
-//            program to listen. Message files lie in one folder, so that a program has no folder to replace by a link.
+//  Trust:    the program can say anything. This class keeps its newest message only, and no text of it. It never waits
+//            for a program to listen. Message files lie in one folder, so that a program has no folder to replace by a
+//            link.
 
 using System.Net.Sockets;
 using System.Text.Json;
@@ -46,7 +48,8 @@ internal sealed class ProgramLine : IDisposable
     private ProgramMessage? _progress;
 
     /// <param name="folder">The trainer's folder. It exists.</param>
-    /// <param name="isLocal">Whether the program runs on this machine, so that it needs files only without a socket.</param>
+    /// <param name="isLocal">Whether the program runs on this machine, so that it needs files only without a
+    /// socket.</param>
     public ProgramLine(string folder, bool isLocal)
     {
         _files = Path.Combine(folder, "lines");
@@ -159,11 +162,12 @@ internal sealed class ProgramLine : IDisposable
             {
                 filled += read;
                 var start = 0;
-                for (int length; (length = buffer.AsSpan(start, filled - start).IndexOf((byte)'\n')) >= 0; start += length + 1)
+                for (int length; (length = buffer.AsSpan(start, filled - start).IndexOf((byte)'\n')) >= 0;
+                    start += length + 1)
                     Hear(buffer.AsSpan(start, length), message => Send(program, message));
                 buffer.AsSpan(start, filled - start).CopyTo(buffer);
                 filled -= start;
-                await Task.Delay(1, _closed.Token);                             // for a program that never stops talking
+                await Task.Delay(1, _closed.Token);                            // for a program that never stops talking
             }
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
@@ -224,7 +228,8 @@ internal sealed class ProgramLine : IDisposable
         File.Move(part, Path.Combine(_files, $"{session}.to-program.{number}.json"));
     }
 
-    private IEnumerable<FileInfo> Numbered(string pattern) => new DirectoryInfo(_files).GetFiles(pattern).OrderBy(NumberOf);
+    private IEnumerable<FileInfo> Numbered(string pattern) =>
+        new DirectoryInfo(_files).GetFiles(pattern).OrderBy(NumberOf);
 
     private static int NumberOf(FileInfo file) =>
         file.Name.Split('.') is [_, _, var text, _] && int.TryParse(text, out var number) ? number : 0;
@@ -269,7 +274,8 @@ internal sealed class ProgramLine : IDisposable
             _answer?.Invoke(message);
         }
         // The program ended. The next one says hello.
-        catch (Exception e) when (e is SocketException or ObjectDisposedException or IOException or UnauthorizedAccessException)
+        catch (Exception e)
+            when (e is SocketException or ObjectDisposedException or IOException or UnauthorizedAccessException)
         {
             _answer = null;
         }

@@ -1,7 +1,7 @@
 //  The processes of a training program
 //      The program is the first of its own process group, and in a sandbox also of its own process namespace. Without a
-//      sandbox, a child that left the group is known by the variable FEDACTORS_TRAINER. So the program ends with all of its
-//      children. It can outlive the node: a small file tells the next node its number and its start time.
+//      sandbox, a child that left the group is known by the variable FEDACTORS_TRAINER. So the program ends with all of
+//      its children. It can outlive the node: a small file tells the next node its number and its start time.
 
 using System.ComponentModel;
 using System.Diagnostics;
@@ -103,7 +103,8 @@ internal sealed class ProgramProcess
             var (_, found, state, _) = Parse(File.ReadAllText($"/proc/{id}/stat"));
             return found == start && state != "Z" ? new ProgramProcess(Process.GetProcessById(id), folder, null) : null;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
         {
             return null;
         }
@@ -160,7 +161,8 @@ internal sealed class ProgramProcess
     private IEnumerable<int> Left()
     {
         var (group, variable) = ($"{_process.Id}", $"{Variable}={_folder}\0");
-        foreach (var process in Directory.EnumerateDirectories("/proc").Where(process => char.IsAsciiDigit(process[^1])))
+        foreach (var process in Directory.EnumerateDirectories("/proc")
+            .Where(process => char.IsAsciiDigit(process[^1])))
         {
             var id = 0;
             try

@@ -1,6 +1,6 @@
 //  Networks that a job declares
-//      FedActors' own program for networks clips each patient. So such a job needs no groups: the hospital draws the patients,
-//      the program returns the sum of their clipped gradients, and the hospital adds the noise.
+//      FedActors' own program for networks clips each patient. So such a job needs no groups: the hospital draws the
+//      patients, the program returns the sum of their clipped gradients, and the hospital adds the noise.
 //  Trust:    the hospital installed the program. The node cannot check a sum.
 
 using System.Text.Json;
@@ -41,7 +41,8 @@ public sealed partial class ProgramTrainer : IClipsPatients
         var weights = new byte[job.Model.Element.Size() * model.Length];
         job.Model.Element.Write(model.Span, weights);
         var only = new PatientTask(_patients.RowsOf(patients.Span), clip);
-        await RunAsync(new TrainingTask(job, 0, weights, 0), only, files => files.ReadSum(job.Model.Layout, sum.Span), stop);
+        await RunAsync(new TrainingTask(job, 0, weights, 0), only,
+            files => files.ReadSum(job.Model.Layout, sum.Span), stop);
     }
 
     /// <summary>What the network sees in some images, for people at the hospital or in a simulation.</summary>

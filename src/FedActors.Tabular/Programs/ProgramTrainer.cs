@@ -1,9 +1,9 @@
 //  A hospital's own program as a trainer
 //      Write the task -> start the program, or wait for it -> follow its progress -> read the result.
-//  Restart:  a task's name follows from its content. So a finished task is not done again, and a program that still works on
-//            the task goes on, whether the node crashed or the hub repeats the round.
-//  Faults:   a program that ends early, hangs or returns nonsense is ended with all of its children. The task gets a second
-//            program. If this one fails too, TrainAsync throws. Only the hospital's log tells why.
+//  Restart:  a task's name follows from its content. So a finished task is not done again, and a program that still
+//            works on the task goes on, whether the node crashed or the hub repeats the round.
+//  Faults:   a program that ends early, hangs or returns nonsense is ended with all of its children. The task gets a
+//            second program. If this one fails too, TrainAsync throws. Only the hospital's log tells why.
 //  Protocol: docs/trainers.md
 
 using System.Runtime.InteropServices;
@@ -38,8 +38,8 @@ public sealed partial class ProgramTrainer : ITrainer
     private Task _cleaning = Task.CompletedTask;
     private (WeakReference Model, TaskFiles Files)? _last;                      // a large model is not kept for this
 
-    /// <param name="folder">For the program, its tasks and the patients. No other trainer uses it. Ignored if the hospital
-    /// starts the program itself: then <see cref="TrainerProgram.Meets"/> is the folder.</param>
+    /// <param name="folder">For the program, its tasks and the patients. No other trainer uses it. Ignored if the
+    /// hospital starts the program itself: then <see cref="TrainerProgram.Meets"/> is the folder.</param>
     /// <param name="log">Hears what happens to the program, in sentences without a value of a patient.</param>
     public ProgramTrainer(TrainerProgram program, PatientFolder patients, string folder, Action<string> log)
     {
@@ -55,12 +55,12 @@ public sealed partial class ProgramTrainer : ITrainer
     /// <inheritdoc cref="WhatIsNotEnforced()"/>
     public static IReadOnlyList<string> WhatIsNotEnforced(TrainerProgram program) =>
         program.Command.IsEmpty
-            ? [$"The hospital itself starts the training program '{program.Name}'. The node does not know which code runs, and "
-                + "does not limit what this code reads, writes or sends."]
+            ? [$"The hospital itself starts the training program '{program.Name}'. "
+                + "The node does not know which code runs, and does not limit what this code reads, writes or sends."]
         : !Sandbox.IsHere
-            ? [$"The training program '{program.Name}' is not isolated, because bubblewrap (bwrap) is missing or does not work "
-                + "here. The program can use the network, and can read and change all that the node's user can: keys, privacy "
-                + "ledger, other patients. On Linux, install bubblewrap and allow user namespaces."]
+            ? [$"The training program '{program.Name}' is not isolated, because bubblewrap (bwrap) is missing or does "
+                + "not work here. The program can use the network, and can read and change all that the node's user "
+                + "can: keys, privacy ledger, other patients. On Linux, install bubblewrap and allow user namespaces."]
         : [];
 
     /// <summary>Called when a task has finally failed. The federation only sees an update of zeros.</summary>
@@ -110,12 +110,14 @@ public sealed partial class ProgramTrainer : ITrainer
             task.Job.Model.Layout, task.Model.Span, update.Span, _patients), stop);
 
     /// <inheritdoc />
-    /// <remarks>A script returns the predictions of the model that it received. So the last task usually has them.</remarks>
+    /// <remarks>A script returns the predictions of the model that it received. So the last task usually has
+    /// them.</remarks>
     public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
     {
         var job = _job ?? throw new InvalidOperationException("The trainer was not prepared for a job.");
         if (_last is not { } last || last.Model.Target != MemoryOf(model))
-            return await RunAsync(new TrainingTask(job, 0, model, 0), null, files => files.ReadPredictions(job.Model, _patients), stop);
+            return await RunAsync(
+                new TrainingTask(job, 0, model, 0), null, files => files.ReadPredictions(job.Model, _patients), stop);
         try
         {
             return last.Files.ReadPredictions(job.Model, _patients);
@@ -151,15 +153,18 @@ public sealed partial class ProgramTrainer : ITrainer
         {
             Directory.CreateDirectory(_folder);
             if (!OperatingSystem.IsWindows())
-                File.SetUnixFileMode(_folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+                File.SetUnixFileMode(
+                    _folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             var files = ProgramFiles.Copy(_program, copy + ".new");
             if ((_program.Sha256 ?? files) != files)
                 return new Fault(FaultNumber.TrainerChanged,
-                    $"The files of the training program '{_program.Name}' have the SHA-256 {files}, but the hospital's settings "
-                        + $"allow only {_program.Sha256}.", _program.Where, "Restore the files, or check and allow the new ones.");
+                    $"The files of the training program '{_program.Name}' have the SHA-256 {files}, "
+                    + $"but the hospital's settings allow only {_program.Sha256}.",
+                    _program.Where, "Restore the files, or check and allow the new ones.");
             if ((wanted ?? files) != files)
                 return new Fault(FaultNumber.TrainerChanged,
-                    $"The job needs the training program '{_program.Name}' with the SHA-256 {wanted}. This hospital has {files}.",
+                    $"The job needs the training program '{_program.Name}' with the SHA-256 {wanted}. "
+                    + $"This hospital has {files}.",
                     _program.Where, "Install the job's version of the program, or ask for a job with this one.");
             if (!Directory.Exists(copy) || ProgramFiles.DigestOf(_program with { Folder = copy }) != files)
             {
@@ -182,8 +187,8 @@ public sealed partial class ProgramTrainer : ITrainer
         }
         if (Command() is null)
             return new Fault(FaultNumber.TrainerMissing,
-                $"The training program '{_program.Name}' needs '{_program.Command[0]}', which is not installed.", _program.Where,
-                "Install it, or write its full path into the command.");
+                $"The training program '{_program.Name}' needs '{_program.Command[0]}', which is not installed.",
+                _program.Where, "Install it, or write its full path into the command.");
         return _program.Gpus > Gpus.Cards
             ? new Fault(FaultNumber.TrainerMissing,
                 $"The training program '{_program.Name}' needs {_program.Gpus} GPUs. This machine has {Gpus.Cards}.",
@@ -192,7 +197,8 @@ public sealed partial class ProgramTrainer : ITrainer
     }
 
     // Does a task, unless it is done already, and reads the program's result.
-    private async Task<T> RunAsync<T>(TrainingTask task, PatientTask? only, Func<TaskFiles, T> read, CancellationToken stop)
+    private async Task<T> RunAsync<T>(TrainingTask task, PatientTask? only, Func<TaskFiles, T> read,
+        CancellationToken stop)
     {
         _idle.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         try
@@ -226,7 +232,8 @@ public sealed partial class ProgramTrainer : ITrainer
         }
     }
 
-    private async Task<T> TryAsync<T>(TrainingTask task, PatientTask? only, Func<TaskFiles, T> read, CancellationToken stop)
+    private async Task<T> TryAsync<T>(TrainingTask task, PatientTask? only, Func<TaskFiles, T> read,
+        CancellationToken stop)
     {
         Directory.CreateDirectory(_folder);
         _table ??= _patients.WriteTo(Path.Combine(_folder, ProgramProcess.Data));
@@ -268,7 +275,8 @@ public sealed partial class ProgramTrainer : ITrainer
     private FaultException Unfit(Exception e) => new(new Fault(FaultNumber.TrainerResultUnfit,
         $"The result of the training program '{_program.Name}' does not fit. " + (_patients.MayQuote
             ? e.Message
-            : "Its weights have other names or shapes than the model, or are not finite, or its predictions do not fit."),
+            : "Its weights have other names or shapes than the model, or are not finite, "
+                + "or its predictions do not fit."),
         _program.Where, "'fedactors simulate' says what does not fit."));
 
     private async Task WorkAsync(
@@ -293,7 +301,7 @@ public sealed partial class ProgramTrainer : ITrainer
             clip = only?.Clip,
             show = only is { Clip: null },
         });
-        await DeleteOthersAsync(id);                                            // takes time, so the program begins first
+        await DeleteOthersAsync(id);                                          // takes time, so the program begins first
         var (moved, since) = ((ProgramMessage?)null, Environment.TickCount64);
         while (!files.IsDone)
         {
@@ -327,9 +335,10 @@ public sealed partial class ProgramTrainer : ITrainer
             $"The training program '{_program.Name}' did not connect.", _program.Where,
             $"Start it with FEDACTORS_TRAINER={_folder}, or with the name of this folder on the program's machine.")
         : new Fault(FaultNumber.TrainerHangs,
-            $"The training program '{_program.Name}' made no progress for {_program.Patience.TotalSeconds:0} s.", _program.Where,
-            $"Read the program's output{(IsAttached ? "" : $": {LogFile}")}. If its steps take longer, raise the program's "
-                + "patience.");
+            $"The training program '{_program.Name}' made no progress for {_program.Patience.TotalSeconds:0} s.",
+            _program.Where,
+            $"Read the program's output{(IsAttached ? "" : $": {LogFile}")}. "
+            + "If its steps take longer, raise the program's patience.");
 
     // A program may go on if it is idle, or if it works on this task.
     private async Task<ProgramProcess> StartAsync(string id, CancellationToken stop)
@@ -372,7 +381,8 @@ public sealed partial class ProgramTrainer : ITrainer
             return File.Exists(Path.Combine(_folder, ProgramProcess.Program, name)) ? name : null;
         string[] endings = OperatingSystem.IsWindows() ? ["", ".exe"] : [""];
         return Environment.GetEnvironmentVariable("PATH")?.Split(Path.PathSeparator)
-            .SelectMany(folder => endings.Select(ending => Path.Combine(folder, name + ending))).FirstOrDefault(File.Exists);
+            .SelectMany(folder => endings.Select(ending => Path.Combine(folder, name + ending)))
+            .FirstOrDefault(File.Exists);
     }
 
     private string LogFile => KeptLog ?? Path.Combine(_folder, ProgramProcess.LogFile);

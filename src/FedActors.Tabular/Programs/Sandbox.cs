@@ -1,7 +1,8 @@
 //  What a training program can reach on Linux
-//      Bubblewrap (bwrap) starts it with its own network, processes and folders. The program sees the system's programs, its
-//      Python environment, the trainer's folder and the folders that the hospital's settings name. It writes to its tasks and
-//      to a scratch folder. All else does not exist for it: the node's keys and ledgers, other patients, home folders.
+//      Bubblewrap (bwrap) starts it with its own network, processes and folders. The program sees the system's
+//      programs, its Python environment, the trainer's folder and the folders that the hospital's settings name. It
+//      writes to its tasks and to a scratch folder. All else does not exist for it: the node's keys and ledgers, other
+//      patients, home folders.
 //  Source:   github.com/containers/bubblewrap
 
 using System.ComponentModel;
@@ -24,8 +25,8 @@ internal static class Sandbox
     // Nothing else of /etc: it can contain the node's settings.
     private static readonly string[] Settings =
     [
-        "ld.so.cache", "ld.so.conf", "ld.so.conf.d", "alternatives", "passwd", "group", "nsswitch.conf", "localtime", "fonts",
-        "python3", "OpenCL",
+        "ld.so.cache", "ld.so.conf", "ld.so.conf.d", "alternatives", "passwd", "group", "nsswitch.conf",
+        "localtime", "fonts", "python3", "OpenCL",
     ];
 
     private static readonly Lazy<bool> Works = new(Try);
@@ -44,7 +45,8 @@ internal static class Sandbox
         "--ro-bind", folder, Folder,
         .. ProgramProcess.Writable.SelectMany(name =>
             new[] { "--bind", Path.Combine(folder, name), $"{Folder}/{name}" }),
-        .. PlacesOf(command[0]).Append(ProgramProcess.PythonModules).Concat(program.Reads).SelectMany(path => new[] { "--ro-bind", path, path }),
+        .. PlacesOf(command[0]).Append(ProgramProcess.PythonModules).Concat(program.Reads)
+            .SelectMany(path => new[] { "--ro-bind", path, path }),
         "--chdir", $"{Folder}/{ProgramProcess.Program}",
         "--", .. command,
     ];
@@ -88,7 +90,8 @@ internal static class Sandbox
             return false;
         try
         {
-            var start = new ProcessStartInfo("bwrap", [.. System().Skip(1), "--", "true"]) { RedirectStandardError = true };
+            var start =
+                new ProcessStartInfo("bwrap", [.. System().Skip(1), "--", "true"]) { RedirectStandardError = true };
             using var test = Process.Start(start)!;
             test.StandardError.ReadToEnd();
             test.WaitForExit();

@@ -2,8 +2,8 @@
 //      tasks/ID: weights.safetensors and data/ from the node. The program can only read them.
 //      results:  ID.safetensors, ID.predictions.safetensors and, as the last, ID.json from the program.
 //      A finished task survives the end of both.
-//  Trust:    the program can put anything into results, also links and pipes. So the node writes nothing there, opens only
-//            regular files, and there is no folder on the way that the program could replace.
+//  Trust:    the program can put anything into results, also links and pipes. So the node writes nothing there, opens
+//            only regular files, and there is no folder on the way that the program could replace.
 
 using System.Numerics;
 using System.Numerics.Tensors;
@@ -56,7 +56,8 @@ internal sealed record TaskFiles(string Root, string Id)
         if (only is not null)
             File.WriteAllBytes(PathOf(Rows), JsonSerializer.SerializeToUtf8Bytes(only.Rows));
         File.Delete(PathOf(Weights + ".part"));
-        using (var file = new FileStream(PathOf(Weights + ".part"), FileMode.CreateNew, FileAccess.Write, FileShare.None, 0))
+        using (var file =
+            new FileStream(PathOf(Weights + ".part"), FileMode.CreateNew, FileAccess.Write, FileShare.None, 0))
             Safetensors.Write(file, layout, model);
         File.Move(PathOf(Weights + ".part"), PathOf(Weights), overwrite: true);
     }
@@ -98,10 +99,13 @@ internal sealed record TaskFiles(string Root, string Id)
     public IReadOnlyList<SeenImage> ReadImages()
     {
         using var file = Open(Images);
-        return JsonSerializer.Deserialize<SeenImage[]>(file, JsonSerializerOptions.Web) ?? throw new FormatException("There are no images.");
+        return JsonSerializer.Deserialize<SeenImage[]>(file, JsonSerializerOptions.Web)
+            ?? throw new FormatException("There are no images.");
     }
 
-    /// <summary>The predictions of the task's model for held-out patients. There are none if the program sent none.</summary>
+    /// <summary>
+    /// The predictions of the task's model for held-out patients. There are none if the program sent none.
+    /// </summary>
     /// <exception cref="FormatException">The predictions do not fit the model.</exception>
     public Predictions ReadPredictions(ModelPlan model, PatientFolder patients)
     {
@@ -113,20 +117,23 @@ internal sealed record TaskFiles(string Root, string Id)
             // Before there is memory for them.
             if (layout.Length != 2 * patients.HeldOutRows)
                 throw new FormatException(
-                    $"There are {layout.Length / 2:#,0} predictions, but {patients.HeldOutRows:#,0} rows have held_out = 1.");
+                    $"There are {layout.Length / 2:#,0} predictions, "
+                    + $"but {patients.HeldOutRows:#,0} rows have held_out = 1.");
             var numbers = new double[layout.Length];
             if (layout.Element != ElementType.Float64 || layout.Tensors.Length != 2)
                 throw new FormatException("The predictions have another form.");
             Safetensors.Read(file, layout, MemoryMarshal.AsBytes(numbers.AsSpan()));
             (answers, truth) = (NumbersOf("predictions"), NumbersOf("outcomes"));
 
-            double[] NumbersOf(string name) => layout.Tensors.FirstOrDefault(tensor => tensor.Name == name) is { } tensor
-                ? numbers[tensor.Offset..(tensor.Offset + tensor.Length)]
-                : throw new FormatException($"There are no {name}.");
+            double[] NumbersOf(string name) =>
+                layout.Tensors.FirstOrDefault(tensor => tensor.Name == name) is { } tensor
+                    ? numbers[tensor.Offset..(tensor.Offset + tensor.Length)]
+                    : throw new FormatException($"There are no {name}.");
         }
         if (!Array.TrueForAll(answers, double.IsFinite)
             || model.Layout.Outcome == OutcomeKind.Binary && answers.Any(answer => answer is < 0 or > 1))
-            throw new FormatException("A prediction is not finite, or not a probability between 0 and 1. Does the script need a sigmoid?");
+            throw new FormatException(
+                "A prediction is not finite, or not a probability between 0 and 1. Does the script need a sigmoid?");
         try
         {
             return new Predictions(answers, model.Layout.Outcome == OutcomeKind.Binary

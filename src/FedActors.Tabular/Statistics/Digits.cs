@@ -1,6 +1,6 @@
 //  Exact numbers in a sum of small numbers
-//      A secure sum adds numbers below 2^20 exactly. So a hospital writes each of its numbers as digits in base 65536, least
-//      first, and the sums of the digits give the sum of the numbers. Negative numbers are in two's complement.
+//      A secure sum adds numbers below 2^20 exactly. So a hospital writes each of its numbers as digits in base 65536,
+//      least first, and the sums of the digits give the sum of the numbers. Negative numbers are in two's complement.
 //  Reals:    are whole multiples of 2^-100. A real of 256 bits then reaches 10^46, enough for squares of 10^15.
 
 using System.Numerics;
@@ -88,7 +88,8 @@ internal struct LongSum
 
     public void Add(double value)
     {
-        // Keep the rounding error of the sum. Source: Knuth, The Art of Computer Programming, volume 2, 4.2.2, theorem B.
+        // Keep the rounding error of the sum. Source: Knuth, The Art of Computer Programming, volume 2, 4.2.2, theorem
+        // B.
         var sum = High + value;
         var part = sum - High;
         Low += High - (sum - part) + (value - part);

@@ -6,7 +6,8 @@ namespace FedActors.Tabular.Statistics;
 
 /// <summary>One side of a table of counts: a column, divided into groups.</summary>
 /// <param name="Input">The column. The groups of a category are its values, then all others.</param>
-/// <param name="Edges">The groups of a number: below the first edge, between two edges, and from the last one on.</param>
+/// <param name="Edges">The groups of a number: below the first edge, between two edges, and from the last one
+/// on.</param>
 public sealed record Axis(InputPlan Input, ImmutableArray<double> Edges)
 {
     /// <summary>The number of groups. The last one holds the records without a value.</summary>

@@ -1,8 +1,9 @@
 //  Statistics with differential privacy
-//      Each record adds 1 to one cell of each question. So a patient's numbers have a length of at most sqrt(questions) if the
-//      patient has one record. Those of a patient with more records are shortened to this length. The hospitals share
-//      the noise, as in training: PrivateTraining.md. Means and quantiles follow from the noisy counts.
-//  Groups:   a number has 20 equal parts between the minimum and the maximum that the job gives. A category has one group for each value.
+//      Each record adds 1 to one cell of each question. So a patient's numbers have a length of at most sqrt(questions)
+//      if the patient has one record. Those of a patient with more records are shortened to this length. The hospitals
+//      share the noise, as in training: PrivateTraining.md. Means and quantiles follow from the noisy counts.
+//  Groups:   a number has 20 equal parts between the minimum and the maximum that the job gives. A category has one
+//            group for each value.
 //  Error:    a mean is off by up to half a group, and by the noise. Sums include negative counts, so that the noise has
 //            the mean 0. Only what readers see is at least 0.
 
@@ -39,7 +40,8 @@ internal static class NoisyStatistics
     /// <param name="patients">Numbers of patients, ascending.</param>
     /// <param name="sum">Overwritten.</param>
     public static void ClippedSum(
-        ImmutableArray<GroupsQuestion> questions, Records records, ReadOnlySpan<int> patients, double clip, Span<double> sum)
+        ImmutableArray<GroupsQuestion> questions, Records records, ReadOnlySpan<int> patients,
+        double clip, Span<double> sum)
     {
         sum.Clear();
         var cells = questions.Select(question => question.CellsOf(records.Table)).ToArray();
@@ -74,8 +76,10 @@ internal static class NoisyStatistics
             var counts = question.Read(sums.Slice(at, question.Length));
             at += question.Length;
             var (axis, sides) = (question.Axes[^1], question.Axes.Length == 1 ? 1 : question.Axes[0].Groups);
-            ImmutableArray<long>[] by = [.. Enumerable.Range(0, sides).Select(side => counts.Slice(side * axis.Groups, axis.Groups))];
-            ImmutableArray<long> all = [.. Enumerable.Range(0, axis.Groups).Select(group => by.Sum(side => side[group]))];
+            ImmutableArray<long>[] by =
+                [.. Enumerable.Range(0, sides).Select(side => counts.Slice(side * axis.Groups, axis.Groups))];
+            ImmutableArray<long> all =
+                [.. Enumerable.Range(0, axis.Groups).Select(group => by.Sum(side => side[group]))];
             // Every question counts every record, so the first question is enough.
             if (columns.Count == 0)
                 (records, positives) = (Math.Max(0, all.Sum()), sides > 1 ? Math.Max(0, by[1].Sum()) : 0);
@@ -98,7 +102,8 @@ internal static class NoisyStatistics
     {
         var (known, missing, counts) = (Math.Max(0, noisy[..^1].Sum()), Math.Max(0, noisy[^1]), Shown(noisy));
         if (axis.Edges.IsDefaultOrEmpty)
-            return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing, double.NaN, double.NaN, [], [],
+            return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing,
+                double.NaN, double.NaN, [], [],
                 [.. axis.Input.Values.Append("other").Select((word, group) =>
                     new WordCount(word, counts[group], [.. by.Select(side => side[group])]))])
             {

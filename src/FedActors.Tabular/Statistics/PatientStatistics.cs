@@ -1,10 +1,11 @@
 //  Statistics that describe the patients of all hospitals
-//      Two secure sums. The first gives means, deviations and the frequent words. The second counts records in groups that
-//      follow from the first: a histogram for each number, a count for each word, each also by the target, and the times of
-//      a survival curve.
-//  Error:    quantiles are read from a histogram with 60 equal bins between mean ± 3 deviations, so they are off by at most a
-//            twentieth of a deviation near the middle. If values near 0 are possible, further bins there grow by a quarter each,
-//            because most values of a skewed column lie in few equal bins. Survival is a life table over 60 intervals.
+//      Two secure sums. The first gives means, deviations and the frequent words. The second counts records in groups
+//      that follow from the first: a histogram for each number, a count for each word, each also by the target, and the
+//      times of a survival curve.
+//  Error:    quantiles are read from a histogram with 60 equal bins between mean ± 3 deviations, so they are off by at
+//            most a twentieth of a deviation near the middle. If values near 0 are possible, further bins there grow by
+//            a quarter each, because most values of a skewed column lie in few equal bins. Survival is a life table
+//            over 60 intervals.
 //  Privacy:  docs/data.md, "Statistics". Counts below the job's minimum are not shown.
 
 using System.Collections.Immutable;
@@ -23,14 +24,14 @@ public sealed record WordCount(string Word, long Records, ImmutableArray<long> B
 /// <param name="Known">Records with a value.</param>
 /// <param name="Missing">Records without one.</param>
 /// <param name="Mean">NaN for words.</param>
-/// <param name="Quantiles">The 5th, 25th, 50th, 75th and 95th percentile; empty for words, and for numbers that are all 0
-/// or 1.</param>
-/// <param name="MediansByTarget">The median of records whose target is 0, then 1; for numbers that are all 0 or 1, their
-/// share. Empty without such a target.</param>
+/// <param name="Quantiles">The 5th, 25th, 50th, 75th and 95th percentile; empty for words, and for numbers that are all
+/// 0 or 1.</param>
+/// <param name="MediansByTarget">The median of records whose target is 0, then 1; for numbers that are all 0 or 1,
+/// their share. Empty without such a target.</param>
 /// <param name="Words">The most frequent first; empty for numbers.</param>
 public sealed record ColumnDescription(
-    string Column, string Unit, long Known, long Missing, double Mean, double Deviation, ImmutableArray<double> Quantiles,
-    ImmutableArray<double> MediansByTarget, ImmutableArray<WordCount> Words)
+    string Column, string Unit, long Known, long Missing, double Mean, double Deviation,
+    ImmutableArray<double> Quantiles, ImmutableArray<double> MediansByTarget, ImmutableArray<WordCount> Words)
 {
     /// <summary>Whether all numbers are 0 or 1. The mean is then a share.</summary>
     public bool IsBinary { get; init; }
@@ -59,11 +60,13 @@ public sealed record SurvivalCurve(
 
     /// <summary>The part of the curve with at least <paramref name="minimum"/> records under observation; null if there
     /// is none.</summary>
-    public SurvivalCurve? Until(int minimum) => AtRisk.TakeWhile(count => count >= minimum).Count() is > 0 and var length
-        ? this with { Times = Times[..length], Survival = Survival[..length], AtRisk = AtRisk[..length] }
-        : null;
+    public SurvivalCurve? Until(int minimum) =>
+        AtRisk.TakeWhile(count => count >= minimum).Count() is > 0 and var length
+            ? this with { Times = Times[..length], Survival = Survival[..length], AtRisk = AtRisk[..length] }
+            : null;
 
-    // Within an interval, the values change evenly. The first value is for time 0, the next for the first interval's end.
+    // Within an interval, the values change evenly. The first value is for time 0, the next for the first interval's
+    // end.
     private double At(double time, ReadOnlySpan<double> values)
     {
         var ended = Times.Count(end => end <= time);
@@ -83,8 +86,8 @@ public sealed record PatientStatistics(
     /// <summary>The column that divides the patients; empty if there is none.</summary>
     public string Target { get; init; } = "";
 
-    /// <summary>Patients that the other numbers leave out, because they have no value in one of <see cref="Needed"/>. -1 if
-    /// their number is hidden.</summary>
+    /// <summary>Patients that the other numbers leave out, because they have no value in one of <see cref="Needed"/>.
+    /// -1 if their number is hidden.</summary>
     public long LeftOut { get; init; }
 
     /// <summary>The columns that need a value.</summary>
@@ -186,8 +189,8 @@ public sealed record PatientStatistics(
         return Of(plan, [.. result["parameters"]!.AsArray().Select(sum => sum!.GetValue<double>())]);
     }
 
-    /// <summary>The same without numbers that describe only a few patients. A hidden count is -1. A hidden share, mean or quantile
-    /// is NaN. The survival curve ends where too few are left.</summary>
+    /// <summary>The same without numbers that describe only a few patients. A hidden count is -1. A hidden share, mean
+    /// or quantile is NaN. The survival curve ends where too few are left.</summary>
     /// <param name="minimum">The smallest count that people may see, except 0.</param>
     public PatientStatistics WithoutSmallCounts(int minimum)
     {
@@ -201,7 +204,8 @@ public sealed record PatientStatistics(
 
         ColumnDescription Shown(ColumnDescription column)
         {
-            var isHidden = IsSmall(column.Known) || column.IsBinary && IsPartSmall(column.Mean * column.Known, column.Known);
+            var isHidden = IsSmall(column.Known)
+                || column.IsBinary && IsPartSmall(column.Mean * column.Known, column.Known);
             // The total and one of two groups would reveal the other group.
             var areGroupsHidden = isHidden || column.MediansByTarget.Zip(column.KnownByTarget).Any(group =>
                 IsSmall(group.Second) || column.IsBinary && IsPartSmall(group.First * group.Second, group.Second));
@@ -214,7 +218,9 @@ public sealed record PatientStatistics(
                 Mean = isHidden ? double.NaN : column.Mean,
                 Deviation = isHidden ? double.NaN : column.Deviation,
                 Quantiles = isHidden ? [.. column.Quantiles.Select(_ => double.NaN)] : column.Quantiles,
-                MediansByTarget = areGroupsHidden ? [.. column.MediansByTarget.Select(_ => double.NaN)] : column.MediansByTarget,
+                MediansByTarget = areGroupsHidden
+                    ? [.. column.MediansByTarget.Select(_ => double.NaN)]
+                    : column.MediansByTarget,
                 Words = [.. column.Words.Select((word, place) => word with
                 {
                     Records = hidden.Contains(place) ? -1 : word.Records,
@@ -228,7 +234,8 @@ public sealed record PatientStatistics(
         bool IsPartSmall(double part, long all) => IsSmall(part) || IsSmall(all - part);
     }
 
-    // The places of small counts. The total would tell a count that is hidden alone, so the next larger one is hidden, too.
+    // The places of small counts. The total would tell a count that is hidden alone, so the next larger one is hidden,
+    // too.
     private static HashSet<int> SmallOf(long[] counts, int minimum)
     {
         var (hidden, sum) = (new HashSet<int>(), 0L);
@@ -263,7 +270,8 @@ public sealed record PatientStatistics(
         var (middle, width) = (summary.Mean, Math.Max(summary.Deviation, 1e-12) * 2 * HalfWidth / Bins);
         var edges = Enumerable.Range(0, Bins + 1).Select(k => middle + (k - Bins / 2) * width);
         return Math.Abs(middle) > Bins / 2 * width ? [.. edges]
-            : [.. edges.Append(0).Concat(Enumerable.Range(0, Bins).Select(k => 2 * width * Math.Pow(Growth, -k))).Distinct().Order()];
+            : [.. edges.Append(0).Concat(Enumerable.Range(0, Bins).Select(k => 2 * width * Math.Pow(Growth, -k)))
+                .Distinct().Order()];
     }
 
     private static Axis TimeAxis(string column, ColumnSummary summary)
@@ -287,7 +295,8 @@ public sealed record PatientStatistics(
             input.Column, input.Unit, summary.Known, records - summary.Known, isText ? double.NaN : summary.Mean,
             isText ? double.NaN : summary.Deviation,
             isText || summary.IsBinary ? [] : QuantilesOf(axis, all),
-            isText ? [] : [.. byTarget.Select(one => summary.IsBinary ? one[1] / (double)(one[0] + one[1]) : Quantile(axis, one, .5))],
+            isText ? [] : [.. byTarget.Select(one =>
+                summary.IsBinary ? one[1] / (double)(one[0] + one[1]) : Quantile(axis, one, .5))],
             !isText ? [] :
             [
                 .. axis.Input.Values.Append("other").Select((word, g) =>
@@ -302,8 +311,8 @@ public sealed record PatientStatistics(
     internal static ImmutableArray<double> QuantilesOf(Axis axis, ImmutableArray<long> counts) =>
         [.. ((double[])[.05, .25, .5, .75, .95]).Select(share => Quantile(axis, counts, share))];
 
-    // Within a bin, the values are taken to be spread evenly. If nearly all values share a wide bin, a few others lie so far away that
-    // the bins are too wide. Then nobody knows the quantile.
+    // Within a bin, the values are taken to be spread evenly. If nearly all values share a wide bin, a few others lie
+    // so far away that the bins are too wide. Then nobody knows the quantile.
     internal static double Quantile(Axis axis, ImmutableArray<long> counts, double share)
     {
         var known = counts[..^1];
@@ -317,17 +326,20 @@ public sealed record PatientStatistics(
                 // The first bin from 0 on is so narrow that it holds zeros.
                 if (from == 0 && to < 1e-5 * (axis.Edges[^1] - axis.Edges[0]))
                     return 0;
-                if (10 * known[g] > 9 * known.Sum() && known.Length > 2 && to - from > (Growth - 1) * Math.Abs(from) * 1.001)
+                if (10 * known[g] > 9 * known.Sum() && known.Length > 2
+                    && to - from > (Growth - 1) * Math.Abs(from) * 1.001)
                     return double.NaN;
-                return isAtEnd ? axis.Edges[Math.Min(g, axis.Edges.Length - 1)] : from + (wanted - below) / known[g] * (to - from);
+                return isAtEnd
+                    ? axis.Edges[Math.Min(g, axis.Edges.Length - 1)]
+                    : from + (wanted - below) / known[g] * (to - from);
             }
             below += known[g];
         }
         return double.NaN;
     }
 
-    // Source: the actuarial estimate of Cutler and Ederer, J Chronic Dis 1958;8:699: half of those who leave an interval
-    // alive count as observed throughout.
+    // Source: the actuarial estimate of Cutler and Ederer, J Chronic Dis 1958;8:699: half of those who leave an
+    // interval alive count as observed throughout.
     internal static SurvivalCurve CurveOf(GroupsQuestion question, ImmutableArray<long> counts)
     {
         var axis = question.Axes[^1];

@@ -1,6 +1,6 @@
 //  What the statistics before round 1 decide
-//      number:    centre = mean, scale = standard deviation over all hospitals. Columns of 0 and 1 stay as they are. A column
-//                 with one value is left out.
+//      number:    centre = mean, scale = standard deviation over all hospitals. Columns of 0 and 1 stay as they are. A
+//                 column with one value is left out.
 //      category:  the values that enough patients have. The model compares each with the first in alphabetical order.
 //      missing:   the mean stands for the value. An input marks the gap if enough patients have one.
 
@@ -60,7 +60,9 @@ public static class PreparationStatistics
     {
         if (job.Model.Kind == ModelKind.Statistics)
             return job.Model.Sums > 0 ? job
-                : job.Privacy.Mode == PrivacyMode.Off ? PatientStatistics.Complete(job, sums) : NoisyStatistics.Complete(job);
+                : job.Privacy.Mode == PrivacyMode.Off
+                    ? PatientStatistics.Complete(job, sums)
+                    : NoisyStatistics.Complete(job);
         if (sums.IsEmpty)
             return job;
         var preparation = Preparation.Of(job.Model);
@@ -69,19 +71,23 @@ public static class PreparationStatistics
         var target = TargetOf(preparation.Target, summaries);
         var inputs = preparation.Inputs.Select(input => InputOf(input, summaries[input.Column], rows, notes))
             .OfType<InputPlan>().ToImmutableArray();
-        if (inputs.IsEmpty && preparation.Inputs.Count(input => summaries[input.Column].Known == 0) > preparation.Inputs.Length / 2)
-            throw new FaultException(new Fault(FaultNumber.ConstantColumn, "Most columns have no value in the rows that have a target.", "job.inputs",
-                "If the values of a patient are in several rows, let the query make one row of them: SELECT id AS patient, max(age) AS age, "
-                    + "max(died) AS died FROM ... GROUP BY id."));
+        if (inputs.IsEmpty
+            && preparation.Inputs.Count(input => summaries[input.Column].Known == 0) > preparation.Inputs.Length / 2)
+            throw new FaultException(new Fault(
+                FaultNumber.ConstantColumn, "Most columns have no value in the rows that have a target.", "job.inputs",
+                "If the values of a patient are in several rows, let the query make one row of them: "
+                + "SELECT id AS patient, max(age) AS age, max(died) AS died FROM ... GROUP BY id."));
         if (inputs.IsEmpty)
             throw new FaultException(new Fault(FaultNumber.ConstantColumn, "No column can be an input of the model.",
                 "job.inputs", "Check the query. It needs columns with different values beside the target."));
-        foreach (var (column, values) in inputs.Select(input => (input.Column, input.Values)).Append((target.Column, target.Classes)))
+        foreach (var (column, values) in inputs.Select(input => (input.Column, input.Values))
+            .Append((target.Column, target.Classes)))
         {
             if (ColumnChecks.CaseAdvice(column, values) is { } advice)
                 notes?.Add($"'{column}': {advice}");
         }
-        return (job with { Patients = job.Patients > 0 ? job.Patients : job.Privacy.Mode == PrivacyMode.Off ? rows : patients })
+        var counted = job.Privacy.Mode == PrivacyMode.Off ? rows : patients;
+        return (job with { Patients = job.Patients > 0 ? job.Patients : counted })
             .With(new Preparation(inputs, target));
     }
 
@@ -95,7 +101,8 @@ public static class PreparationStatistics
             yield return note;
         // The target can have another unit too.
         var target = preparation.Target is { Kind: OutcomeKind.Real } real
-            ? [new InputPlan(real.Column) { Kind = ColumnKind.Number, Centre = real.Centre, Scale = real.Scale }] : (InputPlan[])[];
+            ? [new InputPlan(real.Column) { Kind = ColumnKind.Number, Centre = real.Centre, Scale = real.Scale }]
+            : (InputPlan[])[];
         foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number).Concat(target))
         {
             var question = new ColumnQuestion(input);
@@ -119,13 +126,15 @@ public static class PreparationStatistics
                 yield return $"'{input.Column}' has the same value for all patients of this hospital.";
             else if (isScaled && (Math.Abs(own.Mean - others) > Far * spread || own.Deviation > Far * spread
                 || IsOtherUnit(own.Mean / others, own.Deviation / spread)))
-                yield return $"The values of '{input.Column}' lie far from those of the other hospitals. Check their unit.";
+                yield return $"The values of '{input.Column}' lie far from those of the other hospitals. "
+                    + "Check their unit.";
         }
     }
 
     // Another unit changes the mean and the deviation by the same factor. Other patients seldom do.
     private static bool IsOtherUnit(double mean, double deviation) =>
-        (mean > Factor && deviation > Factor || mean is > 0 and < 1 / Factor && deviation < 1 / Factor) && mean / deviation is > 0.5 and < 2;
+        (mean > Factor && deviation > Factor || mean is > 0 and < 1 / Factor && deviation < 1 / Factor)
+        && mean / deviation is > 0.5 and < 2;
 
     /// <summary>Inputs that seem to repeat the target or to number the patients, one sentence each.</summary>
     /// <param name="records">The hospital's training records.</param>
@@ -134,7 +143,8 @@ public static class PreparationStatistics
         var rows = records.InTableOrder.Rows;
         return preparation.Inputs.Select(input => (input.Column, Why: ColumnChecks.Suspicion(
                 records.Table.Find(input.Column)!, preparation.Target, records.Table, rows, rows)))
-            .Where(one => one.Why is not null).Select(one => $"'{one.Column}' {one.Why}. Ask the researchers whether the job needs it.");
+            .Where(one => one.Why is not null)
+            .Select(one => $"'{one.Column}' {one.Why}. Ask the researchers whether the job needs it.");
     }
 
     // The target is summarised like an input.
@@ -179,9 +189,10 @@ public static class PreparationStatistics
         var words = summary.Words.Where(one => one.Patients >= EnoughPatients).ToImmutableArray();
         var others = summary.PatientsOfWords - words.Sum(one => one.Patients);
         if (words.IsEmpty)
-            return LeftOut($"has no value that {WordSums.SmallestGroup} patients of one hospital and {EnoughPatients} in all "
-                + "share, as in a column of names",
-                $" If these are not names, list them: inputs {{ \"*\" {{}}, \"{input.Column}\" {{ values = [...] }} }}.");
+            return LeftOut($"has no value that {WordSums.SmallestGroup} patients of one hospital and {EnoughPatients} "
+                + "in all share, as in a column of names",
+                " If these are not names, list them: "
+                + $"inputs {{ \"*\" {{}}, \"{input.Column}\" {{ values = [...] }} }}.");
         if (words.Length == 1 && others < EnoughPatients)
             return LeftOut("has the same value for nearly all patients");
         return input with
@@ -202,13 +213,15 @@ public static class PreparationStatistics
     private static TargetPlan TargetOf(TargetPlan target, Dictionary<string, ColumnSummary> summaries)
     {
         if (target.Kind == OutcomeKind.Survival)
-            return summaries[target.Event] is { IsBinary: true, Mean: > 0 } ? target : throw new FaultException(new Fault(
-                FaultNumber.OneClassOnly, $"'{target.Event}' does not tell who had the event: it is never true, or has other "
-                    + "values than true and false.", "job.target.event",
-                $"Write a condition in the query, for example status = 2 AS \"{target.Event}\"."));
+            return summaries[target.Event] is { IsBinary: true, Mean: > 0 } ? target
+                : throw new FaultException(new Fault(
+                    FaultNumber.OneClassOnly, $"'{target.Event}' does not tell who had the event: "
+                    + "it is never true, or has other values than true and false.", "job.target.event",
+                    $"Write a condition in the query, for example status = 2 AS \"{target.Event}\"."));
         var summary = summaries[target.Column];
         var isText = summary.Texts > summary.Numbers;
-        var kind = target.Kind ?? (isText ? OutcomeKind.Class : summary.IsBinary ? OutcomeKind.Binary : OutcomeKind.Real);
+        var kind = target.Kind
+            ?? (isText ? OutcomeKind.Class : summary.IsBinary ? OutcomeKind.Binary : OutcomeKind.Real);
         if (kind != OutcomeKind.Class && (summary.Known == 0 || summary.Deviation == 0 && !isText))
             throw new FaultException(new Fault(FaultNumber.OneClassOnly,
                 $"The target '{target.Column}' has the same value for all patients.", "job.target",
@@ -216,11 +229,15 @@ public static class PreparationStatistics
         if (kind == OutcomeKind.Binary && (isText || !summary.IsBinary))
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                 $"The target '{target.Column}' has other values than true and false, or 1 and 0"
-                    + (summary.Words.Length > 1 ? $": {string.Join(", ", summary.Words.Take(4).Select(one => one.Word))}." : "."),
-                "job.target", summary.Words.Select(one => one.Word).FirstOrDefault(ColumnChecks.IsMissingMark) is { } mark
-                    ? $"If '{mark}' means a missing value, say so in the query: read_csv('FILE', nullstr = ['', '{mark}'])."
-                    : $"Say in the query what is true and what is false. Other values then count as missing: CASE \"{target.Column}\" "
-                        + $"WHEN ... THEN true WHEN ... THEN false END AS \"{target.Column}\"."));
+                    + (summary.Words.Length > 1
+                        ? $": {string.Join(", ", summary.Words.Take(4).Select(one => one.Word))}."
+                        : "."),
+                "job.target",
+                summary.Words.Select(one => one.Word).FirstOrDefault(ColumnChecks.IsMissingMark) is { } mark
+                    ? $"If '{mark}' means a missing value, say so in the query: "
+                        + $"read_csv('FILE', nullstr = ['', '{mark}'])."
+                    : "Say in the query what is true and what is false. Other values then count as missing: CASE "
+                        + $"\"{target.Column}\" WHEN ... THEN true WHEN ... THEN false END AS \"{target.Column}\"."));
         return kind switch
         {
             OutcomeKind.Class => target with

@@ -61,7 +61,8 @@ public abstract record Question
         foreach (var question in questions)
         {
             if (question is PatientsQuestion who)
-                records = (who.AlsoTests && tests is not null ? Records.All([records, tests]) : records).Usable(who.Who);
+                records = (who.AlsoTests && tests is not null ? Records.All([records, tests]) : records)
+                    .Usable(who.Who);
             asked.Add((question, records));
         }
         var counts = new double[asked.Count][];
@@ -77,10 +78,12 @@ public abstract record Question
     }
 }
 
-/// <summary>How many hospitals, patients and records take part. The questions after it count the same records.</summary>
+/// <summary>
+/// How many hospitals, patients and records take part. The questions after it count the same records.
+/// </summary>
 /// <param name="Who">Records without the target, or without an input that may not be missing, do not count.</param>
-/// <param name="AlsoTests">Whether patients that only test count too. A description needs everybody. What a model learns
-/// from must not depend on those who test it.</param>
+/// <param name="AlsoTests">Whether patients that only test count too. A description needs everybody. What a model
+/// learns from must not depend on those who test it.</param>
 public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) : Question
 {
     public override int Length => 1 + 2 * Digits.OfCount;

@@ -1,11 +1,12 @@
 //  Finding words in a secure sum
-//      Hospitals use words that nobody listed before. Each hospital adds its frequent words to a table of cells, and the sum
-//      of the tables reveals the words of all hospitals, but not which hospital has which word.
-//  Method:   an invertible Bloom lookup table. A word is stored in one cell of each of four parts. A cell that holds a single
-//            word shows it. Taking this word out of its other cells leaves more cells with a single word.
+//      Hospitals use words that nobody listed before. Each hospital adds its frequent words to a table of cells, and
+//      the sum of the tables reveals the words of all hospitals, but not which hospital has which word.
+//  Method:   an invertible Bloom lookup table. A word is stored in one cell of each of four parts. A cell that holds a
+//            single word shows it. Taking this word out of its other cells leaves more cells with a single word.
 //  Source:   Goodrich, Mitzenmacher, "Invertible Bloom lookup tables", Allerton 2011.
 //  Size:     192 cells hold about 150 different words.
-//  Privacy:  a hospital adds a word only if at least SmallestGroup of its patients have it. So no name of a person leaves.
+//  Privacy:  a hospital adds a word only if at least SmallestGroup of its patients have it. So no name of a person
+//            leaves.
 
 using System.Buffers.Binary;
 using System.Security.Cryptography;

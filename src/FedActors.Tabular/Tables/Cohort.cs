@@ -1,8 +1,9 @@
 //  Who trains, who tests, and in which order
-//      Each decision depends on one patient alone. All rows of a patient are on one side, also if the patient appears at
-//      several hospitals: if one row only tests, all do.
-//  Order:    patients by the hash of their id, and rows by the hash of their values. So the order of the rows in a file, or
-//            of a database's answer, never changes a model, and a simulation trains the same model as a federation.
+//      Each decision depends on one patient alone. All rows of a patient are on one side, also if the patient appears
+//      at several hospitals: if one row only tests, all do.
+//  Order:    patients by the hash of their id, and rows by the hash of their values. So the order of the rows in a
+//            file, or of a database's answer, never changes a model, and a simulation trains the same model as a
+//            federation.
 
 using System.Buffers.Binary;
 using System.Collections.Immutable;
@@ -41,12 +42,15 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     /// <summary>What the user should know, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; private init; } = [];
 
-    /// <summary>The test patients of all hospitals and of none, as if they belonged to one hospital that trains.</summary>
+    /// <summary>
+    /// The test patients of all hospitals and of none, as if they belonged to one hospital that trains.
+    /// </summary>
     public Cohort OfTestPatients
     {
         get
         {
-            var rows = Hospitals.SelectMany(one => one.Test.Rows).Concat(OfNoHospital.Rows).OrderBy(row => PatientOf[row])
+            var rows = Hospitals.SelectMany(one => one.Test.Rows).Concat(OfNoHospital.Rows)
+                .OrderBy(row => PatientOf[row])
                 .ToArray();
             var none = new Records(Table, [], []);
             return this with
@@ -69,8 +73,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     }
 
     /// <param name="only">The hospital of all rows; null if the column hospital names it.</param>
-    /// <param name="cleans">Whether placeholders such as 999 count as missing. Never with a privacy ledger, because other
-    /// patients' values decide what a placeholder is.</param>
+    /// <param name="cleans">Whether placeholders such as 999 count as missing. Never with a privacy ledger, because
+    /// other patients' values decide what a placeholder is.</param>
     /// <param name="where">The query, for faults.</param>
     /// <exception cref="FaultException">FA-20nn: a column with a special meaning is missing or wrong.</exception>
     public static Cohort Of(Table table, HospitalId? only, KeyedHoldout holdout, bool cleans, string where)
@@ -79,15 +83,19 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         if (only is null && roles.HospitalColumn is null)
             throw new FaultException(new Fault(FaultNumber.MissingColumn,
                 "The query has no column 'hospital', which says whose patient each row is.", where,
-                $"Name the hospital of each row: SELECT *, ward AS hospital. To try a table without hospitals, deal the "
-                    + "rows to three: SELECT *, 'h' || (row_number() OVER () % 3 + 1) AS hospital."));
-        var notes = table.Columns.AsParallel().AsOrdered().Select(column => (column.Name, Advice: ColumnChecks.PointsAdvice(column, table)))
-            .Where(one => one.Advice is not null).Select(one => $"The numbers of '{one.Name}' may be too small. {one.Advice}").ToList();
+                "Name the hospital of each row: SELECT *, ward AS hospital. To try a table without hospitals, "
+                + "deal the rows to three: SELECT *, 'h' || (row_number() OVER () % 3 + 1) AS hospital."));
+        var notes = table.Columns.AsParallel().AsOrdered()
+            .Select(column => (column.Name, Advice: ColumnChecks.PointsAdvice(column, table)))
+            .Where(one => one.Advice is not null)
+            .Select(one => $"The numbers of '{one.Name}' may be too small. {one.Advice}").ToList();
         var hospitals = only is { } own ? [own] : HospitalsOf(roles.HospitalColumn!, notes);
         CheckNumbers(table, roles, where);
-        if (cleans && table.Columns.Count(column => column.Words.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
+        if (cleans
+            && table.Columns.Count(column => column.Words.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                "The line with the names of the columns stands again among the patients.", where, "Remove this line from the file."));
+                "The line with the names of the columns is repeated among the patients.", where,
+                "Remove this line from the file."));
         if (cleans)
             table = ColumnChecks.WithoutPlaceholders(table, only is not null
                 ? [("", [.. Enumerable.Range(0, table.Rows)])]
@@ -96,8 +104,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         var (patientOf, patients, rowKeys) = Identify(table, roles);
         if (roles.PatientColumn is null && TellApart(rowKeys!, HospitalAt) is var copies && copies > table.Rows / 50
             && copies > Enough + 10 * CopiesByChance(table))
-            notes.Add($"{copies:#,0} rows are exact copies of another row at the same hospital. If these patients were exported twice, write: "
-                + "SELECT DISTINCT.");
+            notes.Add($"{copies:#,0} rows are exact copies of another row at the same hospital. "
+                + "If these patients were exported twice, write: SELECT DISTINCT.");
         var patientKeys = roles.PatientColumn is null ? null : KeysOf(roles.PatientColumn.Words);
         var (tests, trains) = (new bool[patients], new bool[patients]);
         var isHeldOut = roles.HeldOutColumn is not null ? []
@@ -111,15 +119,18 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             (isTest ? tests : trains)[patientOf[row]] = true;
         }
         if (Enumerable.Range(0, patients).Count(patient => tests[patient] && trains[patient]) is > 0 and var both)
-            notes.Add($"{both:#,0} patients have records for training and records for testing. All of their records only test, "
-                + "so that no patient is on both sides.");
-        if (only is null && roles.PatientColumn is not null && AtSeveralHospitals(patientOf, patients, HospitalAt) > patients / 2)
-            notes.Add("Most patients have records at several hospitals. If each hospital counts its own patients, different people share "
-                + "an id. Then write in the query: hospital || '-' || patient AS patient.");
+            notes.Add($"{both:#,0} patients have records for training and records for testing. "
+                + "All of their records only test, so that no patient is on both sides.");
+        if (only is null && roles.PatientColumn is not null
+            && AtSeveralHospitals(patientOf, patients, HospitalAt) > patients / 2)
+            notes.Add("Most patients have records at several hospitals. If each hospital counts its own patients, "
+                + "different people share an id. Then write in the query: hospital || '-' || patient AS patient.");
         // A larger table would wait for this.
         if (roles.PatientColumn is { Words.Length: <= MostSpellings } spelled
-            && spelled.Words.Length - spelled.Words.Select(id => id.TrimStart('0')).Distinct(StringComparer.OrdinalIgnoreCase).Count() is > 0 and var twins)
-            notes.Add($"{twins:#,0} ids in the column patient differ from another one only in upper and lower case, or in zeros at the front. "
+            && spelled.Words.Length - spelled.Words.Select(id => id.TrimStart('0'))
+                .Distinct(StringComparer.OrdinalIgnoreCase).Count() is > 0 and var twins)
+            notes.Add($"{twins:#,0} ids in the column patient differ from another one only in upper and lower case, "
+                + "or in zeros at the front. "
                 + "If they mean the same person, write for example: ltrim(lower(id), '0') AS patient.");
         // Names of patients and places leave the table here. No job can ask for them.
         var content = table with
@@ -193,18 +204,20 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         return (patientOf, patients, roles.PatientColumn is null || patients < table.Rows ? KeysOf(table) : null);
     }
 
-    // Equal rows are different patients. With the same hash, all of them would train, or all would test. The hash covers the
-    // target, so whole outcomes would be missing on one side. Adding a patient changes the side of no other patient. Returns how many
-    // rows are equal to an earlier one.
+    // Equal rows are different patients. With the same hash, all of them would train, or all would test. The hash
+    // covers the target, so whole outcomes would be missing on one side. Adding a patient changes the side of no other
+    // patient. Returns how many rows are equal to an earlier one.
     private static int TellApart(UInt128[] keys, Func<int, int> hospitalAt)
     {
         var (seen, copies) = (new Dictionary<(int Hospital, UInt128 Key), UInt128>(), 0);
         for (var row = 0; row < keys.Length; row++)
         {
-            ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(seen, (hospitalAt(row), keys[row]), out var isKnown);
+            ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(
+                seen, (hospitalAt(row), keys[row]), out var isKnown);
             if (isKnown)
             {
-                keys[row] = BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(MemoryMarshal.AsBytes(new Span<UInt128>(ref last))));
+                keys[row] = BinaryPrimitives.ReadUInt128LittleEndian(
+                    SHA256.HashData(MemoryMarshal.AsBytes(new Span<UInt128>(ref last))));
                 copies++;
             }
             last = keys[row];
@@ -216,9 +229,10 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     private static double CopiesByChance(Table table)
     {
         var rows = Math.Min(table.Rows, 1000);
-        return table.Columns.Where(column => !PatientRoles.IsRole(column.Name)).Aggregate(0.5 * table.Rows * table.Rows, (pairs, column) =>
-            pairs * Enumerable.Range(0, rows).CountBy(row => column.IsText ? column.Code(row) : column.Number(row))
-                .Sum(one => (double)one.Value * one.Value) / rows / rows);
+        return table.Columns.Where(column => !PatientRoles.IsRole(column.Name))
+            .Aggregate(0.5 * table.Rows * table.Rows, (pairs, column) =>
+                pairs * Enumerable.Range(0, rows).CountBy(row => column.IsText ? column.Code(row) : column.Number(row))
+                    .Sum(one => (double)one.Value * one.Value) / rows / rows);
     }
 
     private static UInt128[] KeysOf(Table table)
@@ -235,7 +249,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 values[k] = !column.IsText ? BitConverter.DoubleToInt64Bits(column.Number(row) + 0.0)  // -0 is 0
                     : column.Code(row) < 0 ? 0 : words[column.Code(row)];
             }
-            keys[row] = BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(MemoryMarshal.AsBytes(values.AsSpan())));
+            keys[row] = BinaryPrimitives.ReadUInt128LittleEndian(
+                SHA256.HashData(MemoryMarshal.AsBytes(values.AsSpan())));
             return values;
         }, _ => { });
         return keys;
@@ -271,7 +286,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 if (Math.Abs(column.Number(row)) > Largest)
                     return new Fault(FaultNumber.NotANumber,
                         $"'{column.Name}' has a value that is infinite or larger than any measurement"
-                            + $"{(roles.HospitalColumn?.Text(row) is { } hospital ? $", at hospital {hospital}" : "")}.",
+                            + (roles.HospitalColumn?.Text(row) is { } hospital ? $", at hospital {hospital}." : "."),
                         where, "Correct the value, or treat it as missing: "
                             + $"if(abs(\"{column.Name}\") > 1e15, NULL, \"{column.Name}\") AS \"{column.Name}\".");
             }
@@ -295,7 +310,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 ids[h] = new HospitalId(word);
                 continue;
             }
-            var plain = new string([.. Letters.Plain(word).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')]).Trim('-');
+            var plain = new string([.. Letters.Plain(word).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')])
+                .Trim('-');
             plain = plain.Length == 0 ? "hospital" : plain.Length <= 50 ? plain : plain[..50];
             var name = plain;
             for (var twin = 2; !taken.Add(name); twin++)

@@ -1,12 +1,14 @@
 //  Columns that look right and are not
-//      placeholder:  77, 88, 99, 777, ... or -1, -9, -99, ... that several records share, far from all other values. It stands for a
-//                    missing value, and becomes one. A mean with it would scale the column wrongly for all hospitals.
+//      placeholder:  77, 88, 99, 777, ... or -1, -9, -99, ... that several records share, far from all other values. It
+//                    stands for a missing value, and becomes one. A mean with it would scale the column wrongly for all
+//                    hospitals.
 //      copy:         a column that alone tells the target without an error. Most often the target was made from it.
 //      number of a person: whole numbers, all different, though chance would repeat some of them in their range. That
 //                    is the birthday problem: n numbers out of R all differ with probability exp(-n*n / 2R).
 //      thousands:    numbers such as 1.234 in a table with decimal commas. The point probably separates thousands.
-//      No sentence contains a patient's value, because a node writes these sentences to its log. Only the advice about units and
-//      about upper and lower case quotes words. People get this advice for tables that they can see, or for words in the job's plan.
+//      No sentence contains a patient's value, because a node writes these sentences to its log. Only the advice about
+//      units and about upper and lower case quotes words. People get this advice for tables that they can see, or for
+//      words in the job's plan.
 
 using System.Text.RegularExpressions;
 using FedActors.Core.Jobs;
@@ -63,42 +65,48 @@ public static partial class ColumnChecks
                 {
                     var count = 0;
                     column = column.Without(table.Rows, rows, value => value == placeholder, ref count);
-                    found.Add($"{count} records{(hospital.Length > 0 ? $" of {hospital}" : "")} share a value of '{column.Name}' "
-                        + "that lies far from all others, such as 999 or -1. It counts as missing.");
+                    found.Add($"{count} records{(hospital.Length > 0 ? $" of {hospital}" : "")} share a value of "
+                        + $"'{column.Name}' that lies far from all others, such as 999 or -1. It counts as missing.");
                 }
             }
             return (column, found);
         }
     }
 
-    /// <summary>Replaces placeholders by missing values, as the training of a model did. Each value is judged alone.</summary>
+    /// <summary>
+    /// Replaces placeholders by missing values, as the training of a model did. Each value is judged alone.
+    /// </summary>
     /// <param name="notes">Receives one sentence for each column with placeholders.</param>
     public static Table WithoutPlaceholders(Table table, Preparation preparation, ICollection<string> notes)
     {
         var columns = table.Columns.ToBuilder();
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
-        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number && input.Scale is not (null or 1)))
+        foreach (var input in preparation.Inputs.Where(input =>
+            input.Kind == ColumnKind.Number && input.Scale is not (null or 1)))
         {
             if (table.Find(input.Column) is not { } column)
                 continue;
             var (at, count) = (columns.IndexOf(column), 0);
-            var without = column.Without(table.Rows, rows, value => IsFar(input, value) && IsPlaceholder(value), ref count);
+            var without = column.Without(
+                table.Rows, rows, value => IsFar(input, value) && IsPlaceholder(value), ref count);
             if (count > 0)
             {
                 columns[at] = without;
-                notes.Add($"Values of '{input.Column}' far from all that the model knows, such as 999 or -1: {count:#,0}. They count as missing.");
+                notes.Add($"Values of '{input.Column}' far from all that the model knows, such as 999 or -1: "
+                    + $"{count:#,0}. They count as missing.");
             }
             if (rows.Count(row => IsFar(input, PreparedTable.NumberOf(input, columns[at], row))) is > 0 and var far)
-                notes.Add($"Values of '{input.Column}' far from all that the model knows: {far:#,0}. Check their unit. The answers for these rows "
-                    + "mean nothing if it is wrong.");
+                notes.Add($"Values of '{input.Column}' far from all that the model knows: {far:#,0}. Check their unit. "
+                    + "The answers for these rows mean nothing if it is wrong.");
         }
         return table with { Columns = columns.ToImmutable() };
     }
 
-    private static bool IsFar(InputPlan input, double value) => Math.Abs(value - input.Centre!.Value) > Far * Math.Abs(input.Scale!.Value);
+    private static bool IsFar(InputPlan input, double value) =>
+        Math.Abs(value - input.Centre!.Value) > Far * Math.Abs(input.Scale!.Value);
 
-    /// <summary>What to do about a column whose points may separate thousands, so that its numbers are far too small. Null if they
-    /// do not.</summary>
+    /// <summary>What to do about a column whose points may separate thousands, so that its numbers are far too small.
+    /// Null if they do not.</summary>
     public static string? PointsAdvice(Column column, Table table)
     {
         if (column.IsText)
@@ -125,30 +133,38 @@ public static partial class ColumnChecks
 
     /// <summary>What to do about words that differ only in upper and lower case. Null if there are none.</summary>
     public static string? CaseAdvice(string column, IEnumerable<string> words) =>
-        words.GroupBy(word => word, StringComparer.OrdinalIgnoreCase).FirstOrDefault(group => group.Count() > 1)?.Take(2).ToList()
+        words.GroupBy(word => word, StringComparer.OrdinalIgnoreCase)
+            .FirstOrDefault(group => group.Count() > 1)?.Take(2).ToList()
             is [var one, var other]
-            ? $"'{one}' and '{other}' are different values. To make them one, write: lower({Sql.Name(column)}) AS {Sql.Name(column)}."
+            ? $"'{one}' and '{other}' are different values. To make them one, write: "
+                + $"lower({Sql.Name(column)}) AS {Sql.Name(column)}."
             : null;
 
-    /// <summary>What to do about words that are numbers with something else, such as 45 y, 92% or 120/80. Null if the words are not numbers.</summary>
+    /// <summary>
+    /// What to do about words that are numbers with something else, such as 45 y, 92% or 120/80. Null if the words are
+    /// not numbers.
+    /// </summary>
     public static string? UnitAdvice(Column column)
     {
         var name = Sql.Name(column.Name);
         if (column.Words.Length >= Enough && column.Words.Take(Glance).All(TwoNumbers().IsMatch))
-            return $"Each cell has two numbers. To take them, write: TRY_CAST(split_part({name}, '/', 1) AS DOUBLE) AS one, "
-                + $"TRY_CAST(split_part({name}, '/', 2) AS DOUBLE) AS other.";
+            return $"Each cell has two numbers. To take them, write: TRY_CAST(split_part({name}, '/', "
+                + $"1) AS DOUBLE) AS one, TRY_CAST(split_part({name}, '/', 2) AS DOUBLE) AS other.";
         return NumberIn(column) is not { } number ? null
             : (column.Words.FirstOrDefault(word => UnitOf(word).Length > 0) is { } example
                 ? $"The words are numbers with a unit, such as '{example}'." : "The numbers are text.")
                 + $" To take the numbers, write: {number} AS {name}.";
     }
 
-    /// <summary>The part of a query that takes the numbers from a column of words such as 45 y. Null for other columns.</summary>
+    /// <summary>
+    /// The part of a query that takes the numbers from a column of words such as 45 y. Null for other columns.
+    /// </summary>
     public static string? NumberIn(Column column)
     {
         var words = column.Words.Length <= Glance ? column.Words : column.Words[..Glance];
         // Few different numbers, or numbers such as 0012, are codes.
-        if (column.HoldsWords && words.Length > Enough && words.All(word => double.IsFinite(Column.NumberOf(word)) && word is not ['0', >= '0' and <= '9', ..]))
+        if (column.HoldsWords && words.Length > Enough
+            && words.All(word => double.IsFinite(Column.NumberOf(word)) && word is not ['0', >= '0' and <= '9', ..]))
             return $"TRY_CAST(replace(trim({Sql.Name(column.Name)}, chr(160) || ' '), chr(8722), '-') AS FLOAT)";
         var parts = words.Select(word => NumberWithUnit().Match(word)).Where(match => match.Success).ToList();
         if (parts.Count < 5 || parts.Count <= 0.8 * words.Length)
@@ -160,7 +176,8 @@ public static partial class ColumnChecks
             return null;
         var text = $"regexp_extract({Sql.Name(column.Name)}, '-?[0-9.,]+')";
         return parts.Exists(match => match.Groups["number"].Value.Contains(',', StringComparison.Ordinal))
-            ? $"TRY_CAST(replace({text}, ',', '.') AS FLOAT)" : $"TRY_CAST({text.Replace(",]", "]", StringComparison.Ordinal)} AS FLOAT)";
+            ? $"TRY_CAST(replace({text}, ',', '.') AS FLOAT)"
+            : $"TRY_CAST({text.Replace(",]", "]", StringComparison.Ordinal)} AS FLOAT)";
     }
 
     private static string UnitOf(string word) => NumberWithUnit().Match(word).Groups["unit"].Value;
@@ -168,7 +185,8 @@ public static partial class ColumnChecks
     /// <summary>Why a column should not be an input; null if nothing is suspicious.</summary>
     /// <param name="rows">Training records of all hospitals.</param>
     /// <param name="rowsOf">The same by hospital. Each hospital can number its own patients.</param>
-    public static string? Suspicion(Column column, TargetPlan target, Table table, int[] rows, params IReadOnlyList<int[]> rowsOf)
+    public static string? Suspicion(Column column, TargetPlan target, Table table, int[] rows,
+        params IReadOnlyList<int[]> rowsOf)
     {
         if (rows.Length < Enough)
             return null;
@@ -176,11 +194,15 @@ public static partial class ColumnChecks
         if (!column.HoldsWords && (IsNumberOfPerson(column, rows)
             || large.Count > 0 && large.TrueForAll(own => IsNumberOfPerson(column, own))))
             return "has another whole number for every record, so it looks like a number of a person";
-        var labels = target.Column.Length + target.Event.Length > 0 ? table.Find(target.Column.Length > 0 ? target.Column : target.Event) : null;
-        var numbers = target.Time.Length > 0 ? table.Find(target.Time) : target.Kind is null or OutcomeKind.Real ? labels : null;
+        var labels = target.Column.Length + target.Event.Length > 0
+            ? table.Find(target.Column.Length > 0 ? target.Column : target.Event)
+            : null;
+        var numbers = target.Time.Length > 0 ? table.Find(target.Time)
+            : target.Kind is null or OutcomeKind.Real ? labels : null;
         if (numbers is not null && !numbers.HoldsWords && !column.HoldsWords && IsMultiple(column, numbers, rows))
             return $"gives the values of '{numbers.Name}' in other units, so it repeats the target";
-        return labels is { IsText: false } && target.Kind is null or OutcomeKind.Binary or OutcomeKind.Survival && labels is not null
+        return labels is { IsText: false } && target.Kind is null or OutcomeKind.Binary or OutcomeKind.Survival
+            && labels is not null
             && (GapsTellTarget(column, labels, rows)
                 || (column.HoldsWords ? WordsTellTarget(column, labels, rows) : TellsTarget(column, labels, rows)))
             ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target"
@@ -193,17 +215,19 @@ public static partial class ColumnChecks
         foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number))
         {
             var column = records.Table.Find(input.Column)!;
-            var words = !column.IsText ? 0 : records.Rows.Count(row => !column.IsMissing(row) && double.IsNaN(column.Number(row)));
+            var words = !column.IsText ? 0 : records.Rows.Count(row =>
+                !column.IsMissing(row) && double.IsNaN(column.Number(row)));
             if (words > 0)
-                yield return $"{words:#,0} values of '{input.Column}' are words. The job needs numbers, so they count as "
-                    + "missing.";
+                yield return $"{words:#,0} values of '{input.Column}' are words. "
+                    + "The job needs numbers, so they count as missing.";
         }
     }
 
     /// <summary>Which columns of words have values that the model has never seen, one sentence each.</summary>
     public static IEnumerable<string> UnknownWords(Preparation preparation, Records records)
     {
-        foreach (var input in preparation.Inputs.Where(input => input is { Kind: ColumnKind.Category, HasOthers: false }))
+        foreach (var input in preparation.Inputs.Where(input =>
+            input is { Kind: ColumnKind.Category, HasOthers: false }))
         {
             var column = records.Table.Find(input.Column)!;
             var unknown = records.Rows.Count(row => column.Text(row) is { } word && !input.Values.Contains(word));
@@ -239,7 +263,8 @@ public static partial class ColumnChecks
                 continue;
             var mean = sum / others;
             var deviation = Math.Sqrt(Math.Max(0, squares / others - mean * mean));
-            // A negative number among numbers that are never negative need not be far away. But -1 can be a small change.
+            // A negative number among numbers that are never negative need not be far away. But -1 can be a small
+            // change.
             var isAlone = candidate < 0 && nearest >= -candidate && (candidate < -1 || mean - deviation > 0);
             if (Math.Abs(candidate - mean) > Far * deviation && nearest > deviation || isAlone)
                 return candidate;
@@ -352,6 +377,7 @@ public static partial class ColumnChecks
         }
         // Among few patients, a good marker can divide the labels too. But it leaves no wide gap.
         var gap = Math.Max(least[1] - most[0], least[0] - most[1]);
-        return Math.Min(count[0], count[1]) >= Enough / 4 && (count[0] + count[1] >= 5 * Enough || gap > Math.Max(most[0] - least[0], most[1] - least[1]));
+        return Math.Min(count[0], count[1]) >= Enough / 4
+            && (count[0] + count[1] >= 5 * Enough || gap > Math.Max(most[0] - least[0], most[1] - least[1]));
     }
 }

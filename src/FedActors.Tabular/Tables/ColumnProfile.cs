@@ -14,7 +14,8 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
     private const int Shown = 4;
 
     // Appointments can lie a year ahead.
-    private static readonly string InAYear = DateTime.UtcNow.AddYears(1).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
+    private static readonly string InAYear =
+        DateTime.UtcNow.AddYears(1).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
 
     [GeneratedRegex(@"^\d{1,4}[-./]\d{1,2}[-./]\d{1,4}([ T]\d{1,2}:\d{2}.*)?$")]
     private static partial Regex Date();
@@ -38,7 +39,8 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             || type.StartsWith("TIMESTAMP", StringComparison.Ordinal)
                 ? ("date", column.Words.Any(date => string.CompareOrdinal(date, InAYear) > 0)
                     ? "Some dates lie in the future, because their years have two digits. Write: "
-                        + $"if({Sql.Name(column.Name)} > current_date, {Sql.Name(column.Name)} - INTERVAL 100 YEARS, {Sql.Name(column.Name)})."
+                        + $"if({Sql.Name(column.Name)} > current_date, {Sql.Name(column.Name)} - INTERVAL 100 YEARS, "
+                        + $"{Sql.Name(column.Name)})."
                     : $"Make it a number, for example date_diff('day', \"{column.Name}\", another_date).")
             : type.StartsWith("TIME", StringComparison.Ordinal)
                 ? ("time", $"Make it a number, for example hour(\"{column.Name}\").")
@@ -60,8 +62,10 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)
                 ? "It differs for every row, so it looks like a number of a person."
             : !column.IsText ? ""
-            : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList() is { Count: > 0 } others
-                ? $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. They count as missing."
+            : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList()
+                is { Count: > 0 } others
+                ? $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. "
+                    + "They count as missing."
                 : "The numbers have commas. The range shows how they are read.";
         var share = numbers.Average();
         return new ColumnProfile(
@@ -76,8 +80,10 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         var known = rows.Length - missing;
         if (words.Length > 0 && words.Count(word => Date().IsMatch(word)) >= 0.9 * words.Length)
             return new ColumnProfile(column.Name, "date", missing, Frequent(column, rows),
-                FormatOf(words) is { } format ? $"The dates are text. Convert them: strptime({Sql.Name(column.Name)}, {format})."
-                    : "The dates are text. Some begin with the day and others with the month, so convert them hospital by hospital.");
+                FormatOf(words) is { } format
+                    ? $"The dates are text. Convert them: strptime({Sql.Name(column.Name)}, {format})."
+                    : "The dates are text. "
+                        + "Some begin with the day and others with the month, so convert them hospital by hospital.");
         var isUnique = known >= 20 && words.Length >= 0.9 * known;
         return new ColumnProfile(
             column.Name, isUnique || words.Length > 0.5 * known && known >= 20 ? "text" : "category", missing,
@@ -88,11 +94,14 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 : ColumnChecks.CaseAdvice(column.Name, words) ?? "");
     }
 
-    // How strptime writes these dates: one form, or a list of forms. Null if some begin with the month and others with the day.
+    // How strptime writes these dates: one form, or a list of forms. Null if some begin with the month and others with
+    // the day.
     private static string? FormatOf(IEnumerable<string> dates)
     {
         var forms = dates.Where(date => Date().IsMatch(date))
-            .GroupBy(date => (Mark: date.First(c => !char.IsAsciiDigit(c)), IsYearFirst: date.AsSpan(0, 4).IndexOfAnyExceptInRange('0', '9') < 0, Colons: date.Count(c => c == ':')))
+            .GroupBy(date => (Mark: date.First(c => !char.IsAsciiDigit(c)),
+                IsYearFirst: date.AsSpan(0, 4).IndexOfAnyExceptInRange('0', '9') < 0,
+                Colons: date.Count(c => c == ':')))
             .OrderByDescending(group => group.Count()).Select(group => FormatOf([.. group])).Distinct().ToList();
         return forms.Contains(null) ? null : forms.Count == 1 ? forms[0] : $"[{string.Join(", ", forms)}]";
     }
@@ -103,7 +112,8 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         var parts = Array.ConvertAll(dates, date => date.Split('.', '-', '/', ' ', 'T'));
         var (first, text) = (parts[0], dates[0]);
         var isMonthFirst = Array.Exists(parts, part => int.Parse(part[1], CultureInfo.InvariantCulture) > 12);
-        if (isMonthFirst && first[0].Length < 4 && Array.Exists(parts, part => int.Parse(part[0], CultureInfo.InvariantCulture) > 12))
+        if (isMonthFirst && first[0].Length < 4
+            && Array.Exists(parts, part => int.Parse(part[0], CultureInfo.InvariantCulture) > 12))
             return null;
         string[] order = first[0].Length == 4 ? ["%Y", "%m", "%d"]
             : [isMonthFirst ? "%m" : "%d", isMonthFirst ? "%d" : "%m", first[2].Length == 4 ? "%Y" : "%y"];
@@ -115,7 +125,8 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
     private static string Frequent(Column column, int[] rows) => string.Join(", ", rows
         .Where(row => !column.IsMissing(row)).CountBy(column.Code)
         .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Take(Shown)
-        .Select(pair => string.Create(CultureInfo.InvariantCulture, $"{Short(column.Words[pair.Key])} ({pair.Value:#,0})")));
+        .Select(pair =>
+            string.Create(CultureInfo.InvariantCulture, $"{Short(column.Words[pair.Key])} ({pair.Value:#,0})")));
 
     private static string Short(string word)
     {

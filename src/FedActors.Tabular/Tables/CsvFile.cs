@@ -1,5 +1,6 @@
 //  A CSV file, before the database reads it
-//      The database guesses the form of a CSV file from its lines. The first and the last lines tell where this guess fails.
+//      The database guesses the form of a CSV file from its lines. The first and the last lines tell where this guess
+//      fails.
 //  Letters:    plain letters are the same in UTF-8 and in Latin-1. All others need the name of the encoding.
 //  Line ends:  a name of a column can contain a line end of another kind than the lines.
 //  Header:     spreadsheets write titles and groups of columns above it. R leaves out the name of the first column.
@@ -32,7 +33,8 @@ internal sealed partial class CsvFile(string path)
     private const int LinesWithHeader = 20;
 
     // A total can name its group: Subtotal ward 3.
-    [GeneratedRegex(@"^((?<word>(sub|grand)[ -]?total)\b.*|(total|totals|sum|mean|average|median|summe|gesamt|mittelwert|somme|moyenne|totale|totaal|suma)\s*:?)$",
+    [GeneratedRegex(@"^((?<word>(sub|grand)[ -]?total)\b.*|(total|totals|sum|mean|average|median|"
+        + @"summe|gesamt|mittelwert|somme|moyenne|totale|totaal|suma)\s*:?)$",
         RegexOptions.IgnoreCase)]
     private static partial Regex Summary();
 
@@ -64,11 +66,14 @@ internal sealed partial class CsvFile(string path)
     /// <summary>Whether a cell of the header is a number, so that the first line is probably a patient.</summary>
     public bool BeginsWithPatient => Header.Any(IsNumber);
 
-    /// <summary>The options of read_csv for a header that the database does not find. Empty if it finds the header.</summary>
+    /// <summary>
+    /// The options of read_csv for a header that the database does not find. Empty if it finds the header.
+    /// </summary>
     public string HeaderOptions()
     {
         // A blank line counts as one.
-        var lines = _firstPart.Value.Split('\n').Select(line => line.TrimEnd('\r')).SkipLast(1).Take(LinesWithHeader).ToList();
+        var lines = _firstPart.Value.Split('\n').Select(line => line.TrimEnd('\r')).SkipLast(1)
+            .Take(LinesWithHeader).ToList();
         if (lines.Count <= EnoughLines)
             return "";
         var mark = MarkOf(lines[^1]) is var usual && lines[^1].Contains(usual, StringComparison.Ordinal) ? usual : ' ';
@@ -82,7 +87,8 @@ internal sealed partial class CsvFile(string path)
             && cells.Take(skipped).All(line => line.Length == 1 || line.Skip(1).Contains("")))
             return $", skip = {skipped}, header = true";
         // A line that ends with the mark has one more cell, which is empty.
-        return cells[0].Length == columns - 1 && !cells[0].Any(IsNumber) && cells.Skip(1).All(line => line.Length == columns && line[^1].Length > 0)
+        return cells[0].Length == columns - 1 && !cells[0].Any(IsNumber)
+            && cells.Skip(1).All(line => line.Length == columns && line[^1].Length > 0)
             ? $"{(mark == ' ' ? ", delim = ' '" : "")}, skip = 1, header = false, "
                 + $"names = [{string.Join(", ", cells[0].Prepend("row").Select(Sql.Text))}]"
             : "";
@@ -106,7 +112,9 @@ internal sealed partial class CsvFile(string path)
         return ("", false);
     }
 
-    /// <summary>The last line, if it is a total, a remark or half a line, or a subtotal above it. Null if all can be patients.</summary>
+    /// <summary>
+    /// The last line, if it is a total, a remark or half a line, or a subtotal above it. Null if all can be patients.
+    /// </summary>
     public NoPatient? Footer()
     {
         // The first line is the header or a part of a line. A cell with several lines has a quote in its last one.
@@ -122,10 +130,12 @@ internal sealed partial class CsvFile(string path)
         var others = above.FindAll(line => line.Length == columns);
         if (columns < 2 || others.Count < EnoughLines)
             return null;
-        var isSummary = SubtotalIn(last).Length > 0 || Summary().IsMatch(last[0]) && !others.Exists(line => line[0] == last[0]);
+        var isSummary = SubtotalIn(last).Length > 0
+            || Summary().IsMatch(last[0]) && !others.Exists(line => line[0] == last[0]);
         var isUnusual = 20 * others.Count(line => Form(line[0]) == Form(last[0])) <= others.Count && Filled(last) > 0
             && (2 * Filled(last) <= others.Min(Filled) || last.All(cell => cell == last[0])
-                || Enumerable.Range(1, last.Length - 1).Any(k => IsNumber(last[k]) && !IsWhole(last[k]) && others.TrueForAll(line => IsWhole(line[k]))));
+                || Enumerable.Range(1, last.Length - 1)
+                    .Any(k => IsNumber(last[k]) && !IsWhole(last[k]) && others.TrueForAll(line => IsWhole(line[k]))));
         return last.Length < columns || isSummary || isUnusual
             ? new NoPatient(last, columns, Header is [var first, ..] ? first : "", SubtotalIn(last))
             : null;

@@ -1,6 +1,6 @@
 //  Hidden patient ids, and columns that differ between hospitals
-//      A table can name patients and hospitals in columns that the job does not know as such, and each hospital can write the same
-//      fact in its own way.
+//      A table can name patients and hospitals in columns that the job does not know as such, and each hospital can
+//      write the same fact in its own way.
 //  Patients:   rows with the same value of a column agree in most other columns.
 //  Words:      a hospital writes numbers where others write words, or has none of the words of the others.
 
@@ -47,20 +47,24 @@ public static partial class HospitalChecks
             return null;
         var others = table.Columns.Where(other => other != column && !PatientRoles.IsRole(other.Name)
             && groups.Exists(group => !IsSame(other, group[0], groups[0][0]))).ToList();
-        var agree = others.Count(other => several.Count(group => Array.TrueForAll(group, row => IsSame(other, row, group[0]))) > 0.95 * several.Count);
+        var agree = others.Count(other => several.Count(group =>
+            Array.TrueForAll(group, row => IsSame(other, row, group[0]))) > 0.95 * several.Count);
         return agree > 1 && agree > 0.6 * others.Count || agree > 0 && IsPatientName(column.Name)
-            ? "seems to tell which rows are of one patient. Without this knowledge, a patient can train and test. Write in the query: "
-                + $"{Sql.Name(column.Name)} AS patient"
+            ? "seems to tell which rows are of one patient. Without this knowledge, a patient can train and test. "
+                + $"Write in the query: {Sql.Name(column.Name)} AS patient"
             : null;
     }
 
-    private static uint Place(Column column, int row) => column.IsText ? (uint)column.Code(row) : (uint)column.Number(row).GetHashCode();
+    private static uint Place(Column column, int row) =>
+        column.IsText ? (uint)column.Code(row) : (uint)column.Number(row).GetHashCode();
 
     private static bool IsSame(Column column, int one, int other) => column.IsText
         ? column.Code(one) == column.Code(other)
         : column.Number(one).Equals(column.Number(other));
 
-    /// <summary>Which hospitals fill a column in their own way, and what to do about it. Null if there are none.</summary>
+    /// <summary>
+    /// Which hospitals fill a column in their own way, and what to do about it. Null if there are none.
+    /// </summary>
     /// <param name="hospitals">The rows of each hospital.</param>
     public static string? OwnWords(Column column, IEnumerable<(string Hospital, int[] Rows)> hospitals)
     {
@@ -74,14 +78,17 @@ public static partial class HospitalChecks
         if (numbers.Count > 0 && words.Count > 0)
             return $"'{column.Name}' has numbers at {Names(numbers)}, and words at {Names(words)}. {Advice(column)}";
         var alone = column.Words.Length > FewWords ? []
-            : codes.FindAll(one => !codes.Exists(other => other.Hospital != one.Hospital && other.Codes.Overlaps(one.Codes)));
+            : codes.FindAll(one =>
+                !codes.Exists(other => other.Hospital != one.Hospital && other.Codes.Overlaps(one.Codes)));
         return alone.Count == 0 || codes.Count == 1 ? null
             : $"No other hospital has the values of '{column.Name}' at {Names(alone)}. {Advice(column)}";
 
         static string Names(List<(string Hospital, HashSet<int> Codes)> some) =>
-            string.Join(", ", some.Take(3).Select(one => one.Hospital)) + (some.Count > 3 ? $" and {some.Count - 3} more" : "");
+            string.Join(", ", some.Take(3).Select(one => one.Hospital))
+            + (some.Count > 3 ? $" and {some.Count - 3} more" : "");
     }
 
     private static string Advice(Column column) =>
-        $"If they mean the same, give them one form in the query: CASE {Sql.Name(column.Name)} WHEN ... THEN ... END AS {Sql.Name(column.Name)}.";
+        $"If they mean the same, give them one form in the query: CASE {Sql.Name(column.Name)} WHEN ... THEN ... "
+        + $"END AS {Sql.Name(column.Name)}.";
 }

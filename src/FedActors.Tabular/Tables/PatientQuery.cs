@@ -52,9 +52,11 @@ public static class PatientQuery
         }
     }
 
-    /// <summary>Reads any table on files. Columns that are neither numbers nor words, such as dates, come as text.</summary>
-    /// <param name="isCopied">Whether a column is only repeated. Then it comes as text, so that no number is rounded. Null:
-    /// none is.</param>
+    /// <summary>
+    /// Reads any table on files. Columns that are neither numbers nor words, such as dates, come as text.
+    /// </summary>
+    /// <param name="isCopied">Whether a column is only repeated. Then it comes as text, so that no number is rounded.
+    /// Null: none is.</param>
     /// <returns>The table, and the type of each column that became text.</returns>
     /// <inheritdoc cref="Read"/>
     public static (Table Table, IReadOnlyDictionary<string, string> Others) ReadAny(

@@ -14,7 +14,9 @@ internal sealed partial class PatientRoles
     /// <summary>Whose record a row is. Without this column, each row is a patient.</summary>
     public const string Patient = PatientSource.PatientColumn;
 
-    /// <summary>Whether the patient only tests models. Without this column, a keyed hash of the patient decides.</summary>
+    /// <summary>
+    /// Whether the patient only tests models. Without this column, a keyed hash of the patient decides.
+    /// </summary>
     public const string HeldOut = "held_out";
 
     // A spreadsheet rounds all numbers of a column.
@@ -37,7 +39,8 @@ internal sealed partial class PatientRoles
         }
         if (PatientColumn?.Words.Take(Glance).Any(Rounded().IsMatch) == true)
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                "The column patient has numbers such as 4.5E+15. A spreadsheet has rounded them, so several people can have the same one.",
+                "The column patient has numbers such as 4.5E+15. "
+                + "A spreadsheet has rounded them, so several people can have the same one.",
                 where, "Export the patients again, with this column as text."));
         for (var row = 0; PatientColumn is not null && row < table.Rows; row++)
         {

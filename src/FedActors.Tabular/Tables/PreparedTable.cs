@@ -15,8 +15,8 @@ public static class PreparedTable
     internal const int RowsAtOnce = 1024;
 
     /// <summary>Why these columns cannot be prepared; null if they can.</summary>
-    /// <param name="isPrivate">Whether the job has noise. The answer then depends on the names only, because it leaves the
-    /// hospital, and the values of one patient can change the kind of a column.</param>
+    /// <param name="isPrivate">Whether the job has noise. The answer then depends on the names only, because it leaves
+    /// the hospital, and the values of one patient can change the kind of a column.</param>
     public static Fault? Misfit(Preparation preparation, Table table, bool isPrivate = false)
     {
         var wanted = preparation.Inputs.Select(input => input.Column).Concat(preparation.Target.Columns);
@@ -33,10 +33,11 @@ public static class PreparedTable
         }
         foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Category))
         {
-            if (table.Find(input.Column) is { IsText: false } && input.Values.All(value => double.IsNaN(Column.NumberOf(value))))
+            if (table.Find(input.Column) is { IsText: false }
+                && input.Values.All(value => double.IsNaN(Column.NumberOf(value))))
                 return new Fault(FaultNumber.HospitalUnfit, $"'{input.Column}' is a word in the job and a number here.",
-                    "job.inputs", "Let the query of every hospital return the same kind of value. Words such as F can be "
-                        + $"read as false: read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}}).");
+                    "job.inputs", "Let the query of every hospital return the same kind of value. Words such as F can "
+                    + $"be read as false: read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}}).");
         }
         return null;
     }
@@ -55,8 +56,8 @@ public static class PreparedTable
     /// <summary>The inputs and outcomes of all records.</summary>
     /// <param name="records">As <see cref="Records.Usable"/> returns them.</param>
     /// <param name="where">The query, for faults.</param>
-    /// <exception cref="FaultException">FA-2004, FA-2005: a value of the target cannot be used, or a value is missing that
-    /// the job needs.</exception>
+    /// <exception cref="FaultException">FA-2004, FA-2005: a value of the target cannot be used, or a value is missing
+    /// that the job needs.</exception>
     public static PatientTable Of(Preparation preparation, Records records, string where) =>
         Of(preparation, records, OutcomesOf(preparation.Target, records, where), where);
 
@@ -133,11 +134,13 @@ public static class PreparedTable
     private static Func<int, int, bool> FillOf(
         InputPlan input, Column column, int[] rows, int[] places, double[] values, int at, int width) =>
         input.Kind == ColumnKind.Number
-            ? (first, last) => FillNumbers(input, column, rows.AsSpan(first..last), places.AsSpan(first..last), values, at, width)
+            ? (first, last) =>
+                FillNumbers(input, column, rows.AsSpan(first..last), places.AsSpan(first..last), values, at, width)
             : CategoryFillOf(input, column, rows, places, values, at, width);
 
     private static bool FillNumbers(
-        InputPlan input, Column column, ReadOnlySpan<int> rows, ReadOnlySpan<int> places, double[] values, int at, int width)
+        InputPlan input, Column column, ReadOnlySpan<int> rows, ReadOnlySpan<int> places,
+        double[] values, int at, int width)
     {
         var (centre, scale, isAnyMissing) = (input.Centre!.Value, input.Scale!.Value, false);
         Span<double> numbers = stackalloc double[RowsAtOnce];
@@ -168,7 +171,8 @@ public static class PreparedTable
                 var row = rows[i];
                 var into = values.AsSpan(places[i] * width + at, length);
                 var isMissing = column.IsMissing(row);
-                var value = isMissing ? 0 : column.IsText ? codes[column.Code(row)] : IndexOf(input, column.Number(row));
+                var value = isMissing ? 0 : column.IsText ? codes[column.Code(row)]
+                    : IndexOf(input, column.Number(row));
                 if (value == input.Values.Length && input.HasOthers)
                     into[value - 1] = 1;
                 else if (value == input.Values.Length)
@@ -234,8 +238,9 @@ public static class PreparedTable
     /// <summary>The target's column has values that a model of this kind cannot learn.</summary>
     public static Fault TargetFault(OutcomeKind kind, Column column, string where) => kind switch
     {
-        OutcomeKind.Real => new Fault(FaultNumber.NotANumber, $"The target '{column.Name}' is not a number in every row.",
-            where, "Choose another target, or another model."),
+        OutcomeKind.Real =>
+            new Fault(FaultNumber.NotANumber, $"The target '{column.Name}' is not a number in every row.",
+                where, "Choose another target, or another model."),
         OutcomeKind.Class => new Fault(FaultNumber.ValueNotAllowed,
             $"The target '{column.Name}' has a value that is not one of the job's classes.", where,
             "List all classes: target { column = ..., classes = [...] }."),

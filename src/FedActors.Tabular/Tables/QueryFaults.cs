@@ -47,16 +47,17 @@ internal static partial class QueryFaults
             _ when Has("not utf-8", "byte sequence") =>
                 "The file is not in UTF-8. Name its encoding: read_csv('FILE', encoding = 'latin-1').",
             _ when Has("Schema mismatch") =>
-                "The files have different columns. If a column has another name in one file, correct the name. If it is missing there, write "
-                    + "read_csv('FILES', union_by_name = true).",
+                "The files have different columns. If a column has another name in one file, correct the name. "
+                + "If it is missing there, write read_csv('FILES', union_by_name = true).",
             _ when Has("Could not convert", "Conversion Error", "Column with name") =>
-                "A value does not fit its column's type. Set the type: read_csv('FILE', types = {'COLUMN': 'VARCHAR'}), or "
-                    + "name the texts that mean a missing value: nullstr = ['', 'NA', '?'].",
+                "A value does not fit its column's type. Set the type: read_csv('FILE', types = {'COLUMN': "
+                + "'VARCHAR'}), or name the texts that mean a missing value: nullstr = ['', 'NA', '?'].",
             _ when Has("CSV Error", "sniffing", "CSV file") =>
-                "Describe the file: read_csv('FILE', delim = ';', quote = '\"', skip = 1, header = true). If files differ, "
-                    + "add union_by_name = true.",
+                "Describe the file: read_csv('FILE', delim = ';', quote = '\"', skip = 1, header = true). "
+                + "If files differ, add union_by_name = true.",
             _ when Has("file system operations are disabled", "Permission Error") =>
-                "A query can read only the files that it names in FROM or in read_csv. It cannot write, and it has no network.",
+                "A query can read only the files that it names in FROM or in read_csv. "
+                + "It cannot write, and it has no network.",
             _ when Has("Out of Memory") => "Select fewer columns or rows, or raise memory beside the query.",
             _ when Has("not found in FROM clause", "does not exist") =>
                 "Check the name. 'fedactors data describe FILE' lists the columns of a file.",

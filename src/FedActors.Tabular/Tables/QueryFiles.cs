@@ -1,10 +1,10 @@
 //  A query on files
-//      DuckDB answers the query in memory. It may read the files that the query names, and nothing else: no other file, no
-//      network, no extension, and it writes nothing.
-//  Names:    a file is looked for in the given folders, and the first folder that has it wins. DuckDB's own search would
-//            take a file from the folder that the program runs in, or read a file from every folder.
-//  Letters:  a CSV file that is not UTF-8 is read as Latin-1, unless the query names an encoding. Each byte then stays a
-//            letter of its own, so that no two names become one.
+//      DuckDB answers the query in memory. It may read the files that the query names, and nothing else: no other file,
+//      no network, no extension, and it writes nothing.
+//  Names:    a file is looked for in the given folders, and the first folder that has it wins. DuckDB's own search
+//            would take a file from the folder that the program runs in, or read a file from every folder.
+//  Letters:  a CSV file that is not UTF-8 is read as Latin-1, unless the query names an encoding. Each byte then stays
+//            a letter of its own, so that no two names become one.
 
 using System.Collections.Immutable;
 using System.Data.Common;
@@ -81,7 +81,8 @@ internal static partial class QueryFiles
         var isArgument = FunctionBefore().IsMatch(before);
         if (!isTable && !isArgument)
             return match.Value;
-        ImmutableArray<string> found = [.. names.SelectMany(name => FilesOf(source, name.Value.Replace("''", "'", StringComparison.Ordinal)))];
+        ImmutableArray<string> found =
+            [.. names.SelectMany(name => FilesOf(source, name.Value.Replace("''", "'", StringComparison.Ordinal)))];
         files.UnionWith(found);
         var list = found.Length == 1 ? Sql.Text(found[0]) : $"[{string.Join(", ", found.Select(Sql.Text))}]";
         var options = OptionsFor(source, found);
@@ -95,23 +96,28 @@ internal static partial class QueryFiles
     private static ImmutableArray<string> FilesOf(PatientSource source, string name)
     {
         if (name.Contains("://", StringComparison.Ordinal))
-            throw new FaultException(new Fault(FaultNumber.QueryFailed, $"A query has no network, so it cannot read '{name}'.",
+            throw new FaultException(new Fault(
+                FaultNumber.QueryFailed, $"A query has no network, so it cannot read '{name}'.",
                 source.Where, "Download the file first. Then name it in the query."));
         var found = Find(source, name);
         if (found.IsEmpty)
             throw new FaultException(Missing(source, name));
-        if (found.FirstOrDefault(file => Path.GetExtension(file).ToLowerInvariant() is ".xlsx" or ".xls" or ".ods") is { } workbook)
-            throw new FaultException(new Fault(FaultNumber.QueryFailed, $"{Path.GetFileName(workbook)} is a workbook of a spreadsheet program.",
+        if (found.FirstOrDefault(file => Path.GetExtension(file).ToLowerInvariant() is ".xlsx" or ".xls" or ".ods")
+            is { } workbook)
+            throw new FaultException(new Fault(
+                FaultNumber.QueryFailed, $"{Path.GetFileName(workbook)} is a workbook of a spreadsheet program.",
                 source.Where, "Save its table as CSV, and name that file."));
         if (found.FirstOrDefault(file => new FileInfo(file).Length == 0) is { } empty)
-            throw new FaultException(new Fault(FaultNumber.EmptyHospital, $"The file {Path.GetFileName(empty)} is empty.",
+            throw new FaultException(new Fault(
+                FaultNumber.EmptyHospital, $"The file {Path.GetFileName(empty)} is empty.",
                 source.Where, "Export the file again, or leave it out."));
         return found;
     }
 
     // Options can only follow a whole argument: one file, or the whole list.
     private static bool EndsArgument(string query, Match match) =>
-        query[..match.Index].TrimEnd().EndsWith('(') && query[(match.Index + match.Length)..].TrimStart() is [',' or ')', ..];
+        query[..match.Index].TrimEnd().EndsWith('(')
+        && query[(match.Index + match.Length)..].TrimStart() is [',' or ')', ..];
 
     private static ImmutableArray<string> Find(PatientSource source, string name)
     {
@@ -160,7 +166,8 @@ internal static partial class QueryFiles
     };
 
     private static string Unpacked(string name) =>
-        name.EndsWith(".gz", StringComparison.OrdinalIgnoreCase) || name.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)
+        name.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)
+        || name.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)
             ? Path.GetFileNameWithoutExtension(name)
             : name;
 
@@ -175,7 +182,8 @@ internal static partial class QueryFiles
             + (HaveOtherOrder(source, files) ? ", union_by_name = true" : "");
     }
 
-    private static bool Names(PatientSource source, string option) => source.Query.Contains(option, StringComparison.OrdinalIgnoreCase);
+    private static bool Names(PatientSource source, string option) =>
+        source.Query.Contains(option, StringComparison.OrdinalIgnoreCase);
 
     // Such a line would count as a patient, make words of numbers, or hide all other lines.
     private static void CheckLastLines(PatientSource source, ImmutableArray<CsvFile> files)
@@ -186,20 +194,23 @@ internal static partial class QueryFiles
                 continue;
             var (name, first, isShort) = (file.Name, line.Cells[0], line.Cells.Length < line.Columns);
             if (isShort ? Names(source, "ignore_errors") || Names(source, "null_padding") || Names(source, "comment")
-                : Names(source, line.Subtotal.Length > 0 ? $"'{line.Subtotal}" : first.Length > 0 ? Sql.Text(first) : "IS NOT NULL"))
+                : Names(source, line.Subtotal.Length > 0 ? $"'{line.Subtotal}"
+                    : first.Length > 0 ? Sql.Text(first) : "IS NOT NULL"))
                 continue;
             // Without a header, the first line is a patient.
             var column = source.MayQuote ? Sql.Name(line.FirstColumn) : "COLUMN";
             throw new FaultException(new Fault(FaultNumber.QueryFailed,
-                isShort ? $"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, so it is not a whole patient."
+                isShort ? $"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, "
+                        + "so it is not a whole patient."
                     : line.Subtotal.Length > 0 ? $"{name} has lines with subtotals among the patients."
                     : $"The last line of {name} looks like a total or a remark, not like a patient.",
                 source.Where,
-                isShort ? "If the export stopped early, repeat it. Else delete this line, or leave out all such lines: read_csv('FILE', "
-                        + "delim = ',', header = true, ignore_errors = true)."
+                isShort ? "If the export stopped early, repeat it. Else delete this line, or leave out all such lines: "
+                        + "read_csv('FILE', delim = ',', header = true, ignore_errors = true)."
                     : line.Subtotal.Length > 0 ? "Delete all such lines, or leave them out in the query: "
                         + $"WHERE ({column} ILIKE '{line.Subtotal}%') IS NOT TRUE."
-                    : "Delete this line, or leave it out in the query: WHERE " + column + (first.Length == 0 ? " IS NOT NULL."
+                    : "Delete this line, or leave it out in the query: WHERE " + column + (first.Length == 0
+                        ? " IS NOT NULL."
                         : $" IS DISTINCT FROM {(source.MayQuote ? Sql.Text(first) : "'ITS FIRST WORD'")}.")));
         }
     }
@@ -215,9 +226,12 @@ internal static partial class QueryFiles
                 $"{bare.Name} has no line with the names of the columns, but other files have one.", source.Where,
                 "Copy this line from another file."));
         var byOptions = files.ToLookup(file => file.HeaderOptions());
-        return byOptions.Count == 1 ? byOptions.First().Key : throw new FaultException(new Fault(FaultNumber.QueryFailed,
-            $"{byOptions.First(one => one.Key.Length > 0).First().Name} has its names of columns at another place than other files.",
-            source.Where, "Remove titles above the names of the columns, and let R write its files with row.names = FALSE."));
+        return byOptions.Count == 1 ? byOptions.First().Key : throw new FaultException(new Fault(
+            FaultNumber.QueryFailed,
+            $"{byOptions.First(one => one.Key.Length > 0).First().Name} has its names of columns at another place "
+            + "than other files.",
+            source.Where,
+            "Remove titles above the names of the columns, and let R write its files with row.names = FALSE."));
     }
 
     private static string LineEndOf(PatientSource source, ImmutableArray<CsvFile> files)
@@ -226,7 +240,8 @@ internal static partial class QueryFiles
             return "";
         var ends = files.Select(file => file.SessionEndpoint()).Distinct().ToList();
         return ends.Exists(one => one.IsMixed) && ends.DistinctBy(one => one.End).Count() == 1
-            ? $", new_line = '{ends[0].End.Replace("\r", @"\r", StringComparison.Ordinal).Replace("\n", @"\n", StringComparison.Ordinal)}'"
+            ? ", new_line = '" + ends[0].End.Replace("\r", @"\r", StringComparison.Ordinal)
+                .Replace("\n", @"\n", StringComparison.Ordinal) + "'"
             : "";
     }
 
@@ -237,8 +252,8 @@ internal static partial class QueryFiles
         var byEncoding = files.ToLookup(file => file.EncodingName());
         if (byEncoding[CsvFile.Mixed].FirstOrDefault() is { } mixed)
             throw new FaultException(new Fault(FaultNumber.QueryFailed,
-                $"{mixed.Name} has lines in UTF-8 and lines in Latin-1, so the same word would have two forms.", source.Where,
-                "Export the file again. If it was joined from several files, save each in UTF-8 first."));
+                $"{mixed.Name} has lines in UTF-8 and lines in Latin-1, so the same word would have two forms.",
+                source.Where, "Export the file again. If it was joined from several files, save each in UTF-8 first."));
         var special = byEncoding.Where(one => one.Key != CsvFile.Plain).ToList();
         if (special.Count == 0 || special is [{ Key: "utf-8" }])
             return "";
@@ -251,8 +266,8 @@ internal static partial class QueryFiles
             "Save all files in UTF-8, or read the two kinds apart: read_csv('FILE', encoding = 'latin-1')."));
     }
 
-    // Whether the files have the same columns in different orders or spellings. Without the option for such files, the database would
-    // take the types of the columns by their places, so numbers would become words.
+    // Whether the files have the same columns in different orders or spellings. Without the option for such files, the
+    // database would take the types of the columns by their places, so numbers would become words.
     private static bool HaveOtherOrder(PatientSource source, ImmutableArray<CsvFile> files)
     {
         if (files.Length < 2 || Names(source, "union_by_name"))

@@ -18,7 +18,8 @@ internal static class QueryReader
     // A part has some 2,000 rows.
     private const int PartsAhead = 64;
 
-    /// <param name="isName">Whether a column holds names or numbers of persons or places. These are never rounded.</param>
+    /// <param name="isName">Whether a column holds names or numbers of persons or places. These are never
+    /// rounded.</param>
     /// <param name="where">Named in faults.</param>
     /// <exception cref="FaultException">FA-2005, FA-2009: a column cannot be used.</exception>
     public static Table Read(DbCommand query, Func<string, bool> isName, string where, CancellationToken stop)
@@ -27,7 +28,8 @@ internal static class QueryReader
             return table;
         using var rows = query.ExecuteReader();
         var columns = ReadersOf(
-            [.. Enumerable.Range(0, rows.FieldCount).Select(i => (rows.GetName(i), rows.GetFieldType(i)))], isName, where);
+            [.. Enumerable.Range(0, rows.FieldCount).Select(i => (rows.GetName(i), rows.GetFieldType(i)))],
+            isName, where);
         var count = 0;
         while (rows.Read())
         {
@@ -39,9 +41,10 @@ internal static class QueryReader
         return TableOf(columns, count);
     }
 
-    // The driver for files also gives thousands of values at once. With single values, reading a large file takes almost twice as
-    // long. Null if a column has a rare type.
-    private static Table? ReadColumns(DuckDBCommand query, Func<string, bool> isName, string where, CancellationToken stop)
+    // The driver for files also gives thousands of values at once. With single values, reading a large file takes
+    // almost twice as long. Null if a column has a rare type.
+    private static Table? ReadColumns(DuckDBCommand query, Func<string, bool> isName, string where,
+        CancellationToken stop)
     {
         using var parts = query.ExecuteArrowStream();
         var types = parts.Schema.FieldsList.Select(field => (field.Name, TypeOf(field.DataType))).ToList();
@@ -106,16 +109,18 @@ internal static class QueryReader
         _ => null,
     };
 
-    private static Reader[] ReadersOf(ImmutableArray<(string Name, Type Type)> columns, Func<string, bool> isName, string where)
+    private static Reader[] ReadersOf(
+        ImmutableArray<(string Name, Type Type)> columns, Func<string, bool> isName, string where)
     {
         // A header in one piece. Without a header, it would be a patient, so the message does not show it.
         if (columns.Any(column => ",;\t|".Any(mark => column.Name.Count(letter => letter == mark) > 1
             && !column.Name.Contains($"{mark} ", StringComparison.Ordinal))))
             throw new FaultException(new Fault(FaultNumber.QueryFailed, "Whole lines were read as one column.", where,
-                "A line of the file probably has more or fewer fields than the first one. Correct this line. To leave such lines out, write "
-                    + "read_csv('FILE', delim = ',', header = true, ignore_errors = true)."));
+                "A line of the file probably has more or fewer fields than the first one. Correct this line. To leave "
+                + "such lines out, write read_csv('FILE', delim = ',', header = true, ignore_errors = true)."));
         Reader[] readers = [.. columns.Select(column => ReaderOf(
-            Letters.HasLooseAccents(column.Name) ? Letters.Joined(column.Name) : column.Name, column.Type, isName, where))];
+            Letters.HasLooseAccents(column.Name) ? Letters.Joined(column.Name) : column.Name,
+            column.Type, isName, where))];
         foreach (var twin in readers.GroupBy(column => column.Name, StringComparer.OrdinalIgnoreCase))
         {
             if (twin.Count() > 1)
@@ -134,8 +139,8 @@ internal static class QueryReader
                 ? new WordReader(name)
                 : throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                     $"'{name}' is a number with decimals. Rounding could make two names one.", where,
-                    $"Read the column as text: read_csv('FILE', types = {{'{name}': 'VARCHAR'}}). If another program wrote 7 as 7.0, this is "
-                        + $"enough: \"{name}\"::BIGINT AS \"{name}\"."));
+                    $"Read the column as text: read_csv('FILE', types = {{'{name}': 'VARCHAR'}}). "
+                    + $"If another program wrote 7 as 7.0, this is enough: \"{name}\"::BIGINT AS \"{name}\"."));
         if (type == typeof(string) || type == typeof(char) || type == typeof(Guid) || type.IsEnum)
             return new WordReader(name);
         if (code is >= TypeCode.SByte and <= TypeCode.Decimal or TypeCode.Boolean || type == typeof(BigInteger))
@@ -210,7 +215,8 @@ internal static class QueryReader
                 // A sum of whole numbers can have more digits than a decimal.
                 case Decimal128Array array:
                     for (var i = 0; i < array.Length; i++)
-                        Add(array.IsNull(i) ? double.NaN : double.Parse(array.GetString(i), CultureInfo.InvariantCulture));
+                        Add(array.IsNull(i) ? double.NaN : double.Parse(array.GetString(i),
+                            CultureInfo.InvariantCulture));
                     break;
             }
         }
@@ -266,7 +272,8 @@ internal static class QueryReader
         private readonly List<int> _rows = [];
         private readonly Dictionary<string, string> _joined = [];
 
-        public override void Add(DbDataReader rows, int field) => Add(rows.IsDBNull(field) ? "" : TextOf(rows.GetValue(field)));
+        public override void Add(DbDataReader rows, int field) =>
+            Add(rows.IsDBNull(field) ? "" : TextOf(rows.GetValue(field)));
 
         public override void Add(IArrowArray values)
         {
@@ -282,7 +289,8 @@ internal static class QueryReader
                 Add(values.IsNull(i) ? "" : textAt(i));
         }
 
-        private static string TextOf(object? value) => value as string ?? Convert.ToString(value, CultureInfo.InvariantCulture)!;
+        private static string TextOf(object? value) =>
+            value as string ?? Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
         private void Add(string word)
         {

@@ -1,8 +1,8 @@
 //  Which queries keep patients apart
-//      Differential privacy limits what one patient changes. So with a privacy ledger, a patient must decide only about the
-//      patient's own rows.
-//  Refused:  window functions, LIMIT, samples, DISTINCT ON, aggregates without the patient in GROUP BY, and subqueries that
-//            give one value. Each can use the rows of other patients.
+//      Differential privacy limits what one patient changes. So with a privacy ledger, a patient must decide only about
+//      the patient's own rows.
+//  Refused:  window functions, LIMIT, samples, DISTINCT ON, aggregates without the patient in GROUP BY, and subqueries
+//            that give one value. Each can use the rows of other patients.
 //  Not seen: a join of patients with each other. docs/privacy.md says so.
 
 using System.Text.Json;
@@ -31,8 +31,8 @@ internal static class QueryRules
             throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
                 $"The query has {found}. With it, one patient can change the row of another, and the privacy ledger "
                     + "charges too little.", source.Where,
-                "Let each row depend on one patient. Aggregates are allowed with GROUP BY patient. If jobs with noise have "
-                    + "run before, read 'fedactors privacy reconcile --help'."));
+                "Let each row depend on one patient. Aggregates are allowed with GROUP BY patient. "
+                + "If jobs with noise have run before, read 'fedactors privacy reconcile --help'."));
     }
 
     private static HashSet<string> AggregatesOf(DuckDBConnection connection)
@@ -116,11 +116,13 @@ internal static class QueryRules
             if (TextOf(select, "aggregate_handling") == "FORCE_AGGREGATES")     // GROUP BY ALL
                 return items.Any(IsPatient);
             return select.TryGetProperty("group_expressions", out var groups) && groups.EnumerateArray().Any(group =>
-                IsPatient(group) || PositionOf(group) is { } at && at >= 1 && at <= items.Count && IsPatient(items[at - 1]));
+                IsPatient(group)
+                || PositionOf(group) is { } at && at >= 1 && at <= items.Count && IsPatient(items[at - 1]));
         }
 
         private bool IsPatient(JsonElement expression) =>
-            patients.Contains(TextOf(expression, "alias")) || LastName(expression) is { } name && patients.Contains(name);
+            patients.Contains(TextOf(expression, "alias"))
+            || LastName(expression) is { } name && patients.Contains(name);
 
         private static int? PositionOf(JsonElement group) =>
             TextOf(group, "class") == "CONSTANT" && group.GetProperty("value").TryGetProperty("value", out var value)

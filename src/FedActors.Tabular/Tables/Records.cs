@@ -10,9 +10,10 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
 {
     private Ordered? _inTableOrder;
 
-    /// <summary>The same rows in the order of the table. A column is read from front to back in this order, which is several
-    /// times as fast.</summary>
-    internal Ordered InTableOrder => _inTableOrder?.Of == Rows ? _inTableOrder : _inTableOrder = new Ordered(Rows, Table.Rows);
+    /// <summary>The same rows in the order of the table. A column is read from front to back in this order, which is
+    /// several times as fast.</summary>
+    internal Ordered InTableOrder =>
+        _inTableOrder?.Of == Rows ? _inTableOrder : _inTableOrder = new Ordered(Rows, Table.Rows);
 
     /// <summary>The number of patients. Privacy protects patients, not rows.</summary>
     public int Count => Patients.Length == 0 ? 0 : Patients[^1] + 1;
@@ -57,8 +58,8 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
 
     /// <summary>The records that this preparation can use.</summary>
     /// <param name="leftOut">Receives the patients without any usable record, by reason.</param>
-    /// <param name="isPrivate">Whether the job has noise. A record with a value that the job does not expect is then left out.
-    /// Without noise, the hospital refuses the job and names the value's column.</param>
+    /// <param name="isPrivate">Whether the job has noise. A record with a value that the job does not expect is then
+    /// left out. Without noise, the hospital refuses the job and names the value's column.</param>
     public Records Usable(Preparation preparation, IDictionary<string, int>? leftOut = null, bool isPrivate = false)
     {
         var target = preparation.Target.Columns.Select(name => Table.Find(name)!).ToArray();

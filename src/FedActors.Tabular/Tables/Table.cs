@@ -9,8 +9,8 @@ namespace FedActors.Tabular.Tables;
 /// <param name="Columns">In the order of the query. Their names differ, also without upper and lower case.</param>
 public sealed record Table(ImmutableArray<Column> Columns, int Rows)
 {
-    /// <summary>For each row, its patient's <see cref="KeyedHoldout.LotsOf(IReadOnlyList{string})">lot</see>. Null if nobody
-    /// said whose the rows are.</summary>
+    /// <summary>For each row, its patient's <see cref="KeyedHoldout.LotsOf(IReadOnlyList{string})">lot</see>. Null if
+    /// nobody said whose the rows are.</summary>
     public Lazy<ulong[]>? Lots { get; init; }
 
     /// <summary>The column with this name, in upper or lower case; null if there is none.</summary>
@@ -45,8 +45,8 @@ public sealed partial class Column
     {
     }
 
-    /// <param name="blocks">One number for each row, and then anything; NaN if it is missing. Each block but the last has
-    /// <see cref="RowsInBlock"/> rows. Owned by the column from now on.</param>
+    /// <param name="blocks">One number for each row, and then anything; NaN if it is missing. Each block but the last
+    /// has <see cref="RowsInBlock"/> rows. Owned by the column from now on.</param>
     internal Column(double[][] blocks, string name) => (Name, _numbers, Words) = (name, blocks, []);
 
     /// <param name="codes">The index of each row's word; -1 if it is missing. Owned by the column from now on.</param>
@@ -87,9 +87,12 @@ public sealed partial class Column
     /// <summary>The number that each of <see cref="Words"/> spells; NaN if it spells none.</summary>
     public IReadOnlyList<double> NumbersOfWords => _numbersOfWords ??= NumbersOf(Words, _hasDecimalCommas);
 
-    /// <summary>Whether some words are numbers with a decimal comma that cannot separate thousands, such as 37,9.</summary>
+    /// <summary>
+    /// Whether some words are numbers with a decimal comma that cannot separate thousands, such as 37,9.
+    /// </summary>
     internal bool HasDecimalCommas => Words.Any(word =>
-        word.Contains(',', StringComparison.Ordinal) && !EnglishThousands().IsMatch(word) && !double.IsNaN(NumberOf(word)));
+        word.Contains(',', StringComparison.Ordinal) && !EnglishThousands().IsMatch(word)
+        && !double.IsNaN(NumberOf(word)));
 
     /// <summary>The same column in a table where commas are decimal.</summary>
     internal Column WithDecimalCommas() => new(Name, _codes, Words) { _hasDecimalCommas = true };
@@ -124,7 +127,8 @@ public sealed partial class Column
     {
         string[] all = [.. Words.Select(wordFor)];
         string[] different = [.. all.Distinct()];
-        return new Column(Name, Array.ConvertAll(_codes, code => code < 0 ? code : Array.IndexOf(different, all[code])), [.. different]);
+        return new Column(Name,
+            Array.ConvertAll(_codes, code => code < 0 ? code : Array.IndexOf(different, all[code])), [.. different]);
     }
 
     /// <summary>The same column of numbers without some values.</summary>
@@ -166,7 +170,8 @@ public sealed partial class Column
     {
         double[] numbers = [.. words.Select(NumberOf)];
         int[] unclear = [.. Enumerable.Range(0, numbers.Length).Where(k =>
-            double.IsNaN(numbers[k]) && words[k].Contains(',', StringComparison.Ordinal) && EnglishThousands().IsMatch(words[k]))];
+            double.IsNaN(numbers[k]) && words[k].Contains(',', StringComparison.Ordinal)
+            && EnglishThousands().IsMatch(words[k]))];
         if (unclear.Length == 0)
             return numbers;
         areDecimal |= Enumerable.Range(0, numbers.Length)
@@ -174,9 +179,11 @@ public sealed partial class Column
         // 950 beside 1,194: only numbers from 1000 on have a comma.
         var known = numbers.Where(number => !double.IsNaN(number)).ToArray();
         // 7,411 beside 6.8: the files of one hospital have decimal commas, and those of another have points.
-        areDecimal |= unclear.Length >= FewWords && known.Any(number => number != Math.Floor(number)) && unclear.All(k =>
-            Math.Abs(NumberOf(words[k].Replace(",", "", StringComparison.Ordinal))) > 10 * known.Max(Math.Abs));
-        var areWhole = known.Length > 0 && known.All(number => number == Math.Floor(number) && Math.Abs(number) < 1000) && known.Max() >= 100;
+        areDecimal |= unclear.Length >= FewWords && known.Any(number => number != Math.Floor(number))
+            && unclear.All(k =>
+                Math.Abs(NumberOf(words[k].Replace(",", "", StringComparison.Ordinal))) > 10 * known.Max(Math.Abs));
+        var areWhole = known.Length > 0 && known.All(number => number == Math.Floor(number) && Math.Abs(number) < 1000)
+            && known.Max() >= 100;
         if (areDecimal || areWhole || unclear.Length >= FewWords)
             foreach (var k in unclear)
                 numbers[k] = NumberOf(words[k].Replace(",", areDecimal ? "." : "", StringComparison.Ordinal));

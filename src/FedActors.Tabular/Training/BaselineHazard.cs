@@ -1,7 +1,7 @@
 //  The baseline of a survival model
 //      Time is cut into intervals. The hazard of an interval is the number of events in it by the sum of the relative
-//      hazards that patients spent in it. Hospitals only need to share these two sums for each interval, never the time of
-//      a single event. All hospitals share one baseline, though the weights were trained without comparing them.
+//      hazards that patients spent in it. Hospitals only need to share these two sums for each interval, never the time
+//      of a single event. All hospitals share one baseline, though the weights were trained without comparing them.
 //  Source:   Breslow, Biometrics 1974;30:89, with constant hazards between the ends of the intervals.
 
 using System.Collections.Immutable;

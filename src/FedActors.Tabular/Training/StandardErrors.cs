@@ -1,13 +1,13 @@
 //  Standard errors of a regression's weights
-//      The inverse of the Hessian of the whole objective, at the trained weights: sum of the hospitals' Hessians, plus l2
-//      for each weight with a penalty. A round of federated Newton adds up the same numbers, so a federation can compute
-//      them in one more secure sum. A linear regression also needs the variance of its errors: their squares by the rows
-//      minus the weights.
+//      The inverse of the Hessian of the whole objective, at the trained weights: sum of the hospitals' Hessians, plus
+//      l2 for each weight with a penalty. A round of federated Newton adds up the same numbers, so a federation can
+//      compute them in one more secure sum. A linear regression also needs the variance of its errors: their squares by
+//      the rows minus the weights.
 //  Source:   McCullagh, Nelder, "Generalized Linear Models", 1989, ch. 4.4; for Cox: Kalbfleisch, Prentice, "The
 //            Statistical Analysis of Failure Time Data", 2002, 4.3.
 //  Holds:    exactly for l2 = 0 at the minimum. With a penalty, weights are pulled towards 0 and the errors are
-//            approximate. If patients have several rows, the errors are too large rather than too small: they hold as if all
-//            rows of a patient said the same.
+//            approximate. If patients have several rows, the errors are too large rather than too small: they hold as
+//            if all rows of a patient said the same.
 //  Size:     O(n d² + d³).
 
 using FedActors.Core.Jobs;
@@ -21,8 +21,8 @@ namespace FedActors.Tabular.Training;
 /// <summary>Tells how sure the weights of a regression are.</summary>
 public static class StandardErrors
 {
-    /// <summary>The standard error of each parameter, in the units of the model's inputs; null if the inputs depend on each
-    /// other.</summary>
+    /// <summary>The standard error of each parameter, in the units of the model's inputs; null if the inputs depend on
+    /// each other.</summary>
     /// <param name="parameters">The trained model's parameters.</param>
     /// <param name="hospitals">Each hospital's training patients.</param>
     /// <param name="l2">Weight of the penalty, at least 0.</param>

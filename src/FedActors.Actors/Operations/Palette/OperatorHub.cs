@@ -9,8 +9,8 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Operations.Palette;
 
 /// <summary>Gives operator commands access to their hub.</summary>
-/// <param name="Scheduler">The hub's job scheduler, or the actor that forwards requests to it. Nobody at a node that never
-/// leads.</param>
+/// <param name="Scheduler">The hub's job scheduler, or the actor that forwards requests to it. Nobody at a node that
+/// never leads.</param>
 /// <param name="Nodes">Returns the current nodes of the hub.</param>
 public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNode>> Nodes, TimeProvider Clock)
 {

@@ -192,8 +192,8 @@ public static class OperatorPalette
     private static async Task<OperatorReply> SubmitAsync(OperatorRequest request, CancellationToken cancel)
     {
         var where = request.Get(OperatorRequest.PathOf("file")) ?? "job file";
-        var accepted = await request.Hub.AskAsync<JobScheduler.Accepted>(new JobScheduler.Submit(request.Get("file")!, where,
-            false), cancel);
+        var accepted = await request.Hub.AskAsync<JobScheduler.Accepted>(
+            new JobScheduler.Submit(request.Get("file")!, where, false), cancel);
         if (accepted is { WasNew: true, Notice: null })
             await ThrowIfFailedAsync(request.Hub, accepted.Job, cancel);
         return new OperatorReply(
@@ -477,7 +477,8 @@ public static class OperatorPalette
                 })]),
             },
             TextTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], nodes.Select(node => (string[])
-                [node.Address, string.Join(", ", node.Roles), node.Status, node.Version, node.IsLeader ? "leads" : ""])));
+                [node.Address, string.Join(", ", node.Roles), node.Status, node.Version,
+                    node.IsLeader ? "leads" : ""])));
     }
 
     private static async Task<OperatorReply> PrivacyAsync(OperatorRequest request, CancellationToken cancel)
