@@ -140,7 +140,7 @@ public class CohortTests
     [Test]
     public void A_second_line_with_the_names_of_the_columns_is_refused() => Assert.That(() => Cohort.Of(new Table([
         MadeUpColumns.Words("hospital", "berlin", "hospital"), MadeUpColumns.Words("age", "51", "age")], 2), null, Holdout, true, "the query"),
-        Throws.TypeOf<FaultException>().With.Message.Contain("stands again among the patients"));
+        Throws.TypeOf<FaultException>().With.Message.Contain("is repeated among the patients"));
 
     [Test]
     public void Roles_have_a_value_in_every_row()
