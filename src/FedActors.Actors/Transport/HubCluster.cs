@@ -13,8 +13,8 @@ using FedActors.Actors.Provisioning;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// The Akka cluster of a hub: its nodes, and the hospitals that are members. It reads only FedActors' own messages, uses TLS
-/// with certificates on both sides, and allows no remote deployment, no selections and no control messages.
+/// The Akka cluster of a hub: its nodes, and the hospitals that are members. It reads only FedActors' own messages,
+/// uses TLS with certificates on both sides, and allows no remote deployment, no selections and no control messages.
 /// </summary>
 public static class HubCluster
 {
@@ -27,7 +27,7 @@ public static class HubCluster
     // A role that tells the other nodes where this node accepts hospitals.
     private const string HospitalsAt = "hospitals-at-";
 
-    // Only our own messages are read, whoever sends them: RefusingSerializer says why.
+    // Only FedActors' own messages are read, from any sender. RefusingSerializer explains why.
     private const string Refusing = """
         akka.actor.serializers {
           proto = "FedActors.Actors.Transport.RefusingProtobuf, FedActors.Actors"
@@ -37,13 +37,14 @@ public static class HubCluster
         }
         """;
 
-    // Over TLS the first piece of a connection may lie unread at the end that was called until another comes. With
-    // Akka's 4 s from one sign of life to the next, every third connection took 3 s longer than it had to.
+    // With TLS, the receiver may not read a connection's first bytes until more arrive. With Akka's default of 4 s
+    // between heartbeats, this delayed every third connection by 3 s.
     private const string Lively = "akka.remote.transport-failure-detector.heartbeat-interval = 500ms";
 
     /// <summary>The hospital gateway of a node, for a hospital that is a member.</summary>
-    public static IActorRef GatewayOf(HostPort node, ActorSystem site) => ((ExtendedActorSystem)site).Provider.ResolveActorRef(
-        $"akka.ssl.tcp://{Name}@{node}/user/{GatewayName}");
+    public static IActorRef GatewayOf(HostPort node, ActorSystem site) =>
+        ((ExtendedActorSystem)site).Provider.ResolveActorRef(
+            $"akka.ssl.tcp://{Name}@{node}/user/{GatewayName}");
 
     /// <summary>The node that leads the hub: the oldest one that is up and may lead. Null if there is none.</summary>
     public static Member? LeaderOf(ClusterEvent.CurrentClusterState cluster) => cluster.Members
@@ -52,13 +53,14 @@ public static class HubCluster
 
     /// <summary>Where a node accepts hospitals, as host:port; empty if it does not.</summary>
     public static string HospitalsPortOf(Member? node) =>
-        node?.Roles.FirstOrDefault(role => role.StartsWith(HospitalsAt, StringComparison.Ordinal))?[HospitalsAt.Length..] ?? "";
+        node?.Roles.FirstOrDefault(role =>
+            role.StartsWith(HospitalsAt, StringComparison.Ordinal))?[HospitalsAt.Length..] ?? "";
 
     /// <summary>A node's roles, as its node file names them.</summary>
     public static IEnumerable<string> RolesOf(Member node) =>
         node.Roles.Where(role => !role.StartsWith(HospitalsAt, StringComparison.Ordinal));
 
-    /// <summary>Where a node of a hub opens secure sums for another.</summary>
+    /// <summary>The actor on a hub's node that opens secure sums for the leader.</summary>
     public static IActorRef AggregatorsOf(Address node, ActorSystem hub) =>
         ((ExtendedActorSystem)hub).Provider.ResolveActorRef($"{node}/user/{AggregatorsName}");
 
@@ -118,7 +120,7 @@ public static class HubCluster
             """).WithFallback(Refusing).WithFallback(Lively).WithFallback(more)
                 .WithFallback(ClusterSingleton.DefaultConfig())
                 .WithFallback(Reference.Config);
-        // A hospital does not know which others the hub lets in: they are members of the federation all the same.
+        // A hospital does not know which hospitals the hub admits. So it accepts all members of the federation.
         return ActorSystem.Create(Name, ActorSystemSetup.Create(
             BootstrapSetup.Create().WithConfig(config),
             Tls(key, new Admission(

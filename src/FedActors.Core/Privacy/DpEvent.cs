@@ -37,13 +37,13 @@ public abstract record DpEvent
     }
 
     /// <summary>
-    /// As <see cref="SampledGaussian"/>, but a hospital's own training program clips and adds the noise. Nobody checks this.
-    /// Whatever shows the cost must say <see cref="Caveat"/>.
+    /// As <see cref="SampledGaussian"/>, but a hospital's own training program clips and adds the noise. Nobody checks
+    /// this. Whatever shows the cost must say <see cref="Caveat"/>.
     /// </summary>
     /// <inheritdoc cref="SampledGaussian" path="/param"/>
     public sealed record DeclaredGaussian(double SamplingRate, double NoiseMultiplier, long Steps) : DpEvent
     {
-        /// <summary>What people read beside the cost.</summary>
+        /// <summary>The note that is shown beside the cost.</summary>
         public const string Caveat = "declared by the trainer, not enforced";
 
         /// <summary>The same release, as accountants know it.</summary>

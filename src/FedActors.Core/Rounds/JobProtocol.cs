@@ -38,7 +38,7 @@ public static class JobProtocol
         /// now.</summary>
         public DateTimeOffset? SubmittedAt { get; init; }
 
-        /// <summary>Which sums without noise the hospitals take part in. Null where the job need not ask: it has noise,
+        /// <summary>Which sums without noise the hospitals take part in. Null if the job need not ask: it has noise,
         /// its sums are plain, or its hospitals are simulated.</summary>
         public ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered>? Remembered { get; init; }
     }
@@ -61,8 +61,8 @@ public static class JobProtocol
         public static LedgersWanted Instance { get; } = new();
     }
 
-    /// <summary>Coordinator → requester: the newest heads in the coordinator's journal. Scheduler → coordinator: heads that
-    /// hospitals sent after the job had begun.</summary>
+    /// <summary>Coordinator → requester: the newest heads in the coordinator's journal. Scheduler → coordinator: heads
+    /// that hospitals sent after the job had begun.</summary>
     public sealed record LedgersSeen(ImmutableArray<SignedLedgerHead> Heads) : IJobMessage;
 
     /// <summary>Anyone → coordinator. Asks for the bytes of a model. The blob store answers, or the

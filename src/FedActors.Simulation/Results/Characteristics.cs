@@ -34,7 +34,8 @@ internal sealed record Characteristics(
             .. hospitals.Count <= MostHospitals + 1 ? hospitals : [],
         ];
         // A column is read from front to back several times as fast as in another order.
-        int[][] rows = [.. groups.Select(group => (int[])[.. group.Records.SelectMany(records => records.Rows).Order()])];
+        int[][] rows =
+            [.. groups.Select(group => (int[])[.. group.Records.SelectMany(records => records.Rows).Order()])];
         var lines = new List<CharacteristicsLine>
         {
             new(cases, [.. groups.Select(group => FigureText.Count(cohort.PatientsOf(group.Records)))]),
@@ -63,7 +64,7 @@ internal sealed record Characteristics(
         if (input.Kind == ColumnKind.Category)
         {
             var values = Categories(column, groups).ToList();
-            // Of two values, the rarer one says everything.
+            // If there are only two values, it is enough to show the rarer one.
             if (values.Count == 2)
                 yield return values[1] with { Name = $"{name} = {values[1].Name}", IsPart = false };
             else

@@ -88,7 +88,10 @@ public record ComparedMetrics : Metrics
                     RmseInterval = new Interval(Math.Sqrt(Math.Max(0, squares.Low)), Math.Sqrt(squares.High)),
                 };
             case OutcomeKind.Survival:
-                return metrics with { CIndexInterval = RatioEstimate.CIndex(scores, patients.Outcomes, units).Interval };
+                return metrics with
+                {
+                    CIndexInterval = RatioEstimate.CIndex(scores, patients.Outcomes, units).Interval,
+                };
             default:
                 throw new InvalidOperationException($"Unknown kind of outcome: {patients.Outcomes.Kind}.");
         }
@@ -173,7 +176,7 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<AloneMetr
             byHospital);
     }
 
-    /// <summary>All hospitals. Of a long list, only the three best and the three worst.</summary>
+    /// <summary>All hospitals. If there are many, only the three best and the three worst.</summary>
     /// <param name="longest">The longest list that is shown whole.</param>
     public IEnumerable<AloneMetrics> Shown(int longest)
     {

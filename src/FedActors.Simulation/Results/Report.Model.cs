@@ -41,8 +41,8 @@ internal sealed partial class Report
             (new RocPoint(0.5, half.Sensitivity!.Value, half.Specificity!.Value), "more likely than not"),
         ];
         if (summary.AtSpecificity is { } at && double.IsFinite(at.Threshold))
-            choices.Add((new RocPoint(at.Threshold, at.Sensitivity, at.Specificity), $"the most {_words.Plural} with at "
-                + $"least {FigureText.Choice(extras.Specificity)} of the others cleared"));
+            choices.Add((new RocPoint(at.Threshold, at.Sensitivity, at.Specificity), $"the most {_words.Plural} with "
+                + $"at least {FigureText.Choice(extras.Specificity)} of the others cleared"));
         return Html.Of($"""
             <div class="pair">
             <figure>{ReportPlots.Roc(curve, point, _words)}
@@ -117,7 +117,7 @@ internal sealed partial class Report
         var hospitals = summary.Federated.ByHospital.OrderByDescending(one => one.N).ToList();
         if (hospitals.Count == 0)
             return Html.Empty;
-        // Most of many hospitals are small, and their results are chance.
+        // If there are many hospitals, most are small, and their results are largely chance.
         var shown = hospitals.Take(hospitals.Count <= LongestList ? LongestList : 10).ToList();
         var plot = PlotOf([summary.Federated, .. shown]);
         var columns = ComparisonColumns.MetricsOf(_outcome)
@@ -162,8 +162,8 @@ internal sealed partial class Report
             OutcomeKind.Binary => ("Odds ratio",
                 $"An odds ratio of 2 doubles the odds of “{_words.Positive}”, 0.5 halves them, and 1 changes nothing."),
             OutcomeKind.Survival => ("Hazard ratio",
-                $"A hazard ratio of 2 doubles the risk of “{_words.Positive}” at any time, 0.5 halves it, and 1 changes "
-                    + "nothing."),
+                $"A hazard ratio of 2 doubles the risk of “{_words.Positive}” at any time, 0.5 halves it, "
+                + "and 1 changes nothing."),
             OutcomeKind.Real => ("Change", $"The change of “{Target}” that the model expects."),
             _ => throw new InvalidOperationException($"An outcome of kind {_outcome} has no coefficients."),
         };
@@ -266,7 +266,8 @@ internal sealed partial class Report
     private static string BecomesOf(InputPlan input)
     {
         if (input.Kind == ColumnKind.Category)
-            return $"1 for its value, else 0: {string.Join(", ", [.. input.Values.Skip(1), .. input.HasOthers ? (string[])["other"] : []])}. "
+            return "1 for its value, else 0: "
+                + $"{string.Join(", ", [.. input.Values.Skip(1), .. input.HasOthers ? (string[])["other"] : []])}. "
                 + $"All 0: {input.Values.FirstOrDefault()}";
         var value = input.Transform == Transform.Log ? "logarithm" : "value";
         return (input.Centre, input.Scale) == (0, 1)

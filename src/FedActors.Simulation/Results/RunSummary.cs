@@ -109,7 +109,7 @@ public sealed record PatientsSummary(
     public int WithoutPart => Total - Trained - HeldOut;
 }
 
-/// <param name="Specificity">What the choice really clears: at least what the job asks for.</param>
+/// <param name="Specificity">The specificity that was reached. It is at least the job's target.</param>
 /// <param name="Threshold">The probability from which a case counts as positive.</param>
 public sealed record SensitivityAt(double Specificity, double Sensitivity, double Threshold);
 
@@ -123,7 +123,7 @@ public sealed record SecureAggregationSummary(
 
 /// <param name="Mode"><c>off</c>, <c>patient-local</c>, <c>patient-distributed</c> or <c>hospital</c>.</param>
 /// <param name="Epsilon">The bound for everything that this job may release. It is computed as the ledgers compute it,
-/// with Renyi divergence at integer orders. 0 without a meaning if the mode is off.</param>
+/// with Renyi divergence at integer orders. 0, and meaningless, if the mode is off.</param>
 /// <param name="NoiseMultiplier">The standard deviation of the noise, divided by the most that one unit can change a
 /// sum.</param>
 public sealed record PrivacySummary(
@@ -148,8 +148,8 @@ public sealed record PrivacySummary(
     /// hospital adds all the noise itself.</summary>
     public int Shares { get; init; } = 1;
 
-    /// <summary>What people must read beside epsilon, because it relies on the hospitals' own program; empty if the hospitals
-    /// enforce it.</summary>
+    /// <summary>What people must read beside epsilon, because it relies on the hospitals' own program; empty if the
+    /// hospitals enforce it.</summary>
     public string Caveat { get; init; } = "";
 
     /// <summary>The difference between the two data sets that the bound compares.</summary>
@@ -170,8 +170,8 @@ public sealed record PrivacySummary(
                 "A coordinator that breaks the protocol: the hospitals share the noise, and the bound holds only if "
                     + $"each sum includes {Shares} honest hospitals.",
             ],
-            "The comparison with single hospitals and pooled data, the intervals of the coefficients, and the results on "
-                + "held-out patients: they were made without any privacy protection. Only a simulation may do this.",
+            "The comparison with single hospitals and pooled data, the intervals of the coefficients, and the results "
+            + "on held-out patients: they were made without any privacy protection. Only a simulation may do this.",
             "The choice of settings: epsilon does not include a search for settings on patient data.",
         ];
 

@@ -32,7 +32,9 @@ public static class ProgramFiles
         return Digest.Of(Encoding.UTF8.GetBytes(list.ToString()));
     }
 
-    /// <summary>SHA-256 of the weights from which jobs may start at this hospital; null if the policy decides.</summary>
+    /// <summary>
+    /// SHA-256 of the weights from which jobs may start at this hospital; null if the policy decides.
+    /// </summary>
     /// <exception cref="FaultException">The file cannot be read.</exception>
     public static Digest? StartOf(TrainerProgram program)
     {
@@ -46,13 +48,13 @@ public static class ProgramFiles
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
             throw new FaultException(new Fault(FaultNumber.TrainerMissing,
-                $"The start weights of the training program '{program.Name}' cannot be read: {e.Message}", program.Where,
-                "Give the file start.safetensors that came with the program."));
+                $"The start weights of the training program '{program.Name}' cannot be read: {e.Message}",
+                program.Where, "Give the file start.safetensors that came with the program."));
         }
     }
 
     /// <summary>Copies the files, and identifies the copies.</summary>
-    /// <param name="folder">Made anew.</param>
+    /// <param name="folder">The target folder. It is replaced if it exists.</param>
     internal static Digest Copy(TrainerProgram program, string folder)
     {
         _ = DigestOf(program);                                                  // names a missing file

@@ -1,16 +1,18 @@
-//  The line between a node and a training program
-//      A program says hello on a Unix socket, or in files if it cannot reach the socket: from another machine, on Windows, or
-//      if the path is too long. The program that said hello last gets the current task, unless it already has it.
+//  The connection between a node and a training program
+//      A program says hello on a Unix socket, or in files if it cannot reach the socket: from another machine, on
+//      Windows, or if the path is too long. The program that said hello last gets the current task, unless it already
+//      has it.
 //  Format:   docs/trainers.md
-//  Trust:    the program can say anything. This class keeps its newest message only, and no text of it. It never waits for a
-//            program to listen. Message files lie in one folder, so that a program has no folder to replace by a link.
+//  Trust:    the program can say anything. This class keeps its newest message only, and no text of it. It never waits
+//            for a program to listen. Message files lie in one folder, so that a program has no folder to replace by a
+//            link.
 
 using System.Net.Sockets;
 using System.Text.Json;
 
 namespace FedActors.Tabular.Programs;
 
-/// <summary>What a program says. All else that it says is ignored.</summary>
+/// <summary>A message from a program. Other fields are ignored.</summary>
 /// <param name="Done">Steps done; null if the script does not report them.</param>
 /// <param name="Cpu">Seconds of processor time since the program began.</param>
 /// <param name="Loss">Null if it is not known.</param>
@@ -20,12 +22,12 @@ internal sealed record ProgramMessage(
     /// <summary>Bytes of the longest message.</summary>
     public const int Longest = 1 << 16;
 
-    /// <exception cref="JsonException">This is no message.</exception>
+    /// <exception cref="JsonException">The bytes are not a message.</exception>
     public static ProgramMessage Parse(ReadOnlySpan<byte> json) =>
         JsonSerializer.Deserialize<ProgramMessage>(json, JsonSerializerOptions.Web) ?? throw new JsonException();
 }
 
-/// <summary>Speaks with the program that works in a folder. Thread-safe.</summary>
+/// <summary>Communicates with the program that works in a folder. Thread-safe.</summary>
 internal sealed class ProgramLine : IDisposable
 {
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(20);
@@ -46,7 +48,8 @@ internal sealed class ProgramLine : IDisposable
     private ProgramMessage? _progress;
 
     /// <param name="folder">The trainer's folder. It exists.</param>
-    /// <param name="isLocal">Whether the program runs on this machine, so that it needs files only without a socket.</param>
+    /// <param name="isLocal">Whether the program runs on this machine, so that it needs files only without a
+    /// socket.</param>
     public ProgramLine(string folder, bool isLocal)
     {
         _files = Path.Combine(folder, "lines");
@@ -58,7 +61,7 @@ internal sealed class ProgramLine : IDisposable
             _ = ReadFilesAsync();
     }
 
-    /// <summary>The program's last words about the current task; null if there are none.</summary>
+    /// <summary>The program's last message about the current task; null if there are none.</summary>
     public ProgramMessage? Progress
     {
         get
@@ -144,7 +147,7 @@ internal sealed class ProgramLine : IDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // The line is closed.
+            // The connection is closed.
         }
     }
 
@@ -159,16 +162,17 @@ internal sealed class ProgramLine : IDisposable
             {
                 filled += read;
                 var start = 0;
-                for (int length; (length = buffer.AsSpan(start, filled - start).IndexOf((byte)'\n')) >= 0; start += length + 1)
+                for (int length; (length = buffer.AsSpan(start, filled - start).IndexOf((byte)'\n')) >= 0;
+                    start += length + 1)
                     Hear(buffer.AsSpan(start, length), message => Send(program, message));
                 buffer.AsSpan(start, filled - start).CopyTo(buffer);
                 filled -= start;
-                await Task.Delay(1, _closed.Token);                             // for a program that never stops talking
+                await Task.Delay(1, _closed.Token);                            // for a program that never stops talking
             }
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // The program ended, or the line is closed.
+            // The program ended, or the connection is closed.
         }
         program.Dispose();
         Interlocked.Decrement(ref _connections);
@@ -224,7 +228,8 @@ internal sealed class ProgramLine : IDisposable
         File.Move(part, Path.Combine(_files, $"{session}.to-program.{number}.json"));
     }
 
-    private IEnumerable<FileInfo> Numbered(string pattern) => new DirectoryInfo(_files).GetFiles(pattern).OrderBy(NumberOf);
+    private IEnumerable<FileInfo> Numbered(string pattern) =>
+        new DirectoryInfo(_files).GetFiles(pattern).OrderBy(NumberOf);
 
     private static int NumberOf(FileInfo file) =>
         file.Name.Split('.') is [_, _, var text, _] && int.TryParse(text, out var number) ? number : 0;
@@ -269,7 +274,8 @@ internal sealed class ProgramLine : IDisposable
             _answer?.Invoke(message);
         }
         // The program ended. The next one says hello.
-        catch (Exception e) when (e is SocketException or ObjectDisposedException or IOException or UnauthorizedAccessException)
+        catch (Exception e)
+            when (e is SocketException or ObjectDisposedException or IOException or UnauthorizedAccessException)
         {
             _answer = null;
         }

@@ -1,7 +1,7 @@
 //  The baseline of a survival model
 //      Time is cut into intervals. The hazard of an interval is the number of events in it by the sum of the relative
-//      hazards that patients spent in it. Hospitals only need to share these two sums for each interval, never the time of
-//      a single event. All hospitals share one baseline, though the weights were trained without comparing them.
+//      hazards that patients spent in it. Hospitals only need to share these two sums for each interval, never the time
+//      of a single event. All hospitals share one baseline, though the weights were trained without comparing them.
 //  Source:   Breslow, Biometrics 1974;30:89, with constant hazards between the ends of the intervals.
 
 using System.Collections.Immutable;
@@ -30,7 +30,7 @@ public static class BaselineHazard
 {
     private const int MostIntervals = 100;
 
-    /// <param name="parameters">Of the trained model.</param>
+    /// <param name="parameters">The trained model's parameters.</param>
     /// <param name="hospitals">Each hospital's training patients. At least one patient.</param>
     /// <returns>The horizon is a round number near the median time.</returns>
     public static Baseline Of(IModel model, ReadOnlySpan<double> parameters, IReadOnlyList<PatientTable> hospitals)
@@ -62,7 +62,7 @@ public static class BaselineHazard
                 events[at] += patients.Labels[row];
             }
         }
-        // Whoever leaves in a later interval spent all of this one.
+        // A patient who leaves in a later interval was at risk during all of this one.
         var rest = later[count];
         for (var at = count - 1; at >= 0; rest += later[at], at--)
             spent[at] += rest * step;
