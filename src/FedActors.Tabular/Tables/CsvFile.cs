@@ -95,7 +95,7 @@ internal sealed partial class CsvFile(string path)
     }
 
     /// <summary>How the lines end, and whether the header contains line ends of another kind, in quotes.</summary>
-    public (string End, bool IsMixed) SessionEndpoint()
+    public (string End, bool IsMixed) LineEnd()
     {
         var (text, isQuoted, inside) = (_firstPart.Value, false, "");
         for (var i = 0; i < text.Length; i++)

@@ -238,7 +238,7 @@ internal static partial class QueryFiles
     {
         if (Names(source, "new_line"))
             return "";
-        var ends = files.Select(file => file.SessionEndpoint()).Distinct().ToList();
+        var ends = files.Select(file => file.LineEnd()).Distinct().ToList();
         return ends.Exists(one => one.IsMixed) && ends.DistinctBy(one => one.End).Count() == 1
             ? ", new_line = '" + ends[0].End.Replace("\r", @"\r", StringComparison.Ordinal)
                 .Replace("\n", @"\n", StringComparison.Ordinal) + "'"
