@@ -7,8 +7,10 @@ using JpegDecoder = Sdcb.SimdCodecs.Jpeg.JpegDecoder;
 
 namespace FedActors.Images;
 
-/// <summary>Decompresses the frames of DICOM files: a size, the samples of a pixel, and the numbers, a pixel's samples
-/// together.</summary>
+/// <summary>The numbers of one frame, as the file stores them. The samples of a pixel stand together.</summary>
+internal sealed record StoredFrame(int Width, int Height, int Samples, ushort[] Numbers);
+
+/// <summary>Decompresses the frames of DICOM files.</summary>
 internal static class DicomCodecs
 {
     // T.81, table B.1: the kind of compression is the last digit of the marker SOFn.
@@ -41,24 +43,18 @@ internal static class DicomCodecs
         return bytes;
     }
 
-    public static bool IsLossless(ReadOnlySpan<byte> jpeg) => HeadersOf(jpeg).Process == Lossless;
+    /// <summary>Whether this is the usual JPEG: with loss, and of 8 bits.</summary>
+    public static bool IsBaseline(ReadOnlySpan<byte> jpeg) => HeadersOf(jpeg) is { Process: not Lossless, Bits: <= 8 };
 
     /// <summary>JPEG with and without loss, of 8 to 16 bits.</summary>
-    /// <param name="isYbr">The file says that its colours are brightness, blue and red. They become RGB, except without
-    /// loss.</param>
-    public static (int Width, int Height, int Samples, ushort[] Stored) Jpeg(
-        ReadOnlyMemory<byte> jpeg, int samples, bool isYbr)
+    /// <param name="isYbr">The file says that its colours are brightness, blue and red. They become RGB only if
+    /// <see cref="IsBaseline"/>.</param>
+    public static StoredFrame Jpeg(ReadOnlyMemory<byte> jpeg, int samples, bool isYbr)
     {
-        var (process, bits, predictor) = HeadersOf(jpeg.Span);
-        if (process == Lossless)
-        {
-            // Pixels were wrong for most of the others when this was tried with files of DCMTK.
-            if (predictor != 1)
-                throw new NotSupportedException($"lossless JPEG with predictor {predictor}");
-            var whole = LosslessJpeg.FromMemory(jpeg.Span);
-            return (whole.Width, whole.Height, whole.Components, whole.Samples);
-        }
-        if (bits > 8)
+        var headers = HeadersOf(jpeg.Span);
+        if (headers.Process == Lossless)
+            return WithoutLoss(jpeg.ToArray(), headers);
+        if (headers.Bits > 8)
             return Jpeg12(jpeg);
         var info = JpegDecoder.ReadInfo(jpeg.Span);
         var bytes = new byte[info.Width * info.Height * samples];
@@ -66,10 +62,10 @@ internal static class DicomCodecs
         JpegDecoder.DecodeTo(jpeg.Span, bytes, info.Width * samples,
             samples == 1 ? JpegPixelFormat.Gray8 : JpegPixelFormat.Rgb24,
             new JpegDecodeOptions { ColorTransform = colours }, JpegScale.Full, CancellationToken.None);
-        return (info.Width, info.Height, samples, [.. bytes.Select(value => (ushort)value)]);
+        return new StoredFrame(info.Width, info.Height, samples, [.. bytes.Select(value => (ushort)value)]);
     }
 
-    public static (int Width, int Height, int Samples, ushort[] Stored) Jpeg2000(ReadOnlyMemory<byte> codestream)
+    public static StoredFrame Jpeg2000(ReadOnlyMemory<byte> codestream, bool isHighThroughput)
     {
         // The decoder reads only numbers without a sign. T.800, A.5.1 and G.1.2: if the sign's bit is cleared in the header,
         // all numbers come out larger by half of their range.
@@ -80,51 +76,108 @@ internal static class DicomCodecs
         var isSigned = bytes[bits] >= 128;
         for (var i = 0; isSigned && i < BinaryPrimitives.ReadUInt16BigEndian(bytes.AsSpan(bits - 2)); i++)
             bytes[bits + 3 * i] &= 127;
-        var image = Jpeg2000Decoder.Decode(bytes);
-        var half = isSigned ? 1 << (image.BitDepth - 1) : 0;
-        return (image.Width, image.Height, image.Components,
-            [.. image.Samples.Select(value => (ushort)(value - half))]);
+        var (frame, depth) = isHighThroughput ? InstalledCodecs.Jpeg2000(bytes) : Part1();
+        var half = isSigned ? 1 << (depth - 1) : 0;
+        return frame with { Numbers = Array.ConvertAll(frame.Numbers, value => (ushort)(value - half)) };
+
+        (StoredFrame, int) Part1()
+        {
+            try
+            {
+                var read = Jpeg2000Decoder.Decode(bytes);
+                return (new StoredFrame(read.Width, read.Height, read.Components, [.. read.Samples]), read.BitDepth);
+            }
+            catch (NotSupportedException)
+            {
+                return InstalledCodecs.Jpeg2000(bytes);
+            }
+        }
     }
 
-    private static (int Width, int Height, int Samples, ushort[] Stored) Jpeg12(ReadOnlyMemory<byte> jpeg)
+    // Lossless JPEG stores each number's difference from a prediction. The decoder is right only for predictor 1, the
+    // left neighbour. So it decodes with predictor 1, and this method adds the same differences to the true
+    // predictions (T.81, H.1.2.1).
+    private static StoredFrame WithoutLoss(byte[] jpeg, JpegHeaders headers)
+    {
+        var (predictor, shift) = (jpeg[headers.PredictorAt], jpeg[headers.PredictorAt + 2]);
+        var hasMoreScans = jpeg.AsSpan(headers.PredictorAt).IndexOf((ReadOnlySpan<byte>)[0xff, 0xda]) >= 0;
+        if (predictor != 1 && (shift != 0 || headers.HasRestarts || hasMoreScans))
+            throw new NotSupportedException(
+                $"lossless JPEG with predictor {predictor} and restarts, several scans or a point transform");
+        jpeg[headers.PredictorAt] = 1;
+        var image = LosslessJpeg.FromMemory(jpeg);
+        var (decoded, numbers) = (image.Samples, image.Samples.ToArray());
+        var (pixel, row) = (image.Components, image.Components * image.Width);
+        // All predictors agree in the first row and in the first column.
+        for (var i = row; predictor != 1 && i < numbers.Length; i++)
+        {
+            if (i % row < pixel)
+                continue;
+            var prediction = Predict(predictor, numbers[i - pixel], numbers[i - row], numbers[i - row - pixel]);
+            numbers[i] = (ushort)((prediction + decoded[i] - decoded[i - pixel]) & ((1 << headers.Bits) - 1));
+        }
+        return new StoredFrame(image.Width, image.Height, image.Components, numbers);
+    }
+
+    // T.81, table H.1.
+    private static int Predict(int predictor, int left, int above, int corner) => predictor switch
+    {
+        2 => above,
+        3 => corner,
+        4 => left + above - corner,
+        5 => left + ((above - corner) >> 1),
+        6 => above + ((left - corner) >> 1),
+        7 => (left + above) >> 1,
+        _ => throw new InvalidDataException("The JPEG stream has an unknown predictor."),
+    };
+
+    private static StoredFrame Jpeg12(ReadOnlyMemory<byte> jpeg)
     {
         var decoder = new JpegLibrary.JpegDecoder();
         decoder.SetInput(jpeg);
         decoder.Identify();
-        if (decoder.NumberOfComponents != 1)
-            throw new NotSupportedException("JPEG with 12 bits and colours");
-        var grey = new GreyBlocks(decoder.Width, decoder.Height, (1 << decoder.Precision) - 1);
-        decoder.SetOutputWriter(grey);
+        var (width, height, samples) = (decoder.Width, decoder.Height, decoder.NumberOfComponents);
+        var frame = new StoredFrame(width, height, samples, new ushort[checked(width * height * samples)]);
+        decoder.SetOutputWriter(new Blocks(frame, (1 << decoder.Precision) - 1));
         decoder.Decode();
-        return (decoder.Width, decoder.Height, 1, grey.Stored);
+        return frame;
     }
 
-    // How the stream is compressed, the bits of a number, and how lossless JPEG predicts a number (T.81, B.2.2 and B.2.3).
-    private static (int Process, int Bits, int Predictor) HeadersOf(ReadOnlySpan<byte> jpeg)
+    // T.81, B.2.2 to B.2.4.
+    private static JpegHeaders HeadersOf(ReadOnlySpan<byte> jpeg)
     {
-        var (process, bits) = (0, 0);
+        var (process, bits, hasRestarts) = (0, 0, false);
         for (var at = 2; at + 4 < jpeg.Length; at += 2 + BinaryPrimitives.ReadUInt16BigEndian(jpeg[(at + 2)..]))
         {
             var marker = jpeg[at + 1];
             if (marker is >= 0xc0 and <= 0xcf and not (0xc4 or 0xc8 or 0xcc))
                 (process, bits) = (marker & 15, jpeg[at + 4]);
+            else if (marker == 0xdd)
+                hasRestarts = BinaryPrimitives.ReadUInt16BigEndian(jpeg[(at + 4)..]) > 0;
             else if (marker == 0xda)
-                return (process, bits, jpeg[at + 5 + 2 * jpeg[at + 4]]);
+                return new JpegHeaders(process, bits, hasRestarts, at + 5 + 2 * jpeg[at + 4]);
         }
         throw new InvalidDataException("The JPEG stream has no image.");
     }
 
-    // Near sharp edges, JPEG overshoots the range of the numbers.
-    private sealed class GreyBlocks(int width, int height, int highest) : JpegBlockOutputWriter
-    {
-        public ushort[] Stored { get; } = new ushort[width * height];
+    /// <param name="Process">The kind of compression.</param>
+    /// <param name="PredictorAt">Lossless JPEG: the place of the first scan's predictor in the stream.</param>
+    private sealed record JpegHeaders(int Process, int Bits, bool HasRestarts, int PredictorAt);
 
+    // Near sharp edges, JPEG overshoots the range of the numbers.
+    private sealed class Blocks(StoredFrame frame, int highest) : JpegBlockOutputWriter
+    {
         public override void WriteBlock(ref short blockRef, int componentIndex, int x, int y)
         {
-            for (var row = 0; row < 8 && y + row < height; row++)
-                for (var column = 0; column < 8 && x + column < width; column++)
-                    Stored[(y + row) * width + x + column] =
-                        (ushort)Math.Clamp(Unsafe.Add(ref blockRef, 8 * row + column), 0, highest);
+            for (var row = 0; row < 8 && y + row < frame.Height; row++)
+            {
+                for (var column = 0; column < 8 && x + column < frame.Width; column++)
+                {
+                    int number = Unsafe.Add(ref blockRef, 8 * row + column);
+                    frame.Numbers[((y + row) * frame.Width + x + column) * frame.Samples + componentIndex] =
+                        (ushort)Math.Clamp(number, 0, highest);
+                }
+            }
         }
     }
 }

@@ -29,7 +29,7 @@ internal sealed class DicomImage
         (_width, _height) = (file.Whole(DicomTag.Columns, 0), file.Whole(DicomTag.Rows, 0));
         _samples = file.Whole(DicomTag.SamplesPerPixel, 1);
         var allocated = file.Whole(DicomTag.BitsAllocated, 0);
-        (_bytes, _bits) = (allocated / 8, file.Whole(DicomTag.BitsStored, allocated));
+        (_bytes, _bits) = (allocated / 8, _coding == PixelCoding.Video ? 8 : file.Whole(DicomTag.BitsStored, allocated));
         _isSigned = file.Whole(DicomTag.PixelRepresentation, 0) == 1;
         if (allocated is not (8 or 16))
             throw new NotSupportedException($"DICOM with {allocated}-bit numbers");
@@ -38,7 +38,9 @@ internal sealed class DicomImage
         if ((long)_width * _height > ImageReader.MostPixels)
             throw new NotSupportedException(ImageReader.TooLarge);
         if ((_samples, _colours) is not ((1, "MONOCHROME1" or "MONOCHROME2" or "PALETTE COLOR")
-            or (3, "RGB" or "YBR_FULL" or "YBR_FULL_422" or "YBR_RCT" or "YBR_ICT")))
+            or (3, "RGB" or "YBR_FULL" or "YBR_FULL_422" or "YBR_RCT" or "YBR_ICT"))
+            && (_samples, _colours, _coding) is not ((3, "YBR_PARTIAL_420", PixelCoding.Video)
+                or (3, "XYB", PixelCoding.JpegXl)))
             throw new NotSupportedException($"DICOM with the photometric interpretation '{_colours}'");
         Frames = Math.Max(1, (int)(file.Number(DicomTag.NumberOfFrames) ?? 1));
     }
@@ -49,9 +51,20 @@ internal sealed class DicomImage
     public bool HasBurntInText => _file.Text(DicomTag.BurnedInAnnotation) == "YES";
 
     /// <param name="window">Replaces the file's own window.</param>
-    public Picture Read(int frame, GreyWindow? window)
+    public IEnumerable<Picture> Read(GreyWindow? window)
     {
-        var stored = Stored(frame);
+        var frames = _coding == PixelCoding.Video
+            ? InstalledCodecs.Video(_file.Pixels.Skip(1).SelectMany(part => part.ToArray()).ToArray(), _samples, Frames)
+            : Enumerable.Range(0, Frames).Select(Stored);
+        return frames.Select(frame => PictureOf(frame, window));
+    }
+
+    private Picture PictureOf(StoredFrame frame, GreyWindow? window)
+    {
+        if (frame.Width != _width || frame.Height != _height || frame.Samples != _samples)
+            throw new InvalidDataException("The compressed image has another size than the file says.");
+        var stored = frame.Numbers;
+        TensorPrimitives.BitwiseAnd(stored, (ushort)((1 << _bits) - 1), stored);
         if (_colours == "PALETTE COLOR")
             return new Picture(_width, _height, 3, LookUp(stored));
         var values = new float[stored.Length];
@@ -63,7 +76,7 @@ internal sealed class DicomImage
         else
         {
             TensorPrimitives.Divide(values, (1 << _bits) - 1, values);
-            if (_colours.StartsWith("YBR_FULL", StringComparison.Ordinal) && !IsJpegWithLoss(frame))
+            if (_colours.StartsWith("YBR_FULL", StringComparison.Ordinal) && !IsDecodedToRgb)
                 ToRgb(values);
         }
         return new Picture(_width, _height, _samples, values);
@@ -140,31 +153,25 @@ internal sealed class DicomImage
         return [.. words.Select(word => word / (bits == 8 ? 255f : 65535f))];
     }
 
-    // The stored numbers of a frame as they are, a pixel's samples together. Only the stored bits are set.
-    private ushort[] Stored(int frame)
+    private StoredFrame Stored(int frame) => _coding switch
     {
-        var (width, height, samples, stored) = _coding switch
-        {
-            PixelCoding.None => (_width, _height, _samples, Unpack(Uncompressed(frame), IsPlanar)),
-            PixelCoding.RunLength => (_width, _height, _samples, Unpack(
-                DicomCodecs.RunLength(Compressed(frame).Span, _width * _height * _samples * _bytes, _bytes), isPlanar: true)),
-            PixelCoding.Jpeg =>
-                DicomCodecs.Jpeg(Compressed(frame), _samples, _colours.StartsWith("YBR", StringComparison.Ordinal)),
-            _ => DicomCodecs.Jpeg2000(Compressed(frame)),
-        };
-        if (width != _width || height != _height || samples != _samples)
-            throw new InvalidDataException("The compressed image has another size than the file says.");
-        var mask = (1 << _bits) - 1;
-        for (var i = 0; i < stored.Length; i++)
-            stored[i] = (ushort)(stored[i] & mask);
-        return stored;
-    }
+        PixelCoding.None => new StoredFrame(_width, _height, _samples, Unpack(Uncompressed(frame), IsPlanar)),
+        PixelCoding.RunLength => new StoredFrame(_width, _height, _samples, Unpack(
+            DicomCodecs.RunLength(Compressed(frame).Span, _width * _height * _samples * _bytes, _bytes),
+            isPlanar: true)),
+        PixelCoding.Jpeg =>
+            DicomCodecs.Jpeg(Compressed(frame), _samples, _colours.StartsWith("YBR", StringComparison.Ordinal)),
+        PixelCoding.Jpeg2000 => DicomCodecs.Jpeg2000(Compressed(frame), isHighThroughput: false),
+        PixelCoding.HighThroughput => DicomCodecs.Jpeg2000(Compressed(frame), isHighThroughput: true),
+        PixelCoding.JpegLs => InstalledCodecs.JpegLs(Compressed(frame)),
+        PixelCoding.JpegXl => InstalledCodecs.JpegXl(Compressed(frame), _samples),
+        _ => throw new NotSupportedException($"single frames of {_coding}"),
+    };
 
     private bool IsPlanar => _file.Whole(DicomTag.PlanarConfiguration, 0) == 1;
 
-    // The decoder of JPEG with loss returns RGB.
-    private bool IsJpegWithLoss(int frame) =>
-        _coding == PixelCoding.Jpeg && !DicomCodecs.IsLossless(Compressed(frame).Span);
+    private bool IsDecodedToRgb => _coding is PixelCoding.JpegXl or PixelCoding.Video
+        || _coding == PixelCoding.Jpeg && DicomCodecs.IsBaseline(Compressed(0).Span);
 
     private bool HasSharedColours => _coding == PixelCoding.None && _colours == "YBR_FULL_422";
 

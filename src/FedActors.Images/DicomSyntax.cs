@@ -18,21 +18,20 @@ internal static class DicomSyntax
         RunLength => PixelCoding.RunLength,
         Jpeg + "50" or Jpeg + "51" or Jpeg + "57" or Jpeg + "70" => PixelCoding.Jpeg,
         Jpeg + "90" or Jpeg + "91" => PixelCoding.Jpeg2000,
+        Jpeg + "201" or Jpeg + "202" or Jpeg + "203" => PixelCoding.HighThroughput,
+        Jpeg + "80" or Jpeg + "81" => PixelCoding.JpegLs,
+        Jpeg + "110" or Jpeg + "111" or Jpeg + "112" => PixelCoding.JpegXl,
+        Jpeg + "100" or Jpeg + "100.1" or Jpeg + "101" or Jpeg + "101.1" or Jpeg + "102" or Jpeg + "102.1"
+            or Jpeg + "103" or Jpeg + "103.1" or Jpeg + "104" or Jpeg + "104.1" or Jpeg + "107" or Jpeg + "108" =>
+            PixelCoding.Video,
         _ => throw new NotSupportedException($"{NameOf(syntax)} ({syntax})"),
     };
 
-    // JPEG-LS: the one library at hand that reads JPEG-LS returned wrong pixels.
     private static string NameOf(string syntax) => syntax switch
     {
-        Jpeg + "80" or Jpeg + "81" => "JPEG-LS",
         Jpeg + "92" or Jpeg + "93" => "JPEG 2000 part 2",
-        Jpeg + "94" or Jpeg + "95" => "JPIP, pixels on a server",
-        Jpeg + "100" or Jpeg + "100.1" or Jpeg + "101" or Jpeg + "101.1" => "MPEG-2 video",
-        Jpeg + "102" or Jpeg + "102.1" or Jpeg + "103" or Jpeg + "103.1" or Jpeg + "104" or Jpeg + "104.1"
-            or Jpeg + "105" or Jpeg + "105.1" or Jpeg + "106" or Jpeg + "106.1" => "H.264 video",
-        Jpeg + "107" or Jpeg + "108" => "H.265 video",
-        Jpeg + "110" or Jpeg + "111" or Jpeg + "112" => "JPEG XL",
-        Jpeg + "201" or Jpeg + "202" or Jpeg + "203" => "High-Throughput JPEG 2000",
+        Jpeg + "94" or Jpeg + "95" or Jpeg + "204" or Jpeg + "205" => "JPIP, pixels on a server",
+        Jpeg + "105" or Jpeg + "105.1" or Jpeg + "106" or Jpeg + "106.1" => "stereoscopic video",
         "" => "a file without a transfer syntax",
         _ => "an unknown transfer syntax",
     };
@@ -45,4 +44,8 @@ internal enum PixelCoding
     RunLength,
     Jpeg,
     Jpeg2000,
+    HighThroughput,
+    JpegLs,
+    JpegXl,
+    Video,
 }

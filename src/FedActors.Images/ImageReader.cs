@@ -27,7 +27,7 @@ internal static class ImageReader
             return ImageCodecs.DetectFormat(file.Span) == ImageFormat.Unknown ? null : Pages(file, size, window);
         var image = new DicomImage(new DicomFile(file));
         hasBurntInText = image.HasBurntInText;
-        return Enumerable.Range(0, image.Frames).Select(frame => image.Read(frame, window));
+        return image.Read(window);
     }
 
     /// <summary>Whether the exception is one of those that the libraries throw for damaged images.</summary>

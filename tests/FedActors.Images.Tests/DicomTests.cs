@@ -11,6 +11,20 @@ public sealed class DicomTests
     [TestCase("rle", "grey", 0)]
     [TestCase("jpeg-lossless", "grey", 0)]
     [TestCase("jpeg-2000", "grey", 0)]
+    [TestCase("predictor-6", "grey", 0)]
+    [TestCase("predictor-7-colour", "colour", 0)]
+    [TestCase("noise-predictor-2", "noise", 0)]
+    [TestCase("noise-predictor-3", "noise", 0)]
+    [TestCase("noise-predictor-4", "noise", 0)]
+    [TestCase("noise-predictor-5", "noise", 0)]
+    [TestCase("noise-predictor-7", "noise", 0)]
+    [TestCase("jpeg-ls", "grey", 0)]
+    [TestCase("jpeg-ls-near", "grey", .001f)]
+    [TestCase("jpeg-ls-colour", "colour", 0)]
+    [TestCase("jpeg-ls-planes", "colour", 0)]
+    [TestCase("high-throughput", "grey", 0)]
+    [TestCase("jpeg-xl-colour", "colour", 0)]
+    [TestCase("signed-jpeg-xl", "signed", 0)]
     [TestCase("jpeg-extended", "grey", .002f)]
     [TestCase("signed-jpeg-2000", "signed", 0)]
     [TestCase("rle-colour", "colour", 0)]
@@ -20,7 +34,7 @@ public sealed class DicomTests
     [TestCase("jpeg-baseline", "colour", .3f)]
     public void A_compressed_file_gives_the_pixels_of_the_original(string compressed, string original, float tolerance)
     {
-        var (picture, expected) = (Single(TestDicom.File(compressed)), Single(TestDicom.File(original)));
+        var (picture, expected) = (FramesOf(compressed).Single(), Single(TestDicom.File(original)));
         Assert.That((picture.Width, picture.Height, picture.Channels), Is.EqualTo((40, 32, original == "colour" ? 3 : 1)));
         Assert.That(picture.Values.Zip(expected.Values, (value, other) => Math.Abs(value - other)).Max(),
             Is.LessThanOrEqualTo(tolerance));
@@ -44,10 +58,18 @@ public sealed class DicomTests
             Is.All.LessThan(.5));
     }
 
-    [TestCase("jpeg-ls", "JPEG-LS (1.2.840.10008.1.2.4.80)")]
-    [TestCase("predictor-6", "lossless JPEG with predictor 6")]
-    public void Other_compressions_are_refused_by_name(string file, string name) =>
-        Assert.That(() => Single(TestDicom.File(file)), Throws.TypeOf<NotSupportedException>().With.Message.EqualTo(name));
+    [Test]
+    public void A_video_gives_all_its_frames([Values("mpeg2", "h264", "h265")] string file)
+    {
+        var original = Single(TestDicom.File("colour")).Values;
+        var errors = FramesOf(file).Select(frame => frame.Values.Zip(original, (a, b) => Math.Abs(a - b)).Average());
+        Assert.That(errors.ToArray(), Has.Length.EqualTo(3).And.All.LessThan(.03));
+    }
+
+    [Test]
+    public void Other_compressions_are_refused_by_name() =>
+        Assert.That(() => Single(TestDicom.OnAServer), Throws.TypeOf<NotSupportedException>()
+            .With.Message.EqualTo("JPIP, pixels on a server (1.2.840.10008.1.2.4.94)"));
 
     [Test]
     public void The_scale_and_the_window_decide_which_greys_show()
@@ -142,6 +164,18 @@ public sealed class DicomTests
             {
                 // One of the exceptions that the program expects.
             }
+        }
+    }
+
+    private static Picture[] FramesOf(string file)
+    {
+        try
+        {
+            return [.. ImageReader.Read(TestDicom.File(file), 224, null, out _)!];
+        }
+        catch (NotSupportedException e) when (e.Message.Contains("install the package"))
+        {
+            throw new IgnoreException($"Not supported: {e.Message}.");
         }
     }
 

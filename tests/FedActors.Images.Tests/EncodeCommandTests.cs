@@ -48,12 +48,12 @@ public sealed class EncodeCommandTests
         Save("notes.txt", "A text."u8.ToArray());
         Save("lost.png", File.ReadAllBytes(Path.Combine(_images, "good.png"))[..40]);
         Save("empty.dcm", []);
-        Save("new.dcm", TestDicom.File("jpeg-ls"));
+        Save("new.dcm", TestDicom.OnAServer);
         var (exit, output, _) = Encode();
         Assert.That(exit, Is.Zero);
         Assert.That(Rows(), Has.Length.EqualTo(1));
         Assert.That(output, Does.Contain("Files skipped: 4\n").And.Contain("not an image: empty.dcm, notes.txt\n")
-            .And.Match("damaged: .*: lost.png\n").And.Contain("not supported: JPEG-LS (1.2.840.10008.1.2.4.80): new.dcm\n"));
+            .And.Match("damaged: .*: lost.png\n").And.Contain("not supported: JPIP, pixels on a server (1.2.840.10008.1.2.4.94): new.dcm\n"));
     }
 
     [Test]

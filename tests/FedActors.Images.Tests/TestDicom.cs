@@ -9,6 +9,10 @@ internal static class TestDicom
     public static byte[] File(string name) =>
         System.IO.File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Files", $"{name}.dcm"));
 
+    /// <summary>A file with a transfer syntax that is not supported.</summary>
+    public static byte[] OnAServer =>
+        Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(File("jpeg-ls")).Replace("1.2.4.80", "1.2.4.94"));
+
     /// <summary>A row of pixels.</summary>
     /// <param name="pixels">The samples of the pixels, 8 bits each, or 16 if <paramref name="bits"/> is above 8.</param>
     public static byte[] Row(
