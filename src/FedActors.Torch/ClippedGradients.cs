@@ -116,8 +116,20 @@ internal sealed class ClippedGradients
             return (slope.unsqueeze(2) * step.Input.unsqueeze(1), slope);
         if (step.Kind == Network.StepKind.Norm)
             return ((slope * F.group_norm(step.Input, Network.GroupsOf(step.Input))).sum([2L, 3L]), slope.sum([2L, 3L]));
-        var parts = F.unfold(step.Input, step.Size, padding: step.Size / 2, stride: step.Stride);
-        return (bmm(slope.flatten(2), parts.transpose(1, 2)), slope.sum([2L, 3L]));
+        // A view of the input: image, channel, row and column in the filter, row and column in the output.
+        var border = step.Size / 2;
+        var windows = F.pad(step.Input, [border, border, border, border])
+            .unfold(2, step.Size, step.Stride).unfold(3, step.Size, step.Stride).permute(0, 1, 4, 5, 2, 3);
+        // One image at a time, so that the copy of its windows stays in the processor's cache.
+        var copy = empty(windows.shape[1..], device: slope.device);
+        var (columns, slopes) = (copy.flatten(3).flatten(0, 2).t(), slope.flatten(2));
+        var weight = empty([slope.shape[0], slope.shape[1], columns.shape[1]], device: slope.device);
+        for (var image = 0; image < slope.shape[0]; image++)
+        {
+            copy.copy_(windows[image]);
+            weight[image].addmm_(slopes[image], columns, beta: 0);
+        }
+        return (weight, slope.sum([2L, 3L]));
     }
 
     // Whether an image has the same gradient in the first and in each other place, with other neighbours.
