@@ -23,6 +23,8 @@ internal static partial class QueryFiles
 {
     private const string FileText = @"'(?<file>(''|[^'\n])*\.\w+)'";
 
+    private static readonly EnumerationOptions Visible = new() { IgnoreInaccessible = false };
+
     // Skips comments and quoted names: an apostrophe in them does not begin a text. A list of files is one match.
     [GeneratedRegex($"""(?<comment>--.*|/\*[\s\S]*?\*/)|"[^"]*"|{FileText}|\[\s*{FileText}(\s*,\s*{FileText})*\s*\]|'(''|[^'])*'""")]
     private static partial Regex Texts();
@@ -126,19 +128,26 @@ internal static partial class QueryFiles
             var path = Path.GetFullPath(Path.Combine(folder, name));
             if (File.Exists(path))
                 return [path];
-            if (name.AsSpan().IndexOfAny('*', '?') < 0 || Path.GetDirectoryName(path) is not { } parent)
-                continue;
-            var isDeep = name.Contains("**", StringComparison.Ordinal);
-            var top = isDeep ? path[..path.IndexOf("**", StringComparison.Ordinal)] : parent;
-            if (!Directory.Exists(top))
-                continue;
-            var found = Directory.GetFiles(
-                top, Path.GetFileName(path), isDeep ? SearchOption.AllDirectories : SearchOption.TopDirectoryOnly);
-            if (found.Length > 0)
+            var root = Path.GetPathRoot(path)!;
+            var found = Matching(root, path[root.Length..].Split(Path.DirectorySeparatorChar)).Distinct().ToList();
+            if (found.Count > 0)
                 return [.. found.Order(StringComparer.Ordinal)];
         }
         return [];
     }
+
+    // * and ? may stand in each part of a path. ** stands for any number of folders. Patterns skip hidden files, such as
+    // the companion files that macOS writes.
+    private static IEnumerable<string> Matching(string folder, string[] parts) => parts switch
+    {
+        _ when !Directory.Exists(folder) => [],
+        [var file] => Directory.EnumerateFiles(folder, file, Visible),
+        ["**", .. var rest] => Directory.EnumerateDirectories(folder, "*", Visible)
+            .SelectMany(inner => Matching(inner, parts)).Concat(Matching(folder, rest)),
+        _ when parts[0].AsSpan().ContainsAny('*', '?') =>
+            Directory.EnumerateDirectories(folder, parts[0], Visible).SelectMany(inner => Matching(inner, parts[1..])),
+        _ => Matching(Path.Combine(folder, parts[0]), parts[1..]),
+    };
 
     private static Fault Missing(PatientSource source, string name)
     {

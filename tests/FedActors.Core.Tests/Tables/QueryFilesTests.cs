@@ -24,6 +24,19 @@ public sealed class QueryFilesTests
     [TearDown]
     public void RemoveFiles() => _files.Dispose();
 
+    [TestCase("sites/*/2024/a.csv", 2)]
+    [TestCase("sites/b?rlin/*/*.csv", 2)]
+    [TestCase("sites/**/*.csv", 3)]
+    [TestCase("**/2023/*.csv", 1)]
+    public void A_pattern_may_stand_in_the_names_of_folders_too(string pattern, int rows)
+    {
+        foreach (var folder in (string[])["berlin/2023", "berlin/2024", "paris/2024"])
+            _files.Write($"sites/{folder}/a.csv", "name,age\nAnn,51\n");
+        _files.Write("sites/berlin/2023/._a.csv", "\0Mac OS X");
+
+        Assert.That(_files.Read($"FROM '{pattern}'").Rows, Is.EqualTo(rows));
+    }
+
     private static IEnumerable<TestCaseData> Forms()
     {
         const string Rows = "name,age\nMüller,51.5\nÅke,62\n";
