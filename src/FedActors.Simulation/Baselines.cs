@@ -66,6 +66,7 @@ public sealed record Baselines(
                 new AloneModel(one.Hospital, one.Train.Units, alone[h].Parameters, alone[h].Metrics)
                 {
                     Failed = alone[h].Failed,
+                    Answers = alone[h].Answers,
                 })],
             without.Length > 0
                 ? null
@@ -119,6 +120,9 @@ public sealed record Baselines(
 public sealed record AloneModel(
     HospitalId Hospital, int TrainedOn, ImmutableArray<double> Parameters, ComparedMetrics? Metrics)
 {
+    /// <summary>The predictions for <see cref="FederatedData.Test"/>; empty if there is no model.</summary>
+    public ReadOnlyMemory<double> Answers { get; init; }
+
     /// <summary>Why there is no model; empty if there is one.</summary>
     public string Failed { get; init; } = "";
 }

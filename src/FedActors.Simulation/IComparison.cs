@@ -85,7 +85,11 @@ internal sealed class ProgramComparison(
         foreach (var one in job.Data.Hospitals)
         {
             var (parameters, own, failed) = await TrainAsync($"{one.Hospital}", one.TrainRecords!, cancel);
-            alone.Add(new AloneModel(one.Hospital, one.Train.Units, parameters, MetricsOf(own)) { Failed = failed });
+            alone.Add(new AloneModel(one.Hospital, one.Train.Units, parameters, MetricsOf(own))
+            {
+                Failed = failed,
+                Answers = own,
+            });
             answers.Add(own);
         }
         var all = Records.All(job.Data.Hospitals.Select(one => one.TrainRecords!));

@@ -254,7 +254,7 @@ public static class SimulationRun
         var (plan, data) = (job.Plan, job.Data);
         var federated = answers is null
             ? new FederatedMetrics(ComparedMetrics.Of(null, data.Test.Rows, Untested))
-            : MetricsOf(data, answers, threshold);
+            : MetricsOf(data, answers, baselines, threshold);
         var difference = baselines.Pooled is null
             ? double.NaN
             : model.Parameters.Zip(baselines.PooledParameters, (a, b) => Math.Abs(a - b)).Max();
@@ -302,14 +302,19 @@ public static class SimulationRun
         };
     }
 
-    private static FederatedMetrics MetricsOf(FederatedData data, Predictions answers, double threshold)
+    private static FederatedMetrics MetricsOf(
+        FederatedData data, Predictions answers, Baselines baselines, double threshold)
     {
         // The hospitals' tests come first among all tests, in the order of the hospitals.
         var (byHospital, tested) = (ImmutableArray.CreateBuilder<HospitalMetrics>(), 0);
-        foreach (var one in data.Hospitals.Where(one => one.Test.Rows > 0))
+        foreach (var (one, alone) in data.Hospitals.Zip(baselines.Alone).Where(pair => pair.First.Test.Rows > 0))
         {
-            var own = answers.Answers.Slice(tested * answers.Outputs, one.Test.Rows * answers.Outputs);
-            byHospital.Add(new HospitalMetrics($"{one.Hospital}", ComparedMetrics.Of(one.Test, own, threshold)));
+            var own = (tested * answers.Outputs)..((tested + one.Test.Rows) * answers.Outputs);
+            var federated = ComparedMetrics.Of(one.Test, answers.Answers[own], threshold);
+            byHospital.Add(new HospitalMetrics($"{one.Hospital}", federated)
+            {
+                OwnModel = alone.Answers.IsEmpty ? null : ComparedMetrics.Of(one.Test, alone.Answers[own], threshold),
+            });
             tested += one.Test.Rows;
         }
         return new FederatedMetrics(ComparedMetrics.Of(data.Test, answers.Answers, threshold))

@@ -127,6 +127,10 @@ public record HospitalMetrics : ComparedMetrics
 
     [JsonPropertyOrder(-2)]
     public string Hospital { get; init; } = "";
+
+    /// <summary>Beside the federated model: the hospital's own model on the same patients. Else null.</summary>
+    [JsonPropertyOrder(1), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ComparedMetrics? OwnModel { get; init; }
 }
 
 /// <summary>The metrics of the federated model.</summary>

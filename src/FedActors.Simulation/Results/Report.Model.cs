@@ -122,16 +122,21 @@ internal sealed partial class Report
         var plot = PlotOf([summary.Federated, .. shown]);
         var columns = ComparisonColumns.MetricsOf(_outcome)
             .Where(metric => metric != _main && metric != Metric.LogLoss).ToList();
+        var hasOwn = shown.Exists(one => one.OwnModel is not null);
+        var ownHead = hasOwn ? new Html("""<th scope="col">Own model</th>""") : Html.Empty;
+        var ownMeaning = hasOwn
+            ? $" “Own model” is the {MetricInfo.Of(_main).Name} of the hospital's own model on the same {_words.Case}."
+            : "";
         return Html.Of($"""
             <p>The federated model, tested at each hospital on its own held-out {_words.Case}. The line marks the result of all
-            together.</p>
+            together.{ownMeaning}</p>
             <div class="wide"><table>
             <thead><tr><th scope="col">Hospital</th><th scope="col">Tested on</th><th scope="col">{MetricInfo.Of(_main).Name}</th>{plot.Head()}{Html.Join(
-                columns.Select(metric => Html.Of($"""<th scope="col">{MetricInfo.Of(metric).Name}</th>""")))}</tr></thead>
+                columns.Select(metric => Html.Of($"""<th scope="col">{MetricInfo.Of(metric).Name}</th>""")))}{ownHead}</tr></thead>
             <tbody>
             {Html.Join(shown.Select(one => Html.Of($"""
                 <tr><th scope="row">{one.Hospital}</th><td>{one.N:#,0}</td>{MainCell(one)}{plot.Cell(one.Of(_main), one.MainInterval, "federated")}{Html.Join(
-                    columns.Select(metric => Html.Of($"<td>{Text(metric, one)}</td>")))}</tr>
+                    columns.Select(metric => Html.Of($"<td>{Text(metric, one)}</td>")))}{OwnCell(one.OwnModel)}</tr>
 
                 """)))}
             </tbody></table></div>
@@ -139,6 +144,9 @@ internal sealed partial class Report
                 ? Html.Of($"""<p class="small">These are the {shown.Count} hospitals with the most held-out {_words.Case}. The file summary.json has all {hospitals.Count:#,0}.</p>""")
                 : Html.Empty)}
             """);
+
+        Html OwnCell(ComparedMetrics? own) =>
+            own is not null ? MainCell(own) : hasOwn ? new Html("<td>–</td>") : Html.Empty;
     }
 
     private Html Inputs()
