@@ -39,6 +39,12 @@ internal static class EncodeCommand
             HelpName = "FILE.parquet",
             Required = true,
         };
+        var labels = new Option<string?>("--labels")
+        {
+            Description = "The list of labels, with a column file. The command names images without a label, and "
+                + "labels without an image.",
+            HelpName = "FILE.csv",
+        };
         var model = new Option<string?>("--model")
         {
             Description = "The encoder. Default: a ResNet-18 that was trained with photographs.",
@@ -75,11 +81,12 @@ internal static class EncodeCommand
             "encode",
             "Turns each image into a row of numbers. An interrupted command continues where it stopped.",
             "fedactors-images encode scans --out scans.parquet")
-        { images, output, model, policy, window, size, mean, deviation };
+        { images, output, labels, model, policy, window, size, mean, deviation };
         command.SetAction((parsed, stop) =>
         {
             var started = terminal.Clock.GetTimestamp();
             var path = parsed.GetValue(output)!;
+            var labelled = parsed.GetValue(labels) is { } list ? LabelCheck.FilesIn(list) : null;
             using var files = new ImageFiles(parsed.GetValue(images)!, except: path);
             using var encoder = new Encoder(
                 parsed.GetValue(model), sha256 => Check(parsed.GetValue(policy), sha256),
@@ -94,6 +101,7 @@ internal static class EncodeCommand
                     $"None of the {files.Names.Length:#,0} files is an image that can be read.", parsed.GetValue(images)!,
                     "Give a folder or zip with JPEG, PNG, TIFF or DICOM files."));
             }
+            var check = labelled is null ? null : LabelCheck.Of(LabelCheck.FilesIn(path), labelled);
             if (isJson)
                 terminal.OutputText.WriteLine(JsonSerializer.Serialize(
                     new
@@ -105,6 +113,7 @@ internal static class EncodeCommand
                         result.Kept,
                         result.BurntIn,
                         result.Skipped,
+                        Labels = check,
                         DurationSeconds = terminal.Clock.GetElapsedTime(started).TotalSeconds,
                     },
                     ResultJson.Indented));
@@ -114,6 +123,8 @@ internal static class EncodeCommand
                     $"{path} has {result.Rows:#,0} images with {encoder.Numbers:#,0} numbers each.");
                 terminal.OutputText.WriteLine($"Encoder: {encoder.Name}, SHA-256 {encoder.Sha256}");
                 Tell(terminal.OutputText, result);
+                if (check is not null)
+                    Tell(terminal.OutputText, check);
             }
             return Task.FromResult((int)ExitCode.Done);
         });
@@ -127,14 +138,25 @@ internal static class EncodeCommand
         if (result.BurntIn > 0)
             writer.WriteLine(
                 $"Files that say that text is part of their pixels: {result.BurntIn:#,0}. The text can name the patient.");
+        else if (result.Rows > 0)
+            writer.WriteLine("Text that is burnt into an image can identify a patient. This command does not find it.");
         if (result.Skipped.Length > 0)
             writer.WriteLine($"Files skipped: {result.Skipped.Length:#,0}");
         foreach (var group in result.Skipped.GroupBy(file => file.Reason).OrderByDescending(group => group.Count()))
-        {
-            var names = string.Join(", ", group.Take(FilesNamed).Select(file => file.File));
-            writer.WriteLine($"  {group.Count():#,0} x {group.Key}: {names}{(group.Count() > FilesNamed ? ", ..." : "")}");
-        }
+            writer.WriteLine($"  {group.Count():#,0} x {group.Key}: {FirstOf([.. group.Select(file => file.File)])}");
     }
+
+    private static void Tell(TextWriter writer, LabelCheck check)
+    {
+        writer.WriteLine($"Images without a label: {Counted(check.ImagesWithoutLabel)}");
+        writer.WriteLine($"Labels without an image: {Counted(check.LabelsWithoutImage)}");
+
+        static string Counted(IReadOnlyList<string> files) =>
+            files.Count == 0 ? "none" : $"{files.Count:#,0} ({FirstOf(files)})";
+    }
+
+    private static string FirstOf(IReadOnlyList<string> files) =>
+        string.Join(", ", files.Take(FilesNamed)) + (files.Count > FilesNamed ? ", ..." : "");
 
     private static Action<int> Progress(Terminal terminal, int files)
     {

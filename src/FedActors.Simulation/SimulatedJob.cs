@@ -195,6 +195,9 @@ public sealed record SimulatedJob(
             plan = plan with { Model = plan.Model with { Program = $"{ProgramFiles.DigestOf(program)}" } };
         var earlier = isStatistics ? null : EarlierOf(plan, options);
         var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
+        var notes = new List<string>();
+        if (isNetwork)
+            table = ImageCheck.Of(table, source, program!, notes);
         var key = KeyedHoldout.PublicKey(plan.Seed);
         var holdout = options.Fold is var (parts, part) ? new KeyedHoldout(key, parts, part) : new KeyedHoldout(key);
         var ignoresHeldOut = options.Fold is not null && table.Find(PatientRoles.HeldOut) is not null;
@@ -209,7 +212,9 @@ public sealed record SimulatedJob(
         // In a cross-validation, each patient tests once. Patients without a hospital would test every time.
         if (options.Fold is not null)
             cohort = cohort with { OfNoHospital = new Records(cohort.Table, [], []) };
-        var notes = cohort.Notes.ToList();
+        notes.AddRange(cohort.Notes);
+        if (isNetwork)
+            notes.AddRange(new PatientFolder(cohort.OfNoHospital, cohort.OfNoHospital, source).Unlisted());
         if (ignoresHeldOut)
             notes.Add("In a cross-validation, each patient tests once. So the column held_out decides nothing.");
         else if (options.IsRepeated && table.Find(PatientRoles.HeldOut) is not null)

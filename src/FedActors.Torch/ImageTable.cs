@@ -63,7 +63,7 @@ internal sealed class ImageTable : IDisposable
         float[] mean = plan.Colours ? Mean : [Mean.Average()], deviation = plan.Colours ? Deviation : [Deviation.Average()];
         _mean = (255 * tensor(mean, device: device)).view(1, -1, 1, 1).DetachFromDisposeScope();
         _deviation = (255 * tensor(deviation, device: device)).view(1, -1, 1, 1).DetachFromDisposeScope();
-        HeldOut = [.. heldOut];
+        HeldOut = [.. heldOut.Where(row => _isThere[row])];
         Trained = [.. Enumerable.Range(0, files.Count).Except(heldOut).Where(row => _isThere[row])];
         Files = [.. files];
         Labels = [.. labels];
@@ -76,7 +76,7 @@ internal sealed class ImageTable : IDisposable
     /// <summary>The rows to train on. Those without a readable image are left out.</summary>
     public int[] Trained { get; }
 
-    /// <summary>The rows to test with. A file that cannot be read counts as a black image.</summary>
+    /// <summary>The rows to test with. Those without a readable image are left out.</summary>
     public int[] HeldOut { get; }
 
     /// <summary>Whether a row has a readable image.</summary>
@@ -103,6 +103,10 @@ internal sealed class ImageTable : IDisposable
         foreach (var one in (Tensor[])[_pixels, _labels, _mean, _deviation])
             one.Dispose();
     }
+
+    /// <summary>Why a file cannot be used; empty if it is a readable image.</summary>
+    public static string FaultOf(string path) =>
+        Read("", path, new NetworkPlan(ImageSize: 16), out var fault) is null ? fault : "";
 
     // Null if there is no image.
     private static byte[]? Read(string folder, string name, NetworkPlan plan, out string fault)

@@ -19,6 +19,7 @@ internal static class WeightsCommand
         {
             json,
             Create(terminal, json),
+            CheckCommand.Create(terminal),
         };
         return new CommandShell(terminal, root, "fedactors-torch", "");
     }

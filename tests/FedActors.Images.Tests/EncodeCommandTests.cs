@@ -57,6 +57,20 @@ public sealed class EncodeCommandTests
     }
 
     [Test]
+    public void Images_without_a_label_and_labels_without_an_image_are_counted_and_named()
+    {
+        Save("both.png", 51);
+        Save("unlisted.png", 52);
+        Save("damaged.png", []);
+        var labels = Path.Combine(_folder, "labels.csv");
+        File.WriteAllText(labels, "file,sick\nboth.png,1\ngone.png,0\ndamaged.png,0\n");
+        var (exit, output, error) = Encode("--labels", labels);
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(output, Does.Contain("Images without a label: 1 (unlisted.png)\n")
+            .And.Contain("Labels without an image: 2 (damaged.png, gone.png)\n"));
+    }
+
+    [Test]
     public void A_folder_without_images_is_an_error()
     {
         Save("notes.txt", "A text."u8.ToArray());

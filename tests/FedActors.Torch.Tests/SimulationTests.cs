@@ -62,7 +62,30 @@ public sealed class SimulationTests
         Assert.That(answers, Has.Length.EqualTo(run.Summary.Federated.N + 2));
         Assert.That(answers[..^2], Is.All.InRange(0, 1));
         Assert.That(answers[^2..], Is.All.NaN);
-        Assert.That(notes.Single(), Does.StartWith("2 rows have no prediction").And.Contain("damaged.pgm"));
+        Assert.That(notes, Has.Count.EqualTo(2).And.Some.Contain("missing.pgm").And.Some.Contain("damaged.pgm"));
+    }
+
+    [Test]
+    public void Images_that_cannot_be_read_neither_train_nor_test_and_are_counted()
+    {
+        using var folder = new TestFolder();
+        folder.Write("damaged.pgm", "P5");
+        folder.Write("unlisted.pgm", "P5");
+        folder.Write("more.csv", "file,hospital,pneumonia,held_out\ndamaged.pgm,berlin,1,1\nmissing.pgm,berlin,1,0\n");
+        folder.Write("job.conf", """
+            job {
+              name = network, model { kind = cnn }, target = pneumonia
+              data { query = "SELECT file, hospital, pneumonia, held_out FROM 'patients.csv' UNION FROM 'more.csv'" }
+            }
+            """);
+
+        var job = SimulatedJob.Load(new SimulationOptions(
+            folder.PathOf("job.conf"), Path.Combine(TestFolder.Samples, "own-trainer"), null, [], Fresh: true), default);
+
+        Assert.That((job.Plan.Patients, job.Data.Test.Rows), Is.EqualTo((400, 200)));
+        Assert.That(job.LeftOut, Is.EqualTo("2 patients are left out: no readable image."));
+        Assert.That(job.Notes, Has.Some.Contain("damaged.pgm").And.Some.Contain("missing.pgm")
+            .And.Some.StartsWith("Files without a label: 1, for example 'unlisted.pgm'."));
     }
 
     private sealed class Silence : IRunObserver

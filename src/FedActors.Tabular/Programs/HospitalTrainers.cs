@@ -33,6 +33,7 @@ public sealed class HospitalTrainers(
                     + $"{ProgramFiles.DigestOf(program)}. "
                     + $"Its output goes to {Path.Combine(programs.Folder, program.Name, ProgramProcess.LogFile)}."),
                 .. all.Values.SelectMany(one => one.WhatIsNotEnforced()),
+                .. patients.Unlisted(),
             ],
             [.. programs.All.Select(ProgramFiles.StartOf).OfType<Digest>()]);
     }

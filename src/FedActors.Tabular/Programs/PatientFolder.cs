@@ -79,6 +79,21 @@ public sealed class PatientFolder
             + $"{(_missing.Length == 1 ? "does" : "do")} not "
             + $"exist{(MayQuote ? $", for example '{_missing[0]}'" : "")}.";
 
+    /// <summary>A sentence about images without a label; none if there are no such images. These are files that no row
+    /// names, with the same folder and ending as a file that a row names.</summary>
+    public IEnumerable<string> Unlisted()
+    {
+        var listed = (_train.Table.Find(FileColumn)?.Words ?? []).Select(name => Find(_source, name)).OfType<string>()
+            .ToHashSet();
+        var endings = listed.Select(Path.GetExtension).ToHashSet();
+        var others = listed.Select(Path.GetDirectoryName).Distinct()
+            .SelectMany(folder => Directory.EnumerateFiles(folder!, "*", new EnumerationOptions()))
+            .Where(file => endings.Contains(Path.GetExtension(file)) && !listed.Contains(file)).ToList();
+        if (others.Count > 0)
+            yield return $"Files without a label: {others.Count:#,0}"
+                + $"{(MayQuote ? $", for example '{Path.GetFileName(others.Min())}'" : "")}. They are not used.";
+    }
+
     /// <summary>The patients that have the target of a job.</summary>
     /// <exception cref="FaultException">FA-4010: the query does not return the target.</exception>
     public PatientFolder Of(Preparation preparation) =>
@@ -177,7 +192,9 @@ public sealed class PatientFolder
         ? $"\"{value.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
         : value;
 
-    private static string? Find(PatientSource source, string name)
+    /// <summary>The full path of a name in the column 'file'; null if the file does not exist.</summary>
+    /// <exception cref="FaultException">FA-2005: the name leaves the folder.</exception>
+    public static string? Find(PatientSource source, string name)
     {
         var file = source.MayQuote ? $"The file '{name}'" : "A file";
         if (Path.IsPathRooted(name) || name.Split('/', '\\').Contains(".."))

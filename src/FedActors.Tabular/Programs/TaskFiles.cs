@@ -114,8 +114,9 @@ internal sealed record TaskFiles(string Root, string Id)
         {
             using var file = Open(Tested);
             var layout = Safetensors.Open(file).Layout;
-            // Before there is memory for them.
-            if (layout.Length != 2 * patients.HeldOutRows)
+            // Check before allocating. A declared network leaves out the images that it cannot read.
+            if (layout.Length > 2 * patients.HeldOutRows
+                || layout.Length < 2 * patients.HeldOutRows && model.IsUnknownProgram)
                 throw new FormatException(
                     $"There are {layout.Length / 2:#,0} predictions, "
                     + $"but {patients.HeldOutRows:#,0} rows have held_out = 1.");

@@ -121,10 +121,13 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         if (Enumerable.Range(0, patients).Count(patient => tests[patient] && trains[patient]) is > 0 and var both)
             notes.Add($"{both:#,0} patients have records for training and records for testing. "
                 + "All of their records only test, so that no patient is on both sides.");
-        if (only is null && roles.PatientColumn is not null
-            && AtSeveralHospitals(patientOf, patients, HospitalAt) > patients / 2)
+        var shared = only is null ? AtSeveralHospitals(patientOf, patients, HospitalAt) : 0;
+        if (shared > patients / 2)
             notes.Add("Most patients have records at several hospitals. If each hospital counts its own patients, "
                 + "different people share an id. Then write in the query: hospital || '-' || patient AS patient.");
+        else if (shared > 0)
+            notes.Add($"Patients with records at several hospitals: {shared:#,0}. Each counts once, and either trains "
+                + "or tests everywhere.");
         // A larger table would wait for this.
         if (roles.PatientColumn is { Words.Length: <= MostSpellings } spelled
             && spelled.Words.Length - spelled.Words.Select(id => id.TrimStart('0'))

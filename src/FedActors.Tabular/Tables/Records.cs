@@ -94,6 +94,8 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
 
         string WhyNot(int row)
         {
+            if (Table.RowsWithoutImage?.Contains(row) == true)
+                return "no readable image";
             foreach (var column in target)
             {
                 if (column.IsMissing(row))

@@ -13,6 +13,9 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     /// nobody said whose the rows are.</summary>
     public Lazy<ulong[]>? Lots { get; init; }
 
+    /// <summary>Rows whose image cannot be read. Null if nobody has checked.</summary>
+    public IReadOnlySet<int>? RowsWithoutImage { get; init; }
+
     /// <summary>The column with this name, in upper or lower case; null if there is none.</summary>
     public Column? Find(string name) =>
         Columns.FirstOrDefault(column => string.Equals(column.Name, name, StringComparison.OrdinalIgnoreCase));

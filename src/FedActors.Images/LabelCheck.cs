@@ -1,0 +1,38 @@
+using System.Collections.Immutable;
+using DuckDB.NET.Data;
+using FedActors.Core.Faults;
+using FedActors.Tabular.Tables;
+
+namespace FedActors.Images;
+
+/// <summary>The names that a join of images and labels would leave out, in alphabetical order.</summary>
+internal sealed record LabelCheck(ImmutableArray<string> ImagesWithoutLabel, ImmutableArray<string> LabelsWithoutImage)
+{
+    public static LabelCheck Of(ImmutableSortedSet<string> images, ImmutableSortedSet<string> labelled) =>
+        new([.. images.Except(labelled)], [.. labelled.Except(images)]);
+
+    /// <summary>The column <c>file</c> of a table in CSV, Parquet or JSON.</summary>
+    /// <exception cref="FaultException">The table cannot be read, or has no such column.</exception>
+    public static ImmutableSortedSet<string> FilesIn(string table)
+    {
+        try
+        {
+            using var database = new DuckDBConnection("DataSource=:memory:");
+            database.Open();
+            using var query = database.CreateCommand();
+            query.CommandText = $"SELECT coalesce(file::VARCHAR, '') FROM {Sql.Text(Path.GetFullPath(table))}";
+            using var rows = query.ExecuteReader();
+            var files = ImmutableSortedSet.CreateBuilder<string>(StringComparer.Ordinal);
+            while (rows.Read())
+                files.Add(rows.GetString(0));
+            return files.ToImmutable();
+        }
+        catch (DuckDBException e)
+        {
+            // The other lines of the message can quote patients.
+            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                $"The names of the images cannot be read: {e.Message.Split('\n')[0]}", table,
+                "Give a table in UTF-8 with a column 'file', or leave out --labels."));
+        }
+    }
+}

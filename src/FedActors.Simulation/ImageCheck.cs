@@ -1,0 +1,69 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Text.Json;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Tabular.Programs;
+using FedActors.Tabular.Tables;
+
+namespace FedActors.Simulation;
+
+/// <summary>Finds the rows whose image a network cannot read. They neither train nor test.</summary>
+internal static class ImageCheck
+{
+    /// <param name="table">Its column <c>file</c> names the images.</param>
+    /// <param name="source">Its folders contain the images.</param>
+    /// <param name="program"><c>fedactors-torch</c>, which reads each image once.</param>
+    /// <param name="notes">Receives one sentence for each kind of fault.</param>
+    /// <returns>The table with <see cref="Table.RowsWithoutImage"/>.</returns>
+    /// <exception cref="FaultException">The column is missing, no image can be read, or the program failed.</exception>
+    public static Table Of(Table table, PatientSource source, TrainerProgram program, ICollection<string> notes)
+    {
+        if (table.Find("file") is not { IsText: true } names)
+            throw new FaultException(new Fault(
+                FaultNumber.UnknownColumn, "The table has no column 'file' with the names of images.",
+                source.Where, "Rename the column in a query: SELECT *, image AS file FROM 'FILE'."));
+        var paths = names.Words.Select(name => PatientFolder.Find(source, name)).ToArray();
+        string[] existing = [.. paths.OfType<string>().Distinct()];
+        var faultOf = existing.Zip(FaultsOf(existing, program, source.Where)).ToDictionary();
+        var faults = Array.ConvertAll(paths, path => path is null ? "does not exist" : faultOf[path]);
+        var unreadable = Enumerable.Range(0, table.Rows).Where(row => FaultAt(row).Length > 0).ToArray();
+        var sentences = unreadable.GroupBy(FaultAt).Select(rows =>
+            $"Rows left out because of their file ({rows.Key}): {rows.Count():#,0}"
+                + (names.Text(rows.First()) is { } name ? $", for example '{name}'." : ".")).ToList();
+        if (unreadable.Length == table.Rows)
+            throw new FaultException(new Fault(FaultNumber.DataFileMissing,
+                $"No image can be read. {string.Join(' ', sentences)}", source.Where,
+                $"Names in the column 'file' start at {string.Join(" or ", source.Folders)}. To add a folder, write: "
+                    + "SELECT * REPLACE ('scans/' || file AS file). Unpack zips first."));
+        sentences.ForEach(notes.Add);
+        return table with { RowsWithoutImage = unreadable.ToHashSet() };
+
+        string FaultAt(int row) => names.IsMissing(row) ? "no name" : faults[names.Code(row)];
+    }
+
+    private static string[] FaultsOf(string[] paths, TrainerProgram program, string where)
+    {
+        // The user starts this program on another machine, so the one on this machine reads the images.
+        if (program.Command.IsEmpty)
+            program = NetworkProgram.Find(where);
+        try
+        {
+            using var check = Process.Start(new ProcessStartInfo(program.Command[0], [.. program.Command[1..], "check"])
+            {
+                WorkingDirectory = program.Folder,
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+            })!;
+            check.StandardInput.Write(JsonSerializer.Serialize(paths));
+            check.StandardInput.Close();
+            return JsonSerializer.Deserialize<string[]>(check.StandardOutput.BaseStream)!;
+        }
+        catch (Exception e) when (e is Win32Exception or IOException or JsonException)
+        {
+            throw new FaultException(new Fault(FaultNumber.TrainerMissing,
+                "The program fedactors-torch did not check the images.", where,
+                "Build it again: dotnet build -c Release src/FedActors.Torch."));
+        }
+    }
+}

@@ -1,0 +1,24 @@
+using System.CommandLine;
+using System.Text.Json;
+using FedActors.Cli;
+
+namespace FedActors.Torch;
+
+/// <summary><c>check</c>: which files are not readable images. A simulation asks before round 1.</summary>
+internal static class CheckCommand
+{
+    public static Command Create(Terminal terminal)
+    {
+        var command = new CommandWithExample(
+            "check",
+            "Reads a JSON list of files from standard input. Prints a list with the fault of each file, or \"\".",
+            """echo '["scan.dcm"]' | fedactors-torch check""");
+        command.SetAction(_ =>
+        {
+            var files = JsonSerializer.Deserialize<string[]>(Console.OpenStandardInput())!;
+            var faults = files.AsParallel().AsOrdered().Select(ImageTable.FaultOf).ToArray();
+            terminal.OutputText.WriteLine(JsonSerializer.Serialize(faults));
+        });
+        return command;
+    }
+}
