@@ -307,8 +307,10 @@ public static class SimulationRun
     {
         // The hospitals' tests come first among all tests, in the order of the hospitals.
         var (byHospital, tested) = (ImmutableArray.CreateBuilder<HospitalMetrics>(), 0);
-        foreach (var (one, alone) in data.Hospitals.Zip(baselines.Alone).Where(pair => pair.First.Test.Rows > 0))
+        foreach (var (one, alone) in data.Hospitals.Zip(baselines.Alone))
         {
+            if (one.Test.Rows == 0)
+                continue;
             var own = (tested * answers.Outputs)..((tested + one.Test.Rows) * answers.Outputs);
             var federated = ComparedMetrics.Of(one.Test, answers.Answers[own], threshold);
             byHospital.Add(new HospitalMetrics($"{one.Hospital}", federated)

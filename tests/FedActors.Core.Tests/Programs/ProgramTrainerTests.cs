@@ -160,7 +160,7 @@ public sealed class ProgramTrainerTests
             Assert.That(ProcessesWith("waits once").Select(one => FilesOf(one.Id)), Has.Some.Contains("fedactors-gpu0.lock"),
                 "the card stays taken without the node");
         await crash.CancelAsync();
-        Assert.ThrowsAsync<OperationCanceledException>(() => lost);
+        Assert.CatchAsync<OperationCanceledException>(() => lost);
         crashing.Crash();
         await using var next = Open();
         await PrepareAsync(next);
@@ -238,7 +238,7 @@ public sealed class ProgramTrainerTests
         if (why == "the node stops")
             await trainer.DisposeAsync();
         await late.CancelAsync();
-        Assert.ThrowsAsync<OperationCanceledException>(() => group);
+        Assert.CatchAsync<OperationCanceledException>(() => group);
         Assert.That(ProcessesWith(unlikely), Is.Empty);
     }
 
