@@ -41,6 +41,9 @@ internal static class ConnectionBench
         models.Add(model);
         files.Offer(new HospitalId("h0000"), model.Hash);
         var update = new byte[bytes];
+        Array.Fill(update, (byte)1);
+        var hashing = await Measure(() => Task.FromResult(Digest.Of(update)));
+        Console.WriteLine($"SHA-256 alone: {hashing:F0} MB/s");
         await CompareAsync("model to the hospital", async _ =>
         {
             var spool = new ModelSpool(Path.Combine(federation.Folder, "models"));
@@ -74,6 +77,7 @@ internal static class ConnectionBench
                     Console.WriteLine(FormattableString.Invariant(
                         $"{what}: {rate:F0} MB/s, {rate / bare:F2} of a bare TLS copy ({bare:F0} MB/s)"));
             }
+            Console.WriteLine($"{what}: both ends together grow by {await GrowthAsync(() => work(4)) / 1e6:F0} MB");
         }
 
         async Task<double> Measure(Func<Task> work)
@@ -83,6 +87,18 @@ internal static class ConnectionBench
             await work();
             return bytes / 1e6 / watch.Elapsed.TotalSeconds;
         }
+    }
+
+    // The largest growth of the resident memory during the work, in bytes.
+    private static async Task<long> GrowthAsync(Func<Task> work)
+    {
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        var (before, most) = (Environment.WorkingSet, 0L);
+        var working = Task.Run(work);
+        while (await Task.WhenAny(working, Task.Delay(5)) != working)
+            most = Math.Max(most, Environment.WorkingSet);
+        await working;
+        return Math.Max(most, Environment.WorkingSet) - before;
     }
 
     /// <summary>Rounds of a small model with many hospitals, each with its own connection and agent. All hospitals run in a

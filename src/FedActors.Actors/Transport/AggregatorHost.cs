@@ -32,13 +32,13 @@ public sealed class AggregatorHost : ReceiveActor
     {
         Span<byte> nonce = stackalloc byte[Digest.Size];
         SecureRandomSource.Instance.Fill(nonce);
-        var reception = new SessionAcceptor(identity.Key, new Digest(nonce), epoch: 0);
+        var acceptor = new SessionAcceptor(identity.Key, new Digest(nonce), epoch: 0);
         Receive<SessionProtocol.Hello>(
-            hello => hello.Hospital == LineName, hello => Sender.Tell(reception.Answer(hello)));
+            hello => hello.Hospital == LineName, hello => Sender.Tell(acceptor.Answer(hello)));
         Receive<SessionProtocol.Envelope>(piece =>
         {
             if (piece.Hospital == LineName
-                && reception.Begin(piece, identity.Key.Public, MessageBytes) is { } end)
+                && acceptor.Begin(piece, identity.Key.Public, MessageBytes) is { } end)
                 Context.ActorOf(Akka.Actor.Props.Create<Seat>(identity, end, Sender));
         });
     }
@@ -67,7 +67,7 @@ public sealed class AggregatorHost : ReceiveActor
         public Seat(HubIdentity identity, SessionEndpoint end, IActorRef leader)
         {
             (_identity, _line) = (identity, new PacedSession(end, leader, Self));
-            Receive<SessionProtocol.Pulse>(pulse =>
+            Receive<SessionProtocol.Pulse>(_ => Sender.Path.Address.Equals(leader.Path.Address), pulse =>
             {
                 _silent = 0;
                 _line.Heard(pulse);

@@ -1,9 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using FedActors.Actors.Site;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
@@ -17,7 +15,7 @@ namespace FedActors.Actors.Transport;
 /// </summary>
 public sealed class HospitalFiles
 {
-    private readonly ConcurrentDictionary<HospitalId, Tuple<Digest, Digest>> _offered = new();
+    private readonly ConcurrentDictionary<HospitalId, (Digest Newest, Digest Before)> _offered = new();
     private readonly ConcurrentDictionary<HospitalId, RequestedFile> _requested = new();
     private volatile ModelCache? _models;
     private volatile OpenSum? _sum;
@@ -37,13 +35,9 @@ public sealed class HospitalFiles
             Forget(hospital);
     }
 
-    /// <summary>Only for the gateway, because two threads must not call this at once.</summary>
-    public void Offer(HospitalId hospital, Digest model)
-    {
-        var newest = _offered.TryGetValue(hospital, out var known) ? known.Item1 : model;
-        if (newest != model || known is null)
-            _offered[hospital] = Tuple.Create(model, newest);
-    }
+    /// <summary>Lets a hospital read this model, and the one that it was offered before.</summary>
+    public void Offer(HospitalId hospital, Digest model) =>
+        _offered.AddOrUpdate(hospital, (model, model), (_, last) => last.Newest == model ? last : (model, last.Newest));
 
     /// <summary>
     /// Offers an open sum to a hospital. It replaces the sum of any other round. Only for the gateway.
@@ -59,16 +53,13 @@ public sealed class HospitalFiles
         return sum with { Residues = [], Fetched = known.Hash };
     }
 
-    /// <summary>Finds a file that this hospital can read.</summary>
-    public bool TryGet(HospitalId hospital, Digest name, [NotNullWhen(true)] out IOutgoing? file)
+    /// <summary>The bytes of a file; null if this hospital may not read it.</summary>
+    public ImmutableArray<byte>? Find(HospitalId hospital, Digest name)
     {
-        file = null;
         if (_sum is { } sum && sum.Hash == name && sum.Hospitals.Contains(hospital))
-            file = sum;
-        else if (_offered.TryGetValue(hospital, out var offered) && (offered.Item1 == name || offered.Item2 == name)
-            && _models is { } models && models.TryGet(name, out var model))
-            file = model;
-        return file is not null;
+            return sum.Residues;
+        var isOffered = _offered.TryGetValue(hospital, out var last) && (last.Newest == name || last.Before == name);
+        return isOffered && _models is { } models && models.TryGet(name, out var model) ? model.ToBytes() : null;
     }
 
     /// <summary>An aggregator requests the next bytes of a hospital's update.</summary>
@@ -116,13 +107,7 @@ public sealed class HospitalFiles
         return null;
     }
 
-    private sealed record OpenSum(Digest Hash, ImmutableArray<byte> Residues, ImmutableHashSet<HospitalId> Hospitals)
-        : IOutgoing
-    {
-        public int Bytes => Residues.Length;
-
-        public void CopyTo(int offset, Span<byte> bytes) => Residues.AsSpan(offset, bytes.Length).CopyTo(bytes);
-    }
+    private sealed record OpenSum(Digest Hash, ImmutableArray<byte> Residues, ImmutableHashSet<HospitalId> Hospitals);
 
     /// <summary>An update that an aggregator has requested, and how much of it has arrived.</summary>
     private sealed class RequestedFile(HospitalId hospital, RoundProtocol.UploadRequested first, IActorRef aggregator)
@@ -190,7 +175,7 @@ public sealed class HospitalFiles
             {
                 if (_transfer != transfer)
                     return false;
-                var bytes = Core.Identity.ByteString.Own(piece);
+                var bytes = ByteString.Own(piece);
                 // Before the aggregator gets the piece and requests the next one.
                 var offset = _received;
                 _received += piece.Length;

@@ -294,7 +294,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     {
         foreach (var hospital in changed.Left)
         {
-            Hospitals.Forget(hospital);
+            _open?.Hospitals.Forget(hospital);
             if (!_boxes.Remove(hospital, out var box))
                 continue;
             _log.Warning("{Hospital} is not a member any more, or has another key. The hub ends its connections", hospital);

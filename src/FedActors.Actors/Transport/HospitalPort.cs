@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -42,11 +41,14 @@ public sealed class HospitalPort : IAsyncDisposable
     /// <summary>In a response with status 409: the first byte that the hub misses.</summary>
     public const string NextByteHeader = "Next-Byte";
 
-    /// <summary>Connections from one address that have not shown a valid certificate yet. The hub ends further
-    /// ones.</summary>
-    public const int UnprovenEach = 64;
+    /// <summary>The most connections that have not shown a valid certificate yet. A thousand hospitals behind one proxy
+    /// can connect at the same moment.</summary>
+    public const int MostUnproven = 1024;
 
-    private const int UnprovenInAll = 1024;
+    /// <summary>The most connections of one hospital. It needs four: for messages and files, in both directions. Each
+    /// connection carries one request at a time, so this also limits a flood of requests.</summary>
+    public const int MostOfOneHospital = 16;
+
     private const int LongestMessage = 1 << 20;
     private const int PieceBytes = 1 << 18;
     private const int BufferBytes = 1 << 20;
@@ -56,7 +58,8 @@ public sealed class HospitalPort : IAsyncDisposable
     // Longer than any question may wait for its answer.
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(2);
 
-    private readonly ConcurrentDictionary<IPAddress, int> _unproven = new();
+    private readonly ConnectionLimit<IPAddress> _unproven = new(MostUnproven, MostUnproven);
+    private readonly ConnectionLimit<HospitalId> _proven = new(MostOfOneHospital, int.MaxValue);
     private readonly WebApplication _web;
     private readonly Kit _kit;
     private readonly Admission _admission;
@@ -64,7 +67,6 @@ public sealed class HospitalPort : IAsyncDisposable
     private readonly HospitalFiles _files;
     private readonly ILoggingAdapter _log;
     private readonly OwnCertificate _own;
-    private int _unprovenInAll;
     private long _refusalLogged;
 
     private HospitalPort(
@@ -137,9 +139,7 @@ public sealed class HospitalPort : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         // Hospitals keep requests open. Do not wait for them.
-        using var atOnce = new CancellationTokenSource();
-        await atOnce.CancelAsync();
-        await _web.StopAsync(atOnce.Token);
+        await _web.StopAsync(new CancellationToken(canceled: true));
         await _web.DisposeAsync();
     }
 
@@ -161,41 +161,35 @@ public sealed class HospitalPort : IAsyncDisposable
                     IsAdmitted(shown as X509Certificate2, context.Connection.RemoteEndPoint),
             }),
         });
-        listen.Use(next => connection =>
-        {
-            ((Unproven)connection.Items[typeof(Unproven)]!).End();
-            var shown = connection.Features.Get<ITlsConnectionFeature>()!.ClientCertificate!;
-            var member = new Member(new HospitalId(Certificates.NameOf(shown)), Certificates.KeyOf(shown));
-            connection.Items[typeof(Member)] = member;
-            connection.ConnectionClosed.Register(() =>
-                _gateway.Tell(new HospitalGateway.Disconnected(member.Hospital, null)));
-            return next(connection);
-        });
+        listen.Use(next => connection => LimitProvenAsync(next, connection));
     }
 
-    // Strangers can hold connections open until the handshake's time is over. They must not take all places.
     private async Task LimitUnprovenAsync(ConnectionDelegate next, ConnectionContext connection)
     {
         var address = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
-        var unproven = new Unproven(() =>
-        {
-            Interlocked.Decrement(ref _unprovenInAll);
-            if (_unproven.AddOrUpdate(address, 0, (_, count) => count - 1) <= 0)
-                _unproven.TryRemove(new KeyValuePair<IPAddress, int>(address, 0));
-        });
-        connection.Items[typeof(Unproven)] = unproven;
-        try
-        {
-            if (Interlocked.Increment(ref _unprovenInAll) <= UnprovenInAll
-                & _unproven.AddOrUpdate(address, 1, (_, count) => count + 1) <= UnprovenEach)
-                await next(connection);
-            else
-                LogRefusal(address, $"more than {UnprovenEach} connections from there, or {UnprovenInAll} in all, have not shown a certificate yet");
-        }
-        finally
-        {
-            unproven.End();
-        }
+        using var place = _unproven.Enter(address, () =>
+            Abort(connection, $"more than {MostUnproven} connections have not shown a certificate yet"));
+        connection.Items[_unproven] = place;
+        await next(connection);
+    }
+
+    private async Task LimitProvenAsync(ConnectionDelegate next, ConnectionContext connection)
+    {
+        ((IDisposable)connection.Items[_unproven]!).Dispose();
+        var shown = connection.Features.Get<ITlsConnectionFeature>()!.ClientCertificate!;
+        var member = new Member(new HospitalId(Certificates.NameOf(shown)), Certificates.KeyOf(shown));
+        using var place = _proven.Enter(member.Hospital, () =>
+            Abort(connection, $"{member.Hospital} has more than {MostOfOneHospital} connections"));
+        connection.Items[typeof(Member)] = member;
+        connection.ConnectionClosed.Register(() =>
+            _gateway.Tell(new HospitalGateway.Disconnected(member.Hospital, null)));
+        await next(connection);
+    }
+
+    private void Abort(ConnectionContext connection, string reason)
+    {
+        LogRefusal(connection.RemoteEndPoint, reason);
+        connection.Abort();
     }
 
     private bool IsAdmitted(X509Certificate2? shown, EndPoint? address)
@@ -225,9 +219,9 @@ public sealed class HospitalPort : IAsyncDisposable
                 {
                     ("POST", ["", "v1", "messages"]) => await ExchangeAsync(context, member),
                     (_, ["", "v1", "files", _]) when !_files.IsOpen => StatusCodes.Status421MisdirectedRequest,
-                    ("GET", ["", "v1", "files", var name]) when NameOf(name) is { } file =>
+                    ("GET", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
                         await SendFileAsync(context, member, file),
-                    ("PUT", ["", "v1", "files", var name]) when NameOf(name) is { } file =>
+                    ("PUT", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
                         await TakeFileAsync(context, member, file),
                     _ => StatusCodes.Status404NotFound,
                 };
@@ -285,23 +279,23 @@ public sealed class HospitalPort : IAsyncDisposable
 
     private async Task<int> SendFileAsync(HttpContext context, Member member, Digest name)
     {
-        if (!_files.TryGet(member.Hospital, name, out var file))
+        if (_files.Find(member.Hospital, name) is not { } file)
             return StatusCodes.Status404NotFound;
         var from = context.Request.GetTypedHeaders().Range?.Ranges.FirstOrDefault()?.From ?? 0;
-        if (from > file.Bytes)
+        if (from > file.Length)
             return StatusCodes.Status416RangeNotSatisfiable;
         var response = context.Response;
         response.StatusCode = StatusCodes.Status206PartialContent;
         // A hospital that already has all bytes gets an empty rest, so that it learns the length.
-        response.Headers.ContentRange = $"bytes {Math.Min(from, file.Bytes - 1)}-{file.Bytes - 1}/{file.Bytes}";
-        response.ContentLength = file.Bytes - from;
+        response.Headers.ContentRange = $"bytes {Math.Min(from, file.Length - 1)}-{file.Length - 1}/{file.Length}";
+        response.ContentLength = file.Length - from;
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        for (var next = (int)from; next < file.Bytes;)
+        for (var next = (int)from; next < file.Length;)
         {
             if (!IsStill(member))
                 throw new IOException("The hospital is not a member any more.");
-            var length = Math.Min(PieceBytes, file.Bytes - next);
-            file.CopyTo(next, response.BodyWriter.GetSpan(length)[..length]);
+            var length = Math.Min(PieceBytes, file.Length - next);
+            file.AsSpan(next, length).CopyTo(response.BodyWriter.GetSpan(length));
             response.BodyWriter.Advance(length);
             patience.CancelAfter(2 * Patience);
             await response.BodyWriter.FlushAsync(patience.Token);
@@ -327,18 +321,6 @@ public sealed class HospitalPort : IAsyncDisposable
         }
     }
 
-    private static Digest? NameOf(string text)
-    {
-        try
-        {
-            return text.Length == 2 * Digest.Size ? new Digest(Convert.FromHexString(text)) : null;
-        }
-        catch (FormatException)
-        {
-            return null;
-        }
-    }
-
     /// <summary>Makes Kestrel read and write up to 32 KB at once instead of 4 KB. Large files travel faster. Connections without
     /// data hold no block.</summary>
     private sealed class LargeBlocks : IMemoryPoolFactory<byte>
@@ -359,16 +341,4 @@ public sealed class HospitalPort : IAsyncDisposable
     }
 
     private sealed record Member(HospitalId Hospital, SitePublicKey Key);
-
-    /// <summary>A connection that has not shown a valid certificate yet.</summary>
-    private sealed class Unproven(Action end)
-    {
-        private int _isOver;
-
-        public void End()
-        {
-            if (Interlocked.Exchange(ref _isOver, 1) == 0)
-                end();
-        }
-    }
 }

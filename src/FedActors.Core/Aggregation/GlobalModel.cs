@@ -9,7 +9,7 @@ namespace FedActors.Core.Aggregation;
 /// A model's parameters, followed by the strategy's state. Both are stored in the layout's number type. The SHA-256 of
 /// all bytes identifies the model. The object never changes, so it can be shared.
 /// </summary>
-public sealed class GlobalModel : IOutgoing
+public sealed class GlobalModel
 {
     // A larger model does not keep its numbers twice.
     private const int MostKept = 1 << 25;                                       // bytes
@@ -73,9 +73,6 @@ public sealed class GlobalModel : IOutgoing
 
     /// <summary>All bytes: the parameters, then the state.</summary>
     public ImmutableArray<byte> ToBytes() => ImmutableCollectionsMarshal.AsImmutableArray(_content);
-
-    /// <inheritdoc />
-    public void CopyTo(int offset, Span<byte> bytes) => _content.AsSpan(offset, bytes.Length).CopyTo(bytes);
 
     /// <summary>Reads a model from its bytes.</summary>
     /// <param name="length">Number of parameters. The remaining numbers are the strategy's state.</param>

@@ -39,12 +39,10 @@ internal sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalI
     public Task<ModelArrival> FetchAsync(
         Digest name, long kept, Func<long, ModelArrival> open, CancellationToken stop) => CountAsync(() =>
     {
-        if (!files.TryGet(hospital, name, out var file))
+        if (files.Find(hospital, name) is not { } file)
             throw new HubException(new Fault(FaultNumber.FileNotOffered, "The hub does not offer this file.", "", ""), true);
-        var arrival = open(file.Bytes);
-        var bytes = new byte[file.Bytes - arrival.Received];
-        file.CopyTo((int)arrival.Received, bytes);
-        arrival.Append(bytes);
+        var arrival = open(file.Length);
+        arrival.Append(file.AsSpan()[(int)arrival.Received..]);
         return Task.FromResult(arrival);
     });
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Actors.Site;
 using FedActors.Actors.Transport;
 using FedActors.Core.Aggregation;
@@ -61,16 +62,16 @@ public sealed class HospitalFilesTests
         Assert.That(Get(Paris, first), Is.Not.Null.And.EqualTo(Get(Berlin, first)));
 
         _files.Publish(Berlin, next);
-        Assert.That((Get(Berlin, first), Get(Paris, next)), Is.EqualTo(((IOutgoing?)null, (IOutgoing?)null)));
-        Assert.That(Get(Berlin, next)?.Bytes, Is.EqualTo(4));
+        Assert.That(new[] { Get(Berlin, first), Get(Paris, next) }, Is.All.Null);
+        Assert.That(Get(Berlin, next)?.Length, Is.EqualTo(4));
         _files.Close();
         Assert.That(Get(Berlin, next), Is.Null);
 
         static RoundProtocol.SumPublished Sum(int round) => new(new RoundId("small", round, 1), [0, 0, 0, (byte)round]);
 
-        IOutgoing? Get(HospitalId hospital, RoundProtocol.SumPublished sum) =>
-            _files.TryGet(hospital, Digest.Of(sum.Residues.AsSpan()), out var found) ? found : null;
+        ImmutableArray<byte>? Get(HospitalId hospital, RoundProtocol.SumPublished sum) =>
+            _files.Find(hospital, Digest.Of(sum.Residues.AsSpan()));
     }
 
-    private bool Has(HospitalId hospital, GlobalModel model) => _files.TryGet(hospital, model.Hash, out _);
+    private bool Has(HospitalId hospital, GlobalModel model) => _files.Find(hospital, model.Hash) is not null;
 }

@@ -42,19 +42,44 @@ public sealed class HospitalPortTests : ActorTest
     }
 
     [Test]
-    public async Task Silent_strangers_cannot_take_all_places()
+    public async Task Silent_strangers_do_not_lock_out_a_hospital_at_their_own_address()
     {
-        // A hospital that is connected stays connected.
         await using var berlin = await Connect("berlin");
-        var silent = Enumerable.Range(0, HospitalPort.UnprovenEach).Select(_ => new TcpClient("127.0.0.1", _port.Port)).ToArray();
-        using (var further = new TcpClient("127.0.0.1", _port.Port))
-            Assert.That(await ReadAll(further.GetStream()), Is.Empty);
+        await AssertServed(berlin);
+        var silent = Enumerable.Range(0, HospitalPort.MostUnproven + 10)
+            .Select(_ => new TcpClient("127.0.0.1", _port.Port)).ToList();
 
-        Assert.That(await Ask(berlin, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 404"));
+        await using var paris = await Connect("paris");
 
-        foreach (var one in silent)
-            one.Dispose();
-        await WhenServed();
+        await AssertServed(paris);
+        await AssertServed(berlin);
+        silent.ForEach(one => one.Dispose());
+    }
+
+    [Test]
+    public async Task A_hospital_with_too_many_connections_loses_its_oldest_and_the_others_lose_none()
+    {
+        await using var paris = await Connect("paris");
+        var flood = new List<SslStream>();
+        while (flood.Count <= HospitalPort.MostOfOneHospital)
+        {
+            flood.Add(await Connect("berlin"));
+            await AssertServed(flood[^1]);
+        }
+
+        Assert.That(await ReadAll(flood[0]), Is.Empty);
+        await AssertServed(flood[1]);
+        await AssertServed(paris);
+        flood.ForEach(one => one.Dispose());
+    }
+
+    [Test]
+    public void A_node_that_does_not_lead_survives_a_revocation()
+    {
+        var hub = FedActors.Simulation.ThrowawayConsortium.Of([new("a"), new("b"), new("c")]).Hub;
+        var gateway = ActorOfAsTestActorRef<HospitalGateway>(HospitalGateway.Props(hub, TimeProvider.System, _files));
+
+        Assert.That(() => gateway.Receive(new KitWatch.Changed([new HospitalId("a")])), Throws.Nothing);
     }
 
     [TestCase("POST /v1/messages", "Message: hello/1\r\nContent-Length: 3", "abc", "400")]
@@ -158,22 +183,8 @@ public sealed class HospitalPortTests : ActorTest
         }
     }
 
-    // Places become free as soon as the connections end.
-    private async Task WhenServed()
-    {
-        while (true)
-        {
-            try
-            {
-                await using var paris = await Connect("paris");
-                return;
-            }
-            catch (Exception e) when (e is IOException or System.Security.Authentication.AuthenticationException)
-            {
-                await Task.Yield();
-            }
-        }
-    }
+    private static async Task AssertServed(SslStream hospital) => Assert.That(
+        await Ask(hospital, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 404"));
 
     private async Task<SslStream> Connect(string site)
     {

@@ -29,20 +29,6 @@ public class GlobalModelTests
     }
 
     [Test]
-    public void Any_part_of_the_bytes_is_that_part_of_all_of_them()
-    {
-        var model = GlobalModel.Of(Parameters.AsSpan(), [7, -8]);
-        var all = model.ToBytes().AsSpan().ToArray();
-        for (var offset = 0; offset < all.Length; offset++)
-            for (var length = 1; length <= all.Length - offset; length++)
-            {
-                var part = new byte[length];
-                model.CopyTo(offset, part);
-                Assert.That(part, Is.EqualTo(all[offset..(offset + length)]));
-            }
-    }
-
-    [Test]
     public void A_state_is_part_of_the_name() =>
         Assert.That(GlobalModel.Of(Parameters.AsSpan(), [7]).Hash, Is.Not.EqualTo(GlobalModel.Of(Parameters.AsSpan(), [8]).Hash));
 
