@@ -15,8 +15,8 @@ Task("Clean").Does(() =>
 
 Task("Restore").Does(() => DotNetRestore(solution));
 
-Task("Lint").IsDependentOn("Restore").Does(() =>
-    DotNetFormat(solution, new DotNetFormatSettings { NoRestore = true, VerifyNoChanges = true }));
+// Only the layout. The build enforces the analyzers and the code style.
+Task("Lint").Does(() => DotNetTool("format whitespace --folder --include src/ tests/ --verify-no-changes"));
 
 Task("Build").IsDependentOn("Restore").Does(() => DotNetBuild(solution, new DotNetBuildSettings
 {

@@ -66,6 +66,8 @@ public static class Fedactors
             };
             // Runs of seconds do not earn back what the runtime spends on measuring its own code.
             start.Environment["DOTNET_TieredPGO"] = "0";
+            // This protection of compiled code costs a quarter of each start, and the tests start hundreds of programs.
+            start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
             foreach (var (name, value) in environment)
                 start.Environment[name] = value;
             _process = new Process { StartInfo = start, EnableRaisingEvents = true };

@@ -49,7 +49,8 @@ public sealed class SimulationTests
             """);
         var samples = Path.Combine(TestFolder.Samples, "own-trainer");
         var run = await SimulationRun.RunAsync(new SimulationOptions(
-            folder.PathOf("job.conf"), samples, folder.PathOf("out"), [], Fresh: true) { Compares = false }, new Silence(), default);
+            folder.PathOf("job.conf"), samples, folder.PathOf("out"), [], Fresh: true)
+        { Compares = false }, new Silence(), default);
         string[] files = [.. File.ReadLines(Path.Combine(samples, "patients.csv")).Where(line => line.EndsWith(",1", StringComparison.Ordinal))
             .Select(line => line.Split(',')[0])];
         folder.Write("damaged.pgm", "P5");

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -37,6 +38,9 @@ internal static class SampleData
         Category("RXHEP", "N", "L", "M"),
     ];
 
+    // Many tests train on the same splits, and reading one takes a second.
+    private static readonly ConcurrentDictionary<(int, string, bool), FederatedData> StrokeSplits = [];
+
     public static string Repository => ArchitectureTests.Root();
 
     /// <param name="query">Another query on the same file; null for the sample's.</param>
@@ -71,7 +75,10 @@ internal static class SampleData
     /// <summary>The 49 hospitals with at least 100 patients. A third of each tests, as the reference drew
     /// them.</summary>
     /// <param name="hasOthers">Whether the patients of smaller hospitals also test.</param>
-    public static FederatedData StrokeHospitals(int seed, string dead = DeadAtTwoWeeks, bool hasOthers = false)
+    public static FederatedData StrokeHospitals(int seed, string dead = DeadAtTwoWeeks, bool hasOthers = false) =>
+        StrokeSplits.GetOrAdd((seed, dead, hasOthers), _ => ReadStrokeHospitals(seed, dead, hasOthers));
+
+    private static FederatedData ReadStrokeHospitals(int seed, string dead, bool hasOthers)
     {
         const string Large = "count(*) OVER (PARTITION BY HOSPNUM) >= 100";
         var patients = Read($"""
