@@ -62,7 +62,7 @@ internal static partial class JobDraft
     // The value that means no. The other one then means yes.
     private static readonly string[] No =
         ["no", "n", "nein", "non", "false", "negative", "negativ", "alive", "living", "lebend", "lebt",
-            "vivant", "vivo", "0"];
+            "vivant", "vivo", "normal", "benign", "healthy", "control", "0"];
 
     /// <summary>Whether a column with this name identifies a patient or a hospital.</summary>
     public static bool IsName(string column) => HospitalChecks.IsPatientName(column) || IsHospital(column, null);
@@ -129,11 +129,16 @@ internal static partial class JobDraft
                 // A time that is known only for patients who died is not a follow-up time.
                 && PlaceIn(Times, profile) < Times.Length && profile.Missing < table.Rows / 5)
             : null;
-        // The column 'file' names images, and no encoder has turned them into numbers yet.
-        var images = IsTwofold(target) && time is null && free.Count(profile => profile.IsInput) <= MostBesideImages
-            ? free.Find(profile => profile.Name == "file" && values[profile].TrueForAll(
-                name => Images.Contains(Path.GetExtension(name), StringComparer.OrdinalIgnoreCase)))
-            : null;
+        var inputs = free.Count(profile => profile.IsInput && profile != target && profile.Name != "file");
+        // DICOM files often have no ending. Beside an encoder's numbers, the names let the report show images.
+        var images = free.Find(profile => profile.Name == "file" && table.Find("file")!.IsText && (inputs == 0
+            || 2 * values[profile].Count(name => Images.Contains(Path.GetExtension(name).ToLowerInvariant()))
+                > values[profile].Count));
+        var needsNetwork = images is not null && inputs <= MostBesideImages;
+        if (needsNetwork && inputs == 0 && !IsTwofold(target))
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"A network for images learns yes or no, but '{target.Name}' has {values[target].Count} values.",
+                "data describe --write", "Turn the images into numbers first: docs/images.md, With an encoder."));
         var excluded = free.Where(profile => profile != target && profile != time && profile != images
             && (!profile.IsInput && ColumnChecks.NumberIn(table.Find(profile.Name)!) is null
                 || profile.Remark.Contains("looks like", StringComparison.Ordinal)
@@ -170,10 +175,12 @@ internal static partial class JobDraft
                 ? $"{place} || '-' || {NameOf(patient)} AS patient,   -- each hospital counts its own patients\n      "
                 : $"{NameOf(patient)} AS patient,\n      ");
         query.Append(place is not null ? $"{place} AS hospital"
-            : "'h' || (row_number() OVER () % 3 + 1) AS hospital   -- no column names one, "
+            : patient is not null ? $"'made-up-' || (dense_rank() OVER (ORDER BY {NameOf(patient)}) % 3 + 1) "
+                + "AS hospital   -- no column names one, so the patients are dealt to three"
+            : "'made-up-' || (row_number() OVER () % 3 + 1) AS hospital   -- no column names one, "
                 + "so the rows are dealt to three");
         query.Append($"\n    FROM {from}");
-        var kind = images is not null ? "cnn" : time is not null ? "cox"
+        var kind = needsNetwork && IsTwofold(target) && time is null ? "cnn" : time is not null ? "cox"
             : IsTwofold(target) ? "logistic-regression" : "softmax";
         var job = new StringBuilder($$"""
             # Written by 'fedactors data describe'. Check the target, and leave out what nobody knows before the outcome.
@@ -201,9 +208,9 @@ internal static partial class JobDraft
         job.Append(query.ToString().Contains("\"\"\"", StringComparison.Ordinal)
             ? $"  data.query = {Hocon(query.ToString())}\n}}\n"
             : $"  data.query = \"\"\"\n    {query}\n  \"\"\"\n}}\n");
-        return (job.ToString(),
-            time is not null ? $"the time until {condition ?? Sql.Name(target.Name)}"
-                : condition ?? Sql.Name(target.Name));
+        var predicts = $"{(time is null ? "" : "the time until ")}{condition ?? Sql.Name(target.Name)}";
+        var ignoresFiles = kind != "cnn" && inputs <= MostBesideImages && table.Find("file") is { IsText: true };
+        return (job.ToString(), predicts + (ignoresFiles ? ", without opening the files in the column 'file'" : ""));
 
         bool IsTwofold(ColumnProfile profile) => profile.IsInput
             && (values[profile].Count == 2 || profile.Kind == "category" && IsMixed(values[profile]));

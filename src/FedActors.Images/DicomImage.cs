@@ -5,6 +5,7 @@
 //  Not read: lookup tables for greys, overlays, and the windows of single frames (the first frame's is used for all).
 
 using System.Numerics.Tensors;
+using FedActors.Simulation;
 
 namespace FedActors.Images;
 
@@ -47,8 +48,8 @@ internal sealed class DicomImage
 
     public int Frames { get; }
 
-    /// <summary>The file says that text is part of the pixels.</summary>
-    public bool HasBurntInText => _file.Text(DicomTag.BurnedInAnnotation) == "YES";
+    public ImageFacts Facts =>
+        new($"{_width} x {_height} pixels", _bits, Frames > 1, _file.Text(DicomTag.BurnedInAnnotation) == "YES");
 
     /// <param name="window">Replaces the file's own window.</param>
     public IEnumerable<Picture> Read(GreyWindow? window)

@@ -6,13 +6,13 @@ using FedActors.Cli;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Simulation.Results;
+using static FedActors.Simulation.ImageFacts;
 
 namespace FedActors.Images;
 
 /// <summary><c>encode</c>: from a folder or zip of images to a table of numbers.</summary>
 internal static class EncodeCommand
 {
-    private const int FilesNamed = 5;
     private static readonly TimeSpan BetweenLines = TimeSpan.FromSeconds(10);
 
     /// <summary>The program's command line.</summary>
@@ -111,7 +111,8 @@ internal static class EncodeCommand
                         encoder.Numbers,
                         Encoder = new { File = encoder.Name, Sha256 = $"{encoder.Sha256}" },
                         result.Kept,
-                        result.BurntIn,
+                        BurntIn = result.Encoded.Count(file => file.Facts.HasBurntInText),
+                        Notes = NotesOf(result),
                         result.Skipped,
                         Labels = check,
                         DurationSeconds = terminal.Clock.GetElapsedTime(started).TotalSeconds,
@@ -135,11 +136,8 @@ internal static class EncodeCommand
     {
         if (result.Kept > 0)
             writer.WriteLine($"Files kept from an interrupted command: {result.Kept:#,0}");
-        if (result.BurntIn > 0)
-            writer.WriteLine(
-                $"Files that say that text is part of their pixels: {result.BurntIn:#,0}. The text can name the patient.");
-        else if (result.Rows > 0)
-            writer.WriteLine("Text that is burnt into an image can identify a patient. This command does not find it.");
+        foreach (var note in NotesOf(result))
+            writer.WriteLine(note);
         if (result.Skipped.Length > 0)
             writer.WriteLine($"Files skipped: {result.Skipped.Length:#,0}");
         foreach (var group in result.Skipped.GroupBy(file => file.Reason).OrderByDescending(group => group.Count()))
@@ -150,13 +148,10 @@ internal static class EncodeCommand
     {
         writer.WriteLine($"Images without a label: {Counted(check.ImagesWithoutLabel)}");
         writer.WriteLine($"Labels without an image: {Counted(check.LabelsWithoutImage)}");
-
-        static string Counted(IReadOnlyList<string> files) =>
-            files.Count == 0 ? "none" : $"{files.Count:#,0} ({FirstOf(files)})";
     }
 
-    private static string FirstOf(IReadOnlyList<string> files) =>
-        string.Join(", ", files.Take(FilesNamed)) + (files.Count > FilesNamed ? ", ..." : "");
+    private static IEnumerable<string> NotesOf(EncodingResult result) =>
+        result.Rows == 0 ? [] : Notes(result.Encoded, "whose rows are named FILE#1, FILE#2 and so on");
 
     private static Action<int> Progress(Terminal terminal, int files)
     {

@@ -8,7 +8,7 @@ namespace FedActors.Images;
 /// <summary>The numbers of one file.</summary>
 /// <param name="Content">SHA-256 of the file.</param>
 /// <param name="Frames">The numbers of each picture in the file.</param>
-internal sealed record EncodedFile(Digest Content, bool HasBurntInText, IReadOnlyList<float[]> Frames);
+internal sealed record EncodedFile(Digest Content, IReadOnlyList<float[]> Frames);
 
 /// <summary>
 /// The table of images and their numbers. Until the table is complete, a database beside it keeps what is done, by the
@@ -39,7 +39,7 @@ internal sealed class FeatureTable : IDisposable
                     DROP TABLE IF EXISTS images; DELETE FROM settings; INSERT INTO settings VALUES ({Sql.Text(settings)})
                     """);
             var columns = string.Join(", ", Enumerable.Range(1, encoder.Numbers).Select(i => $"f{i} FLOAT"));
-            Run($"CREATE TABLE IF NOT EXISTS images (content VARCHAR, frame INTEGER, burnt_in BOOLEAN, {columns})");
+            Run($"CREATE TABLE IF NOT EXISTS images (content VARCHAR, frame INTEGER, {columns})");
             _done = [.. Texts("SELECT DISTINCT content FROM images")];
             Kept = _done.Count;
         }
@@ -69,7 +69,7 @@ internal sealed class FeatureTable : IDisposable
                 {
                     // Frame 0 is the only picture of its file.
                     var row = table.CreateRow().AppendValue(file.Content.ToString())
-                        .AppendValue(file.Frames.Count == 1 ? 0 : i + 1).AppendValue(file.HasBurntInText);
+                        .AppendValue(file.Frames.Count == 1 ? 0 : i + 1);
                     foreach (var number in numbers)
                         row.AppendValue(number);
                     row.EndRow();
@@ -78,8 +78,8 @@ internal sealed class FeatureTable : IDisposable
     }
 
     /// <summary>Writes the Parquet file and deletes the database beside it.</summary>
-    /// <returns>The rows of the table, and the files that say that text is part of their pixels.</returns>
-    public (int Rows, int BurntIn) Complete(IEnumerable<(string Name, Digest Content)> files)
+    /// <returns>The rows of the table.</returns>
+    public int Complete(IEnumerable<(string Name, Digest Content)> files)
     {
         try
         {
@@ -92,21 +92,18 @@ internal sealed class FeatureTable : IDisposable
             Run($$"""
                 SET threads = 1;
                 COPY (
-                  SELECT file || if(frame = 0, '', '#' || frame) AS file, images.* EXCLUDE (content, frame, burnt_in)
+                  SELECT file || if(frame = 0, '', '#' || frame) AS file, images.* EXCLUDE (content, frame)
                   FROM files JOIN images USING (content) ORDER BY files.file, frame
                 ) TO {{Sql.Text(complete)}}
                 (FORMAT parquet, KV_METADATA {
                   encoder: {{Sql.Text(_encoder.Name)}}, encoder_sha256: {{Sql.Text($"{_encoder.Sha256}")}}
                 })
                 """);
-            var counts = Texts("""
-                SELECT count(*)::VARCHAR FROM files JOIN images USING (content) UNION ALL
-                SELECT count(DISTINCT file)::VARCHAR FROM files JOIN images USING (content) WHERE burnt_in
-                """);
+            var rows = Texts("SELECT count(*)::VARCHAR FROM files JOIN images USING (content)")[0];
             File.Move(complete, _path, overwrite: true);
             _database.Dispose();
             File.Delete(_partial);
-            return (int.Parse(counts[0]), int.Parse(counts[1]));
+            return int.Parse(rows);
         }
         catch (Exception e) when (e is DuckDBException or IOException or UnauthorizedAccessException)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Simulation;
 using Microsoft.ML.OnnxRuntime;
 
 namespace FedActors.Images;
@@ -10,8 +11,9 @@ internal sealed record SkippedFile(string File, string Reason);
 
 /// <param name="Rows">One for each picture: a file can have several.</param>
 /// <param name="Kept">The files that an interrupted command had encoded before.</param>
-/// <param name="BurntIn">The files that say that text is part of their pixels.</param>
-internal sealed record EncodingResult(int Rows, int Kept, int BurntIn, ImmutableArray<SkippedFile> Skipped);
+/// <param name="Encoded">The files with a row in the table.</param>
+internal sealed record EncodingResult(
+    int Rows, int Kept, ImmutableArray<(string Name, ImageFacts Facts)> Encoded, ImmutableArray<SkippedFile> Skipped);
 
 /// <summary>Encodes all images of a folder or zip.</summary>
 internal static class ImageEncoding
@@ -27,12 +29,14 @@ internal static class ImageEncoding
         ImageFiles files, Encoder encoder, GreyWindow? window, string output, Action<int> progressed,
         CancellationToken stop)
     {
-        using var table = new FeatureTable(output, encoder, $"{encoder.Settings} {window}");
-        var (encoded, skipped) = (new List<(string, Digest)>(), new List<SkippedFile>());
+        // The 2 is the version of the unfinished table.
+        using var table = new FeatureTable(output, encoder, $"2 {encoder.Settings} {window}");
+        var encoded = new List<(string Name, Digest Content, ImageFacts Facts)>();
+        var skipped = new List<SkippedFile>();
         foreach (var names in files.Names.Chunk(FilesAtATime))
         {
             stop.ThrowIfCancellationRequested();
-            var answers = new (Digest Content, EncodedFile? Encoded, string? Reason)?[names.Length];
+            var answers = new (Digest Content, EncodedFile? Encoded, ImageFacts Facts)?[names.Length];
             try
             {
                 Parallel.For(0, names.Length, new ParallelOptions { CancellationToken = stop },
@@ -44,45 +48,43 @@ internal static class ImageEncoding
             }
             foreach (var (name, answer) in names.Zip(answers))
             {
-                if (answer!.Value.Reason is { } reason)
-                    skipped.Add(new SkippedFile(name, reason));
+                var (content, _, facts) = answer!.Value;
+                if (facts.Fault.Length > 0)
+                    skipped.Add(new SkippedFile(name, facts.Fault));
                 else
-                    encoded.Add((name, answer.Value.Content));
+                    encoded.Add((name, content, facts));
             }
             progressed(encoded.Count + skipped.Count);
         }
-        if (encoded.Count == 0)
-            return new EncodingResult(0, 0, 0, [.. skipped]);
-        var (rows, burntIn) = table.Complete(encoded);
-        return new EncodingResult(rows, table.Kept, burntIn, [.. skipped]);
+        var rows = encoded.Count == 0 ? 0 : table.Complete(encoded.Select(file => (file.Name, file.Content)));
+        return new EncodingResult(rows, table.Kept, [.. encoded.Select(file => (file.Name, file.Facts))], [.. skipped]);
     }
 
-    // Without an encoded file and without a reason: the table has the file's numbers already.
-    private static (Digest Content, EncodedFile? Encoded, string? Reason) Encode(
+    // Without an encoded file and without a fault: the table has the file's numbers already.
+    private static (Digest Content, EncodedFile? Encoded, ImageFacts Facts) Encode(
         ImageFiles files, string name, Encoder encoder, GreyWindow? window, FeatureTable table)
     {
         try
         {
             var bytes = files.Read(name);
             var content = Digest.Of(bytes);
-            if (table.Has(content))
-                return (content, null, null);
-            var pictures = ImageReader.Read(bytes, Math.Max(encoder.Width, encoder.Height), window, out var hasBurntInText);
-            return pictures is null
-                ? (content, null, "not an image")
-                : (content, new EncodedFile(content, hasBurntInText, [.. pictures.Select(encoder.Encode)]), null);
+            var pictures = ImageReader.Read(bytes, Math.Max(encoder.Width, encoder.Height), window, out var facts);
+            return pictures is null || table.Has(content)
+                ? (content, null, facts)
+                : (content, new EncodedFile(content, [.. pictures.Select(encoder.Encode)]), facts);
         }
         catch (NotSupportedException e)
         {
-            return (default, null, $"not supported: {e.Message.TrimEnd('.')}");
+            return (default, null, ImageFacts.Faulty($"not supported: {e.Message.TrimEnd('.')}"));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return (default, null, "not readable");
+            return (default, null, ImageFacts.Faulty("not readable"));
         }
         catch (Exception e) when (IsDamage(e))
         {
-            return (default, null, e is InvalidDataException ? $"damaged: {e.Message.TrimEnd('.')}" : "damaged");
+            return (default, null,
+                ImageFacts.Faulty(e is InvalidDataException ? $"damaged: {e.Message.TrimEnd('.')}" : "damaged"));
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
+using FedActors.Simulation;
 using Sdcb.SimdCodecs;
 using Sdcb.SimdCodecs.Abstractions;
 
@@ -15,24 +16,42 @@ internal static class ImageReader
     /// <param name="size">The size that the pictures are used in. Much larger ones may come out smaller, but never below
     /// twice this size.</param>
     /// <param name="window">For greys with more than 8 bits; null: the image's own.</param>
-    /// <param name="hasBurntInText">The file says that text is part of the pixels.</param>
     /// <exception cref="NotSupportedException">An image of a kind that the message names. Also thrown while the pictures
     /// are read.</exception>
     /// <exception cref="InvalidDataException">The file is damaged. Also thrown while the pictures are read.</exception>
     public static IEnumerable<Picture>? Read(
-        ReadOnlyMemory<byte> file, int size, GreyWindow? window, out bool hasBurntInText)
+        ReadOnlyMemory<byte> file, int size, GreyWindow? window, out ImageFacts facts)
     {
-        hasBurntInText = false;
-        if (!DicomFile.IsDicom(file.Span))
-            return ImageCodecs.DetectFormat(file.Span) == ImageFormat.Unknown ? null : Pages(file, size, window);
-        var image = new DicomImage(new DicomFile(file));
-        hasBurntInText = image.HasBurntInText;
-        return image.Read(window);
+        if (DicomFile.IsDicom(file.Span))
+        {
+            var image = new DicomImage(new DicomFile(file));
+            facts = image.Facts;
+            return image.Read(window);
+        }
+        facts = ImageFacts.Faulty("not an image");
+        if (ImageCodecs.DetectFormat(file.Span) == ImageFormat.Unknown)
+            return null;
+        if (file.Span is [0xff, 0xd8, ..] && !HasEnd(file.Span))
+            throw new InvalidDataException("The file ends too early.");
+        using var pages = ImageDecoder.Open(file);
+        var first = pages.GetFrame(0).Info;
+        var bits = first.SampleFormat switch { SampleFormat.UInt8 => 8, SampleFormat.UInt16 => 16, _ => 32 };
+        facts = new ImageFacts($"{first.Width} x {first.Height} pixels", bits, pages.FrameCount > 1, false);
+        return Pages(file, size, window);
     }
 
     /// <summary>Whether the exception is one of those that the libraries throw for damaged images.</summary>
     public static bool IsDamage(Exception e) => e is InvalidDataException or ArgumentException or IndexOutOfRangeException
         or OverflowException or InvalidOperationException or OutOfMemoryException;
+
+    // The decoder invents the rest of a JPEG that is cut off. Skip the headers first: a preview has its own end marker.
+    private static bool HasEnd(ReadOnlySpan<byte> jpeg)
+    {
+        var at = 2;
+        while (at + 4 < jpeg.Length && jpeg[at] == 0xff && jpeg[at + 1] != 0xda)
+            at += jpeg[at + 1] == 0xff ? 1 : 2 + (jpeg[at + 2] << 8 | jpeg[at + 3]);
+        return at < jpeg.Length && jpeg[at..].IndexOf((ReadOnlySpan<byte>)[0xff, 0xd9]) >= 0;
+    }
 
     private static IEnumerable<Picture> Pages(ReadOnlyMemory<byte> file, int size, GreyWindow? window)
     {

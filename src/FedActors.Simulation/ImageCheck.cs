@@ -14,7 +14,7 @@ internal static class ImageCheck
     /// <param name="table">Its column <c>file</c> names the images.</param>
     /// <param name="source">Its folders contain the images.</param>
     /// <param name="program"><c>fedactors-torch</c>, which reads each image once.</param>
-    /// <param name="notes">Receives one sentence for each kind of fault.</param>
+    /// <param name="notes">Receives one sentence for each kind of faulty or unusual file.</param>
     /// <returns>The table with <see cref="Table.RowsWithoutImage"/>.</returns>
     /// <exception cref="FaultException">The column is missing, no image can be read, or the program failed.</exception>
     public static Table Of(Table table, PatientSource source, TrainerProgram program, ICollection<string> notes)
@@ -25,24 +25,25 @@ internal static class ImageCheck
                 source.Where, "Rename the column in a query: SELECT *, image AS file FROM 'FILE'."));
         var paths = names.Words.Select(name => PatientFolder.Find(source, name)).ToArray();
         string[] existing = [.. paths.OfType<string>().Distinct()];
-        var faultOf = existing.Zip(FaultsOf(existing, program, source.Where)).ToDictionary();
-        var faults = Array.ConvertAll(paths, path => path is null ? "does not exist" : faultOf[path]);
+        var factsOf = existing.Zip(FactsOf(existing, program, source.Where)).ToDictionary();
+        var facts = Array.ConvertAll(paths, path => path is null ? ImageFacts.Faulty("does not exist") : factsOf[path]);
         var unreadable = Enumerable.Range(0, table.Rows).Where(row => FaultAt(row).Length > 0).ToArray();
-        var sentences = unreadable.GroupBy(FaultAt).Select(rows =>
-            $"Rows left out because of their file ({rows.Key}): {rows.Count():#,0}"
-                + (names.Text(rows.First()) is { } name ? $", for example '{name}'." : ".")).ToList();
+        var sentences = unreadable.GroupBy(FaultAt, row => names.Text(row) ?? $"row {row + 1}").Select(files =>
+            $"Rows left out because of their file ({files.Key}): {ImageFacts.Counted([.. files])}.").ToList();
         if (unreadable.Length == table.Rows)
             throw new FaultException(new Fault(FaultNumber.DataFileMissing,
                 $"No image can be read. {string.Join(' ', sentences)}", source.Where,
-                $"Names in the column 'file' start at {string.Join(" or ", source.Folders)}. To add a folder, write: "
-                    + "SELECT * REPLACE ('scans/' || file AS file). Unpack zips first."));
-        sentences.ForEach(notes.Add);
+                $"Names in the column 'file' start at {string.Join(" or ", source.Folders)}. "
+                    + "Give the folder of the images: simulate --data DIR. Unpack zips first."));
+        var readable = names.Words.Zip(facts).Where(file => file.Second.Fault.Length == 0).ToList();
+        foreach (var sentence in sentences.Concat(ImageFacts.Notes(readable, ImageFacts.FirstFrameOnly)))
+            notes.Add(sentence);
         return table with { RowsWithoutImage = unreadable.ToHashSet() };
 
-        string FaultAt(int row) => names.IsMissing(row) ? "no name" : faults[names.Code(row)];
+        string FaultAt(int row) => names.IsMissing(row) ? "no name" : facts[names.Code(row)].Fault;
     }
 
-    private static string[] FaultsOf(string[] paths, TrainerProgram program, string where)
+    private static ImageFacts[] FactsOf(string[] paths, TrainerProgram program, string where)
     {
         // The user starts this program on another machine, so the one on this machine reads the images.
         if (program.Command.IsEmpty)
@@ -57,7 +58,7 @@ internal static class ImageCheck
             })!;
             check.StandardInput.Write(JsonSerializer.Serialize(paths));
             check.StandardInput.Close();
-            return JsonSerializer.Deserialize<string[]>(check.StandardOutput.BaseStream)!;
+            return JsonSerializer.Deserialize<ImageFacts[]>(check.StandardOutput.BaseStream)!;
         }
         catch (Exception e) when (e is Win32Exception or IOException or JsonException)
         {

@@ -125,7 +125,10 @@ public static class SimulationRun
         {
             HeldOut = answers,
             Examples = examples,
-            Images = images,
+            Images = [.. images.Select(image => image with
+            {
+                Name = job.Cohort.Table.Find("file")!.Text(Records.All(data.TestRecords).Rows[image.Row])!,
+            })],
             Notes = job.Notes,
             Characteristics = Characteristics.Of(
                 job.Cohort, file.Preparation, Capital(words.Case), Capital(story.Plural)),

@@ -11,13 +11,13 @@ internal static class CheckCommand
     {
         var command = new CommandWithExample(
             "check",
-            "Reads a JSON list of files from standard input. Prints a list with the fault of each file, or \"\".",
+            "Reads a JSON list of files from standard input. Prints the size and depth of each file, or its fault.",
             """echo '["scan.dcm"]' | fedactors-torch check""");
         command.SetAction(_ =>
         {
             var files = JsonSerializer.Deserialize<string[]>(Console.OpenStandardInput())!;
-            var faults = files.AsParallel().AsOrdered().Select(ImageTable.FaultOf).ToArray();
-            terminal.OutputText.WriteLine(JsonSerializer.Serialize(faults));
+            var facts = files.AsParallel().AsOrdered().Select(ImageTable.FactsOf).ToArray();
+            terminal.OutputText.WriteLine(JsonSerializer.Serialize(facts));
         });
         return command;
     }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using FedActors.Core.Jobs;
 using FedActors.Images;
+using FedActors.Simulation;
 using Microsoft.VisualBasic.FileIO;
 using static TorchSharp.torch;
 
@@ -46,12 +47,17 @@ internal sealed class ImageTable : IDisposable
         var keys = files.ConvertAll(file => new FileInfo(Path.Combine(folder, file)) is { Exists: true } info
             ? $"{file} {info.Length} {info.LastWriteTimeUtc.Ticks}" : file);
         var fresh = keys.Zip(files).Where(one => !known.ContainsKey(one.First)).DistinctBy(one => one.First).ToArray();
-        Parallel.ForEach(fresh, new ParallelOptions { MaxDegreeOfParallelism = get_num_threads() }, one =>
+        var readable = new List<(string, ImageFacts)>();
+        foreach (var (key, name) in fresh)
         {
-            known[one.First] = Read(folder, one.Second, plan, out var fault);
-            if (fault.Length > 0)
-                say($"Left out: '{one.Second}': {fault}.");
-        });
+            known[key] = Read(Path.Combine(folder, name), plan, out var facts);
+            if (facts.Fault.Length > 0)
+                say($"Left out: '{name}': {facts.Fault}.");
+            else
+                readable.Add((name, facts));
+        }
+        foreach (var note in readable.Count == 0 ? [] : ImageFacts.Notes(readable, ImageFacts.FirstFrameOnly))
+            say(note);
         _isThere = [.. keys.Select(key => known[key] is not null)];
         var length = plan.Channels * plan.ImageSize * plan.ImageSize;
         var pixels = new byte[(long)files.Count * length];
@@ -104,23 +110,22 @@ internal sealed class ImageTable : IDisposable
             one.Dispose();
     }
 
-    /// <summary>Why a file cannot be used; empty if it is a readable image.</summary>
-    public static string FaultOf(string path) =>
-        Read("", path, new NetworkPlan(ImageSize: 16), out var fault) is null ? fault : "";
+    /// <summary>Reads a file on trial.</summary>
+    public static ImageFacts FactsOf(string path)
+    {
+        Read(path, new NetworkPlan(ImageSize: 16), out var facts);
+        return facts;
+    }
 
     // Null if there is no image.
-    private static byte[]? Read(string folder, string name, NetworkPlan plan, out string fault)
+    private static byte[]? Read(string path, NetworkPlan plan, out ImageFacts facts)
     {
-        fault = "";
+        var window = plan.WindowWidth is { } width ? new GreyWindow((float)(plan.WindowCentre ?? 0), (float)width) : null;
         try
         {
-            var file = File.ReadAllBytes(Path.Combine(folder, name));
-            var picture = ImageReader.Read(file, plan.ImageSize, null, out _)?.FirstOrDefault();
+            var picture = ImageReader.Read(File.ReadAllBytes(path), plan.ImageSize, window, out facts)?.First();
             if (picture is null)
-            {
-                fault = "not an image";
                 return null;
-            }
             if (!plan.Colours)
                 picture = picture.ToGrey();
             picture = picture.Resize(plan.ImageSize, plan.ImageSize);
@@ -135,15 +140,15 @@ internal sealed class ImageTable : IDisposable
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
-            fault = "does not exist";
+            facts = ImageFacts.Faulty("does not exist");
         }
         catch (NotSupportedException e)
         {
-            fault = $"not supported: {e.Message}";
+            facts = ImageFacts.Faulty($"not supported: {e.Message}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException || ImageReader.IsDamage(e))
         {
-            fault = "damaged, or cannot be read";
+            facts = ImageFacts.Faulty("damaged, or cannot be read");
         }
         return null;
     }

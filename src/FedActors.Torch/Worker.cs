@@ -11,7 +11,7 @@ namespace FedActors.Torch;
 internal sealed class Worker(Device device, Action<string> say)
 {
     private readonly ConcurrentDictionary<string, byte[]?> _known = [];
-    private string _size = "";                                                  // of the known images
+    private string _knownFor = "";                                              // the network of the known images
 
     /// <summary>Works until the node has no further task.</summary>
     /// <param name="folder">The trainer's folder.</param>
@@ -42,10 +42,10 @@ internal sealed class Worker(Device device, Action<string> say)
         using var file = File.OpenRead(Path.Combine(task.Folder, "weights.safetensors"));
         var (layout, numbers) = Safetensors.ReadAll(file);
         using var network = new Network(plan.Network, layout, numbers, device);
-        var size = $"{plan.Network.ImageSize} {plan.Network.Channels}";
-        if (size != _size)
+        var wanted = $"{plan.Network}";
+        if (wanted != _knownFor)
             _known.Clear();
-        _size = size;
+        _knownFor = wanted;
         using var images = new ImageTable(Path.Combine(task.Folder, "data"), plan.Network, plan.Target, _known, device, say);
         if (task.Clip is { } clip)
             Add(task, network, images, clip, onStep);

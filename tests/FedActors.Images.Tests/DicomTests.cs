@@ -134,8 +134,8 @@ public sealed class DicomTests
     [Test]
     public void A_file_can_say_that_text_is_part_of_the_pixels()
     {
-        ImageReader.Read(TestDicom.Row("MONOCHROME2", 1, 8, [0], (0x0028_0301, "CS", "YES")), 8, null, out var hasBurntInText);
-        Assert.That(hasBurntInText);
+        ImageReader.Read(TestDicom.Row("MONOCHROME2", 1, 8, [0], (0x0028_0301, "CS", "YES")), 8, null, out var facts);
+        Assert.That(facts.HasBurntInText);
     }
 
     /// <summary>Group 0002 describes the file, and group 0028 the image. Others have names, dates and numbers.</summary>

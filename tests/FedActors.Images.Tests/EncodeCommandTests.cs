@@ -64,10 +64,30 @@ public sealed class EncodeCommandTests
         Save("damaged.png", []);
         var labels = Path.Combine(_folder, "labels.csv");
         File.WriteAllText(labels, "file,sick\nboth.png,1\ngone.png,0\ndamaged.png,0\n");
-        var (exit, output, error) = Encode("--labels", labels);
+        var (exit, output, error) = Encode(_images, "--labels", labels);
         Assert.That(exit, Is.Zero, error);
         Assert.That(output, Does.Contain("Images without a label: 1 (unlisted.png)\n")
             .And.Contain("Labels without an image: 2 (damaged.png, gone.png)\n"));
+    }
+
+    [Test]
+    public void Images_of_another_size_or_depth_than_most_are_counted_and_named()
+    {
+        Save("a.dcm", TestDicom.Row("MONOCHROME2", 2, 8, [0, 1]));
+        Save("b.dcm", TestDicom.Row("MONOCHROME2", 2, 8, [0, 2]));
+        Save("deep.dcm", TestDicom.Row("MONOCHROME2", 2, 12, [0, 3]));
+        Save("wide.dcm", TestDicom.Row("MONOCHROME2", 4, 8, [0, 1, 2, 3]));
+        Assert.That(Encode().Output, Does.Contain("size than 2 x 1 pixels, which are resized too: 1 (wide.dcm)")
+            .And.Contain("depth than 8 bits, which may need a window: 1 (deep.dcm)"));
+    }
+
+    [Test]
+    public void A_JPEG_that_is_cut_off_anywhere_is_damaged()
+    {
+        var whole = new DicomFile(TestDicom.File("jpeg-baseline")).Pixels[1];
+        Assert.That(ImageReader.Read(whole, 4, null, out _)!.Count(), Is.EqualTo(1));
+        for (var length = 20; length < whole.Length - 2; length++)
+            Assert.That(() => ImageReader.Read(whole[..length], 4, null, out _), Throws.TypeOf<InvalidDataException>());
     }
 
     [Test]

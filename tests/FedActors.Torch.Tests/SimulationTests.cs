@@ -63,7 +63,7 @@ public sealed class SimulationTests
         Assert.That(answers, Has.Length.EqualTo(run.Summary.Federated.N + 2));
         Assert.That(answers[..^2], Is.All.InRange(0, 1));
         Assert.That(answers[^2..], Is.All.NaN);
-        Assert.That(notes, Has.Count.EqualTo(2).And.Some.Contain("missing.pgm").And.Some.Contain("damaged.pgm"));
+        Assert.That(notes, Has.Some.Contain("missing.pgm").And.Some.Contain("damaged.pgm"));
     }
 
     [Test]

@@ -21,7 +21,7 @@ public sealed class SpeedTests
     }
 
     [Test]
-    public void Clipping_each_image_takes_less_than_five_times_as_long_as_a_plain_step()
+    public void Clipping_each_image_takes_at_most_2_6_times_as_long_as_a_plain_step()
     {
         using var network = TestNetwork.Of(Plan);
         using var scope = NewDisposeScope();
@@ -32,7 +32,7 @@ public sealed class SpeedTests
             [.. network.Trained.Select(tensor => network[tensor.Name])]));
         var clipped = Least(() => gradients.Of(images, labels));
         Console.WriteLine($"plain {plain:0.0} ms, each image {clipped:0.0} ms, {clipped / plain:0.00} times");
-        Assert.That(clipped / plain, Is.LessThan(5));
+        Assert.That(clipped / plain, Is.LessThan(2.6));
     }
 
     [Test]
@@ -42,7 +42,7 @@ public sealed class SpeedTests
         folder.Write("patients.csv", "file,sick,held_out\n" + string.Concat(Enumerable.Range(0, 320).Select(i => $"{i}.pgm,{i % 2},0\n")));
         for (var i = 0; i < 320; i++)
             File.WriteAllBytes(folder.PathOf($"{i}.pgm"), [.. "P5 64 64 255\n"u8, .. new byte[Size * Size]]);
-        using var images = new ImageTable(folder.Path, Plan, "sick", [], CPU, Assert.Fail);
+        using var images = new ImageTable(folder.Path, Plan, "sick", [], CPU, _ => { });
         using var network = TestNetwork.Of(Plan);
         var plan = new StepPlan(Plan, "sick", Rounds: 1, Steps, Batch: 32, Rate: .001, Decay: 0);
         var own = Least(() => Training.Run(network, images, plan, 1, 1, _ => { })) / Steps;

@@ -84,12 +84,24 @@ public sealed class WorkerTests
         File.Delete(_folder.PathOf("data/31.png"));
         var (patients, _) = Do(Plan, round: 1);
         Assert.That(patients, Is.EqualTo(28));
-        Assert.That(_log, Is.EquivalentTo(new[]
+        Assert.That(_log.Where(line => line.StartsWith("Left out", StringComparison.Ordinal)), Is.EquivalentTo(new[]
         {
             "Left out: '3.png': not an image.", "Left out: '4.png': damaged, or cannot be read.",
             "Left out: '31.png': does not exist.",
         }));
         Assert.That(Predictions().Outcomes, Has.Length.EqualTo(9), "A missing image tests nothing.");
+    }
+
+    [Test]
+    public void The_window_of_the_job_decides_how_bright_a_deep_image_is()
+    {
+        _folder.Write("patients.csv", "file,sick,held_out\ndeep.pgm,1,0\n");
+        File.WriteAllBytes(_folder.PathOf("deep.pgm"), [.. "P5 1 1 65535\n"u8, 0x0c, 0x00]);
+        var plan = Plan.Network with { WindowCentre = 2048, WindowWidth = 4096 };
+
+        using var images = new ImageTable(_folder.Path, plan, "sick", [], torch.CPU, _log.Add);
+
+        Assert.That(images.PixelsOf(0), Is.All.EqualTo(191), "3,072 of 4,096 are three quarters of white");
     }
 
     [Test]

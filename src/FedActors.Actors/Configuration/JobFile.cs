@@ -275,6 +275,9 @@ public sealed class JobFile
         foreach (var width in network.Widths.Where(width => width % 16 != 0))
             reader.Report(FaultNumber.ValueOutOfRange, $"{width} filters are not a multiple of 16.", "widths",
                 $"Write {(width + 15) / 16 * 16}. With other numbers, some processors compute wrong gradients.");
+        if (network.WindowCentre.HasValue != network.WindowWidth.HasValue)
+            reader.Report(FaultNumber.MissingKey, "A window needs a centre and a width.", "window-width",
+                "Give window-centre and window-width, or neither.");
         var hasFile = reader.Text("start", "").Length > 0;
         if (network.Norm == NetworkNorm.None && kind == NetworkKind.ResNet18 && !hasFile)
             reader.Report(FaultNumber.MissingKey,

@@ -40,6 +40,7 @@ public sealed record NetworkPlan(
 
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
     {
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
         Converters = { new JsonStringEnumConverter() },
     };
 
@@ -52,6 +53,14 @@ public sealed record NetworkPlan(
 
     [Setting("cnn, resnet-18: random changes of the images in each step, any of mirror, turn, shift and light.")]
     public ImmutableArray<string> Augmentation { get; init; } = ["shift"];
+
+    [Setting("cnn, resnet-18: the middle of the greys that the network sees, for DICOM and for images with 16 bits. "
+        + "Give it with window-width.", Example = "-600", Minimum = -1e6, Maximum = 1e6)]
+    public double? WindowCentre { get; init; }
+
+    [Setting("cnn, resnet-18: the range of these greys. Left out: each image's own window.",
+        Example = "1500", Minimum = 1, Maximum = 1e6)]
+    public double? WindowWidth { get; init; }
 
     /// <summary>The accepted values of <see cref="Augmentation"/>.</summary>
     public static ImmutableArray<string> Augmentations { get; } = ["mirror", "turn", "shift", "light"];

@@ -9,6 +9,9 @@ namespace FedActors.Simulation.Results;
 /// <param name="Marked">The same image with the parts in colour that matter; empty if nobody knows.</param>
 internal sealed record HeldOutImage(int Row, string Image, string Marked)
 {
+    /// <summary>Its name in the column <c>file</c>.</summary>
+    public string Name { get; init; } = "";
+
     /// <summary>A file that a browser can show; else null.</summary>
     public static string? Shown(byte[] file) =>
         file is [0xff, 0xd8, ..] ? $"data:image/jpeg;base64,{Convert.ToBase64String(file)}"
@@ -29,16 +32,17 @@ internal sealed record HeldOutExamples(string Title, ImmutableArray<int> Rows)
     public static ImmutableArray<HeldOutExamples> Of(Predictions heldOut, double threshold)
     {
         var (answers, labels) = (heldOut.Answers.ToArray(), heldOut.Truth.Labels.ToArray());
-        var rows = Enumerable.Range(0, answers.Length).ToList();
+        var byDoubt = Enumerable.Range(0, answers.Length).OrderBy(row => Math.Abs(answers[row] - threshold)).ToList();
+        var rows = byDoubt.Skip(Most).ToList();
         var (high, low) = (rows.Where(row => answers[row] >= threshold).OrderByDescending(row => answers[row]).ToList(),
             rows.Where(row => answers[row] < threshold).OrderBy(row => answers[row]).ToList());
         return
         [
-            new("Sure and right",
+            new("The surest right answers",
                 [.. high.Where(IsPositive).Take(Most / 2), .. low.Where(row => !IsPositive(row)).Take(Most / 2)]),
-            new("Sure and wrong",
+            new("The surest wrong answers",
                 [.. high.Where(row => !IsPositive(row)).Take(Most / 2), .. low.Where(IsPositive).Take(Most / 2)]),
-            new("Unsure", [.. rows.OrderBy(row => Math.Abs(answers[row] - threshold)).Take(Most)]),
+            new("The least sure answers", [.. byDoubt.Take(Most)]),
         ];
 
         bool IsPositive(int row) => labels[row] == 1;

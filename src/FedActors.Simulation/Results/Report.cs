@@ -76,7 +76,7 @@ internal sealed partial class Report(
         {
             OutcomeKind.Binary => Html.Of($"""
                 The federated model finds <strong>{test.Positives - missed:#,0} of {test.Positives:#,0} {_words.Plural}</strong>. It
-                gives {FigureText.Count(federated.FalseAlarms)} false alarms among {test.N - test.Positives:#,0} other
+                gives {FalseAlarmsOf(federated)} among {test.N - test.Positives:#,0} other
                 {_words.Case}.
                 """),
             OutcomeKind.Survival => Html.Of($"""
@@ -214,7 +214,7 @@ internal sealed partial class Report(
         var alone = summary.Alone.ByHospital.Where(one => one.Failed is null).ToList();
         var pooled = summary.Pooled.Failed is null
             ? $" A model trained on all data in one place misses {FigureText.Count(summary.Pooled.Missed)} and gives "
-                + $"{FigureText.Count(summary.Pooled.FalseAlarms)} false alarms."
+                + $"{FalseAlarmsOf(summary.Pooled)}."
             : "";
         var hospitalsAlone = alone.Count > 0
             ? $" The hospitals alone miss {Range(one => one.Missed)} and give "
@@ -222,7 +222,7 @@ internal sealed partial class Report(
             : "";
         return $"The federated model misses {FigureText.Count(summary.Federated.Missed)} of "
             + $"{summary.Test.Positives:#,0} {_words.Plural} and gives "
-            + $"{FigureText.Count(summary.Federated.FalseAlarms)} false alarms.{pooled}{hospitalsAlone}";
+            + $"{FalseAlarmsOf(summary.Federated)}.{pooled}{hospitalsAlone}";
 
         string Range(Func<Metrics, double?> figure)
         {
@@ -248,6 +248,9 @@ internal sealed partial class Report(
 
     private static string Likely(Interval? interval, Func<double, string> text) =>
         FigureText.Between(interval, text) is { Length: > 0 } between ? $"95 % interval: {between}" : "";
+
+    private static string FalseAlarmsOf(Metrics metrics) =>
+        $"{FigureText.Count(metrics.FalseAlarms)} false alarm{(metrics.FalseAlarms == 1 ? "" : "s")}";
 
     private string Target => model.Preparation.Target.Name;
 

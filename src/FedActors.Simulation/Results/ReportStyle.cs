@@ -91,7 +91,7 @@ internal static class ReportStyle
         figure { margin: 1.4rem 0; break-inside: avoid; }
         figure.one { max-width: 34rem; }
         .images { display: flex; flex-wrap: wrap; gap: 1rem 1.4rem; }
-        .images figure { margin: 0; width: min-content; }
+        .images figure { margin: 0; width: min-content; overflow-wrap: anywhere; }
         .images span { display: flex; gap: 2px; }
         .images img { width: 6.4rem; height: 6.4rem; object-fit: contain; background: #000; }
         .pair { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 24rem), 1fr)); gap: 1rem 2.5rem; }

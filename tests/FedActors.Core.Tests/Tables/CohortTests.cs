@@ -82,8 +82,9 @@ public class CohortTests
         Assert.That(cohort.Patients, Is.EqualTo(3));
         Assert.That(cohort.Hospitals.Select(one => ($"{one.Hospital}", one.Train.Count, one.Test.Count)),
             Is.EqualTo(new[] { ("berlin", 1, 1), ("paris", 1, 1) }));
-        Assert.That(cohort.Notes.Single(),
-            Does.StartWith("1 patients have records for training and records for testing."));
+        Assert.That(cohort.Notes, Has.Length.EqualTo(2)
+            .And.Some.StartsWith("1 patients have records for training and records for testing.")
+            .And.Some.StartsWith("Patients with records at several hospitals: "));
     }
 
     [Test]

@@ -23,6 +23,11 @@ public sealed class JobDraftTests
     }
 
     [Test]
+    public void One_odd_name_among_images_still_gives_a_network_that_finds_the_disease() => Assert.That(
+        Draft(Words("file", "a.jpg,b.PNG,IM0001"), Numbers("age"), Words("label", "NORMAL,PNEUMONIA,PNEUMONIA")),
+        Does.Contain("kind = cnn").And.Contain("= 'PNEUMONIA'").And.Contain("'made-up-'"));
+
+    [Test]
     public void Hospitals_can_say_yes_in_different_languages() => Assert.That(
         Draft(Words("ward", "x,y,z"), Words("died", "yes,nein,ja")), Does.Contain("\"died\" IN ('yes', 'ja') AS \"died\""));
 

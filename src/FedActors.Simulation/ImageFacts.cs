@@ -1,0 +1,46 @@
+namespace FedActors.Simulation;
+
+/// <summary>What a reader found in an image file. Both programs for images also compile this file.</summary>
+/// <param name="Size">For example "128 x 128 pixels".</param>
+/// <param name="Bits">Bits of one grey or colour value.</param>
+/// <param name="HasBurntInText">The file says that text is part of its pixels.</param>
+internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool HasBurntInText)
+{
+    public const string FirstFrameOnly = "of which a network sees only the first";
+
+    private const int MostNamed = 5;
+
+    /// <summary>Why the file cannot be used; empty if it can.</summary>
+    public string Fault { get; init; } = "";
+
+    public static ImageFacts Faulty(string fault) => new("", 0, false, false) { Fault = fault };
+
+    /// <summary>Counts and names the files that differ from most others, and warns of text in images.</summary>
+    /// <param name="files">The readable files, at least one.</param>
+    /// <param name="frames">What happens to a file with several frames.</param>
+    public static IEnumerable<string> Notes(IReadOnlyList<(string Name, ImageFacts Facts)> files, string frames)
+    {
+        var size = files.CountBy(file => file.Facts.Size).MaxBy(count => count.Value).Key;
+        var bits = files.CountBy(file => file.Facts.Bits).MaxBy(count => count.Value).Key;
+        (string Title, Func<ImageFacts, bool> Applies)[] kinds =
+        [
+            ($"Images of another size than {size}, which are resized too", one => one.Size != size),
+            ($"Images of another depth than {bits} bits, which may need a window", one => one.Bits != bits),
+            ($"Files with several frames, {frames}", one => one.HasFrames),
+            ("Files that say that text is part of their pixels", one => one.HasBurntInText),
+        ];
+        foreach (var (title, applies) in kinds)
+        {
+            if (files.Where(file => applies(file.Facts)).Select(file => file.Name).ToList() is [_, ..] names)
+                yield return $"{title}: {Counted(names)}.";
+        }
+        yield return "Text that is burnt into an image can identify a patient. FedActors does not remove it.";
+    }
+
+    /// <summary>The number of files, and the first names.</summary>
+    public static string Counted(IReadOnlyList<string> files) =>
+        files.Count == 0 ? "none" : $"{files.Count:#,0} ({FirstOf(files)})";
+
+    public static string FirstOf(IReadOnlyList<string> files) =>
+        string.Join(", ", files.Take(MostNamed)) + (files.Count > MostNamed ? ", ..." : "");
+}
