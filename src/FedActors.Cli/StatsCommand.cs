@@ -50,6 +50,8 @@ internal static class StatsCommand
             var patients = parsed.GetValue(node) is { } hub
                 ? await AskAsync(terminal, hub, file, cancel)
                 : SimulatedJob.Describe(options, cancel);
+            foreach (var note in patients.Notes)
+                terminal.ProgressText.WriteLine($"note: {note}");
             var page = new ResultFolder(options.FolderOf(patients.Plan)).WritePatients(patients);
             if (parsed.GetValue(json))
                 terminal.OutputText.WriteLine(JsonSerializer.Serialize(patients.Shown, ResultJson.Indented));
@@ -137,6 +139,7 @@ internal static class StatsCommand
         if (statistics.Survival is { } curve)
             console.WriteLine($"Survival: {string.Join(", ", Points(curve).Select(point =>
                 $"{FigureText.Percent(point.Share)} after {Text(point.Time)}"))}");
+        console.WriteLine("Medians, quartiles and survival are estimated from counts in narrow ranges.");
         console.WriteLine($"A dash hides a number that tells of fewer than {patients.Minimum} patients.");
         console.WriteLine();
         console.WriteLine($"Report: {page}");

@@ -35,7 +35,8 @@ internal static class ImageCheck
                 $"No image can be read. {string.Join(' ', sentences)}", source.Where,
                 $"Names in the column 'file' start at {string.Join(" or ", source.Folders)}. "
                     + "Give the folder of the images: simulate --data DIR. Unpack zips first."));
-        var readable = names.Words.Zip(facts).Where(file => file.Second.Fault.Length == 0).ToList();
+        var readable = names.Words.Zip(facts, (name, found) => (name, found))
+            .Where(file => file.found.Fault.Length == 0).ToList();
         foreach (var sentence in sentences.Concat(ImageFacts.Notes(readable, ImageFacts.FirstFrameOnly)))
             notes.Add(sentence);
         return table with { RowsWithoutImage = unreadable.ToHashSet() };

@@ -90,15 +90,7 @@ public sealed record SimulatedJob(
         faults.AddRange(PlanCheck.Faults(plan, patients, plan.UpdateLength, path));
         if (faults.Count > 0)
             throw new FaultException(faults);
-        var rows = cohort.Hospitals.Sum(one => (long)one.Train.Rows.Length);
-        var compared = WithTime(preparation, data);
-        var differences = cohort.Hospitals.AsParallel().AsOrdered().SelectMany(one =>
-            PreparationStatistics.Differences(compared, one.Train, rows).Select(note => $"{one.Hospital}: {note}"))
-            .ToList();
-        notes.AddRange(differences.Take(MostDifferences));
-        if (differences.Count > MostDifferences)
-            notes.Add(
-                $"{differences.Count - MostDifferences:#,0} more columns of single hospitals differ from the others.");
+        notes.AddRange(DifferencesOf(cohort, WithTime(preparation, data)));
         var leftOut = data.LeftOut.IsEmpty ? 0 : cohort.Patients - PatientsIn(cohort, preparation);
         return new SimulatedJob(plan, source, cohort, data, [.. notes])
         {
@@ -107,6 +99,16 @@ public sealed record SimulatedJob(
             LeftOut = leftOut == 0 ? "" : $"{leftOut:#,0} patients are left out: "
                 + $"{string.Join("; ", data.LeftOut.Select(one => one.Reason).Distinct())}.",
         };
+    }
+
+    private static IEnumerable<string> DifferencesOf(Cohort cohort, Preparation preparation)
+    {
+        var rows = cohort.Hospitals.Sum(one => (long)one.Train.Rows.Length);
+        var all = cohort.Hospitals.AsParallel().AsOrdered().SelectMany(one =>
+            PreparationStatistics.Differences(preparation, one.Train, rows).Select(note => $"{one.Hospital}: {note}"))
+            .ToList();
+        return all.Count <= MostDifferences ? all : all.Take(MostDifferences)
+            .Append($"{all.Count - MostDifferences:#,0} more columns of single hospitals differ from the others.");
     }
 
     // Compares the times of survival as if they were an input.
@@ -132,7 +134,7 @@ public sealed record SimulatedJob(
     /// <exception cref="FaultException">The job or its data do not allow it.</exception>
     public static DescribedPatients Describe(SimulationOptions options, CancellationToken cancel)
     {
-        var (plan, source, cohort, _, _, _) = Open(options, isStatistics: true, cancel);
+        var (plan, source, cohort, notes, _, _) = Open(options, isStatistics: true, cancel);
         if (plan.Privacy.Mode != PrivacyMode.Off)
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
                 "This command shows exact sums, but the job asks for noise.", $"{options.JobFile}: job.privacy.mode",
@@ -140,8 +142,24 @@ public sealed record SimulatedJob(
         var statistics = StatisticsJob.Of(plan, StatisticsJob.NameFor(plan), plan.Model.Meaning, 0);
         var counting = PreparationStatistics.Complete(
             statistics, SumsOf(PreparationStatistics.Before(statistics), cohort));
-        return new DescribedPatients(PatientStatistics.Of(counting.Model, SumsOf(counting, cohort)),
-            counting, source.Story, IsSimulation: true);
+        var (described, wanted) =
+            (PatientStatistics.Of(counting.Model, SumsOf(counting, cohort)), Preparation.Of(plan.Model));
+        var numbers = wanted.Inputs.Join(described.Columns.Where(column => !column.IsBinary && column.Deviation > 0),
+            input => input.Column, column => column.Column,
+            (input, column) => input with { Centre = column.Mean, Scale = column.Deviation });
+        var counted = cohort with
+        {
+            Hospitals = [.. cohort.Hospitals.Select(one => one with { Train = Records.All([one.Train, one.Test]) })],
+            OfNoHospital = new Records(cohort.Table, [], []),
+        };
+        notes.AddRange(DifferencesOf(counted, new Preparation([.. numbers], new TargetPlan())));
+        if (cohort.OfNoHospital.Count > 0)
+            notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. They are not counted.");
+        // The sum counts a patient at each of the patient's hospitals. A simulation knows who is the same person.
+        var patients = PatientsIn(counted, wanted);
+        var all = cohort.PatientsOf(counted.Hospitals.Select(one => one.Train));
+        described = described with { Patients = patients, LeftOut = all - patients };
+        return new DescribedPatients(described, counting, source.Story, IsSimulation: true) { Notes = notes };
     }
 
     // The usual limit suits hospitals with some thousand patients. With noise, it also decides how much noise there is.
@@ -280,6 +298,9 @@ public sealed record SimulatedJob(
         var listed = wanted.Inputs.Where(input => input != others).ToList();
         foreach (var input in listed.Where(input => table.Find(input.Column) is null))
             throw new FaultException(Unknown(input.Column, table, where, "job.inputs"));
+        if (PreparedTable.Misfit(wanted with { Inputs = [.. listed.Select(one => Known(one, table))] }, table)
+            is { } fault)
+            throw new FaultException(fault with { Where = where });
         if (listed.Count > 0 && others is null)
             return wanted with { Inputs = [.. listed.Select(input => Known(input, table))] };
         // Columns are read from front to back several times as fast as in another order.
@@ -288,6 +309,11 @@ public sealed record SimulatedJob(
         var free = table.Columns.Where(column =>
             !wanted.Target.Columns.Contains(column.Name, StringComparer.OrdinalIgnoreCase)
             && !(column.IsText && column.Name == "file")).ToList();
+        foreach (var dates in free.FindAll(column => column.HoldsDates))
+        {
+            notes?.Add($"'{dates.Name}' holds dates, so it is not an input. {ColumnChecks.DateAdvice(dates)}");
+            free.Remove(dates);
+        }
         var inputs = ImmutableArray.CreateBuilder<InputPlan>();
         int[][] rowsOf = [.. cohort.Hospitals.Select(one => one.Train.Rows)];
         var suspicions = notes is null ? []

@@ -116,6 +116,13 @@ public static class SimulationRun
             : Baselines.LeftOut(data);
         var summary = Summary(
             job, file, answers, threshold, records, model!, others, privacy);
+        // Worse than chance, beyond doubt.
+        var reversed = summary.Federated.ByHospital.Concat(summary.Alone.ByHospital)
+            .Where(one => one is { N: >= 30, AurocInterval.High: < 0.45 }).Select(one => one.Hospital).Distinct()
+            .Select(hospital => $"{hospital}: the outcomes contradict those of the other hospitals. Check whether this "
+                + "hospital has swapped yes and no in the target.")
+            .Where(_ => summary.Federated.AurocInterval is { Low: > 0.5 }).ToList();
+        reversed.ForEach(observer.Note);
         var examples =
             answers is not null && ReportPlots.HasBoth(answers) ? HeldOutExamples.Of(answers, threshold) : [];
         var images = await comparison.ShowAsync(
@@ -129,7 +136,7 @@ public static class SimulationRun
             {
                 Name = job.Cohort.Table.Find("file")!.Text(Records.All(data.TestRecords).Rows[image.Row])!,
             })],
-            Notes = job.Notes,
+            Notes = [.. job.Notes, .. reversed],
             Characteristics = Characteristics.Of(
                 job.Cohort, file.Preparation, Capital(words.Case), Capital(story.Plural)),
             L2 = plan.Training.L2,

@@ -10,6 +10,9 @@ namespace FedActors.Simulation.Results;
 /// <param name="IsSimulation">Whether all hospitals were on this computer.</param>
 public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Plan, DataStory Story, bool IsSimulation)
 {
+    /// <summary>Warnings about the tables. They name single hospitals, so the page does not show them.</summary>
+    public IReadOnlyList<string> Notes { get; init; } = [];
+
     /// <summary>The smallest count that people may see.</summary>
     public int Minimum => Plan.Evaluation.MinimumPatients;
 

@@ -223,7 +223,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
             <li>Medians and middle halves are close estimates. The hospitals count how many values lie in narrow ranges, and never
             send a single value.</li>
             {(patients.LeftOut(Cases) is { Length: > 0 } leftOut ? Html.Of($"<li>{leftOut}</li>") : Html.Empty)}
-            <li>A patient of several hospitals counts at each of them, because no hospital knows the patients of another.</li>
+            <li>In a real federation, a patient of several hospitals counts at each of them, because no hospital knows the patients of another.</li>
             <li>Patients without a hospital are not counted, nor are hospitals whose patients all only test a model.</li>
             {(patients.IsSimulation
                 ? Html.Of($"<li>This was a simulation: all hospitals ran on one computer.</li>")

@@ -269,9 +269,15 @@ public sealed record PatientStatistics(
     {
         var (middle, width) = (summary.Mean, Math.Max(summary.Deviation, 1e-12) * 2 * HalfWidth / Bins);
         var edges = Enumerable.Range(0, Bins + 1).Select(k => middle + (k - Bins / 2) * width);
-        return Math.Abs(middle) > Bins / 2 * width ? [.. edges]
-            : [.. edges.Append(0).Concat(Enumerable.Range(0, Bins).Select(k => 2 * width * Math.Pow(Growth, -k)))
-                .Distinct().Order()];
+        if (Math.Abs(middle) <= Bins / 2 * width)
+            edges = edges.Append(0).Concat(Enumerable.Range(0, Bins).Select(k => 2 * width * Math.Pow(Growth, -k)));
+        // In a narrow range, each whole number has a bin of its own. So the quantiles of ages and scores are exact.
+        var (first, last) = (Math.Floor(middle - Bins / 2 * width), Math.Ceiling(middle + Bins / 2 * width));
+        if (last - first <= 2 * Bins)
+            edges = edges.Concat(Enumerable.Range(0, (int)(last - first) + 1).Select(k => first + k)
+                .Where(whole => whole != 0 && Math.Abs(whole - middle) < Bins * width)
+                .SelectMany(whole => new[] { whole, Math.BitIncrement(whole) }));
+        return [.. edges.Distinct().Order()];
     }
 
     private static Axis TimeAxis(string column, ColumnSummary summary)
@@ -323,6 +329,8 @@ public sealed record PatientStatistics(
             {
                 var isAtEnd = g == 0 || g == known.Length - 1;
                 var (from, to) = isAtEnd ? (0, double.PositiveInfinity) : (axis.Edges[g - 1], axis.Edges[g]);
+                if (to == Math.BitIncrement(from))
+                    return from;
                 // The first bin from 0 on is so narrow that it holds zeros.
                 if (from == 0 && to < 1e-5 * (axis.Edges[^1] - axis.Edges[0]))
                     return 0;

@@ -127,7 +127,7 @@ public static class PreparationStatistics
             else if (isScaled && (Math.Abs(own.Mean - others) > Far * spread || own.Deviation > Far * spread
                 || IsOtherUnit(own.Mean / others, own.Deviation / spread)))
                 yield return $"The values of '{input.Column}' lie far from those of the other hospitals. "
-                    + "Check their unit.";
+                    + "Check their unit, and look for single values that are far too large.";
         }
     }
 

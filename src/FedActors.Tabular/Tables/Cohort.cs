@@ -101,6 +101,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 ? [("", [.. Enumerable.Range(0, table.Rows)])]
                 : [.. Enumerable.Range(0, table.Rows).ToLookup(HospitalAt).Select(rows =>
                     (rows.Key < 0 ? "" : $"{hospitals[rows.Key]}", rows.ToArray()))], notes);
+        notes.AddRange(table.Columns.Select(column => ColumnChecks.FarValues(column, table.Rows)).OfType<string>());
         var (patientOf, patients, rowKeys) = Identify(table, roles);
         if (roles.PatientColumn is null && TellApart(rowKeys!, HospitalAt) is var copies && copies > table.Rows / 50
             && copies > Enough + 10 * CopiesByChance(table))

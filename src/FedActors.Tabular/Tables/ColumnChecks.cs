@@ -1,7 +1,7 @@
 //  Columns that look right and are not
-//      placeholder:  77, 88, 99, 777, ... or -1, -9, -99, ... that several records share, far from all other values. It
-//                    stands for a missing value, and becomes one. A mean with it would scale the column wrongly for all
-//                    hospitals.
+//      placeholder:  77, 88, 99, 777, 998, 999.9, ... or -1, -9, -99, ..., far from all other values. A short one must
+//                    occur twice. It stands for a missing value, and becomes one. A mean with it would scale the
+//                    column wrongly for all hospitals. Any other value that lies so far away is only named.
 //      copy:         a column that alone tells the target without an error. Most often the target was made from it.
 //      number of a person: whole numbers, all different, though chance would repeat some of them in their range. That
 //                    is the birthday problem: n numbers out of R all differ with probability exp(-n*n / 2R).
@@ -11,6 +11,7 @@
 //      words in the job's plan.
 
 using System.Text.RegularExpressions;
+using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 
 namespace FedActors.Tabular.Tables;
@@ -37,6 +38,13 @@ public static partial class ColumnChecks
     private const double OnLine = 0.999;
 
     private const int Glance = 1000;
+
+    private static readonly HashSet<double> Placeholders =
+    [
+        77, 88, 99, 99.9, 999.9, 999.99, 9999.9, 9999.99, 99999.9,
+        .. Enumerable.Range(3, 7).Select(digits => Math.Pow(10, digits) - 1)
+            .SelectMany(nines => new[] { nines / 9 * 7, nines / 9 * 8, nines - 2, nines - 1, nines }),
+    ];
 
     /// <summary>Whether a word usually stands for a missing value.</summary>
     public static bool IsMissingMark(string word) =>
@@ -65,7 +73,8 @@ public static partial class ColumnChecks
                 {
                     var count = 0;
                     column = column.Without(table.Rows, rows, value => value == placeholder, ref count);
-                    found.Add($"{count} records{(hospital.Length > 0 ? $" of {hospital}" : "")} share a value of "
+                    var of = hospital.Length > 0 ? $" of {hospital}" : "";
+                    found.Add($"{(count == 1 ? $"1 record{of} has" : $"{count} records{of} share")} a value of "
                         + $"'{column.Name}' that lies far from all others, such as 999 or -1. It counts as missing.");
                 }
             }
@@ -130,6 +139,17 @@ public static partial class ColumnChecks
                 + "read_csv('FILE', thousands = '.', decimal_separator = ',')."
             : null;
     }
+
+    /// <summary>The fault of the first column with dates; null if there is none.</summary>
+    public static Fault? DateFault(IEnumerable<Column> columns, string where) =>
+        columns.FirstOrDefault(column => column.HoldsDates) is { } dates
+            ? new Fault(FaultNumber.ValueNotAllowed, $"'{dates.Name}' is neither a number nor a word, but a date.",
+                where, $"{DateAdvice(dates)} Or leave the column out.")
+            : null;
+
+    /// <summary>What to do about a column of dates.</summary>
+    public static string DateAdvice(Column column) =>
+        $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date).";
 
     /// <summary>What to do about words that differ only in upper and lower case. Null if there are none.</summary>
     public static string? CaseAdvice(string column, IEnumerable<string> words) =>
@@ -226,12 +246,13 @@ public static partial class ColumnChecks
     /// <summary>Which columns of words have values that the model has never seen, one sentence each.</summary>
     public static IEnumerable<string> UnknownWords(Preparation preparation, Records records)
     {
-        foreach (var input in preparation.Inputs.Where(input =>
-            input is { Kind: ColumnKind.Category, HasOthers: false }))
+        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Category))
         {
             var column = records.Table.Find(input.Column)!;
+            if (!input.MarksMissing && records.Rows.Count(column.IsMissing) is > 0 and var empty)
+                yield return $"Empty cells in '{input.Column}': {empty:#,0}. They count as '{input.Values[0]}'.";
             var unknown = records.Rows.Count(row => column.Text(row) is { } word && !input.Values.Contains(word));
-            if (unknown > 0)
+            if (unknown > 0 && !input.HasOthers)
                 yield return $"Words in '{input.Column}' that the model does not know: {unknown:#,0}. They count as "
                     + (input.MarksMissing ? "missing." : $"'{input.Values[0]}'.");
         }
@@ -259,10 +280,17 @@ public static partial class ColumnChecks
                 (others, sum, squares) = (others + 1, sum + value, squares + value * value);
                 nearest = Math.Min(nearest, Math.Abs(value - candidate));
             }
-            if (count < 2 || others < Enough / 2)
+            var isLong = Math.Abs(candidate) > 100;
+            // A hospital that never measures this can have the placeholder in every row.
+            if (isLong && others == 0 && count >= Enough / 2)
+                return candidate;
+            if (count < (isLong ? 1 : 2) || others < Enough / 2)
                 continue;
             var mean = sum / others;
             var deviation = Math.Sqrt(Math.Max(0, squares / others - mean * mean));
+            // Some databases write yes and no as -1 and 0, or as 1 and -1.
+            if (candidate == -1 && deviation == 0)
+                continue;
             // A negative number among numbers that are never negative need not be far away. But -1 can be a small
             // change.
             var isAlone = candidate < 0 && nearest >= -candidate && (candidate < -1 || mean - deviation > 0);
@@ -272,16 +300,31 @@ public static partial class ColumnChecks
         return null;
     }
 
-    private static bool IsPlaceholder(double value)
+    private static bool IsPlaceholder(double value) =>
+        (value < 0 || value >= 77) && (value is -1 or -3 or -7 or -8 or -9 || Placeholders.Contains(Math.Abs(value)));
+
+    /// <summary>A sentence about a largest or smallest value that no measurement explains; null if there is none. Of a
+    /// large table, only some rows are checked.</summary>
+    internal static string? FarValues(Column column, int rows)
     {
-        if (value is < 0 and > -10)
-            return value is -1 or -3 or -7 or -8 or -9;
-        var (number, digit) = (Math.Abs(value), Math.Abs(value) % 10);
-        if (digit is not (7 or 8 or 9) || number < 11 || number > 1e9)
-            return false;
-        while (number % 10 == digit)
-            number = Math.Floor(number / 10);
-        return number == 0;
+        if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
+            return null;
+        var values = new List<double>();
+        for (var row = 0; row < rows; row += 1 + rows / (10 * Glance))
+        {
+            if (!double.IsNaN(column.Number(row)))
+                values.Add(column.Number(row));
+        }
+        values.Sort();
+        var inner = values.FindAll(value => value > values[0] && value < values[^1]);
+        if (inner.Count < 5 * Enough || 2 * inner.Count < values.Count || inner[0] == inner[^1])
+            return null;
+        var mean = inner.Average();
+        var deviation = Math.Sqrt(inner.Average(value => (value - mean) * (value - mean)));
+        return Math.Max(inner[0] - values[0], values[^1] - inner[^1]) > 2 * Far * deviation
+            ? $"'{column.Name}' has a value that lies far from all others. If it is a placeholder or a typing error, "
+                + "make it NULL in the query, or give the input a minimum and a maximum."
+            : null;
     }
 
     internal static bool IsNumberOfPerson(Column column, int[] rows)
@@ -294,7 +337,8 @@ public static partial class ColumnChecks
                 return false;
             (least, most) = (Math.Min(least, value), Math.Max(most, value));
         }
-        return seen.Count == rows.Length && most - least < (double)rows.Length * rows.Length / Different;
+        return HospitalChecks.IsPatientName(column.Name)
+            || most - least < (double)rows.Length * rows.Length / Different;
     }
 
     // Whether the points of two columns of many different numbers lie on a line.

@@ -22,6 +22,9 @@ internal sealed partial class CsvFile(string path)
     /// <summary>Some lines are in UTF-8 and others in Latin-1.</summary>
     public const string Mixed = "mixed";
 
+    /// <summary>Latin-1 with dashes, curly quotes or the euro sign. The database cannot read it.</summary>
+    public const string Windows = "windows-1252";
+
     private const int PartBytes = 1 << 16;
 
     // Stands for bytes that are not UTF-8.
@@ -157,7 +160,7 @@ internal sealed partial class CsvFile(string path)
         }
         catch (DecoderFallbackException)
         {
-            return HasUtf8InLatin1(path) ? Mixed : "latin-1";
+            return OneByteEncoding(path);
         }
         catch (InvalidDataException)
         {
@@ -165,19 +168,44 @@ internal sealed partial class CsvFile(string path)
         }
     }
 
+    /// <summary>Copies a file that is in UTF-16, Latin-1 or Windows-1252 into a folder, in UTF-8.</summary>
+    /// <returns>The path of the copy. It ends with the file's whole path, because queries take names from it.</returns>
+    public string CopyAsUtf8(string folder)
+    {
+        var copy = Path.Combine(folder, Path.GetRelativePath(Path.GetPathRoot(path)!, path));
+        Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+        using var from = new StreamReader(Unpack(path), CodePagesEncodingProvider.Instance.GetEncoding(Windows)!);
+        using var to = new StreamWriter(from.BaseStream is GZipStream
+            ? new GZipStream(File.Create(copy), CompressionLevel.Fastest)
+            : File.Create(copy));
+        for (var letters = new char[PartBytes]; from.Read(letters) is > 0 and var read;)
+            to.Write(letters, 0, read);
+        return copy;
+    }
+
+    /// <summary>Whether a column has a decimal point in one of the first lines.</summary>
+    public bool HasPoints(string column)
+    {
+        var (lines, at) = (_firstPart.Value.Split('\n'), Header.IndexOf(column));
+        var mark = MarkOf(lines[0]);
+        return lines.Skip(1).Any(line => Cells(line, mark).ElementAtOrDefault(at)?.Contains('.') == true);
+    }
+
     // The two bytes of ä in UTF-8 are Ã¤ in Latin-1, which no word contains.
-    private static bool HasUtf8InLatin1(string path)
+    private static string OneByteEncoding(string path)
     {
         using var text = new StreamReader(Unpack(path), Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
+        var hasWindowsLetters = false;
         while (text.ReadLine() is { } line)
         {
+            hasWindowsLetters |= line.AsSpan().ContainsAnyInRange('\u0080', '\u009F');
             for (var at = line.IndexOf('\u00C3'); at >= 0; at = line.IndexOf('\u00C3', at + 1))
             {
                 if (at + 1 < line.Length && line[at + 1] is >= '\u0080' and <= '\u00BF')
-                    return true;
+                    return Mixed;
             }
         }
-        return false;
+        return hasWindowsLetters ? Windows : "latin-1";
     }
 
     // Most files are pure ASCII, and this check is much faster than decoding them.

@@ -34,6 +34,11 @@ public static class PreparedTable
         foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Category))
         {
             if (table.Find(input.Column) is { IsText: false }
+                && input.Values.CountBy(Column.NumberOf).Any(same => !double.IsNaN(same.Key) && same.Value > 1))
+                return new Fault(FaultNumber.HospitalUnfit,
+                    $"'{input.Column}' is read as numbers here, so two of the job's values would be one.", "job.inputs",
+                    $"Read it as text: read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}}).");
+            if (table.Find(input.Column) is { IsText: false }
                 && input.Values.All(value => double.IsNaN(Column.NumberOf(value))))
                 return new Fault(FaultNumber.HospitalUnfit, $"'{input.Column}' is a word in the job and a number here.",
                     "job.inputs", "Let the query of every hospital return the same kind of value. Words such as F can "
@@ -42,11 +47,11 @@ public static class PreparedTable
         return null;
     }
 
-    /// <summary>The fault of the first column that the table lacks; null if it has all of them.</summary>
+    /// <summary>The fault of the first column that the table lacks or that holds dates; else null.</summary>
     public static Fault? Missing(IEnumerable<string> columns, Table table)
     {
         if (columns.FirstOrDefault(name => table.Find(name) is null) is not { } missing)
-            return null;
+            return ColumnChecks.DateFault(columns.Select(name => table.Find(name)!), "job.inputs");
         var nearest = Core.Numerics.NearestName.Of(missing, table.Columns.Select(column => column.Name));
         return new Fault(FaultNumber.HospitalUnfit,
             $"The job needs a column '{missing}', which the query does not return.", "job.inputs",

@@ -46,6 +46,9 @@ internal static partial class QueryFaults
         {
             _ when Has("not utf-8", "byte sequence") =>
                 "The file is not in UTF-8. Name its encoding: read_csv('FILE', encoding = 'latin-1').",
+            _ when Has("not latin-1") => "Leave out the encoding. FedActors then reads the file as Windows-1252.",
+            _ when Has("Table with name") =>
+                "Name a file with its ending, in single quotes. For a folder, write: FROM 'FOLDER/*.csv'.",
             _ when Has("Schema mismatch") =>
                 "The files have different columns. If a column has another name in one file, correct the name. "
                 + "If it is missing there, write read_csv('FILES', union_by_name = true).",

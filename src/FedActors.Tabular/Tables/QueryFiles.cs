@@ -4,7 +4,8 @@
 //  Names:    a file is looked for in the given folders, and the first folder that has it wins. DuckDB's own search
 //            would take a file from the folder that the program runs in, or read a file from every folder.
 //  Letters:  a CSV file that is not UTF-8 is read as Latin-1, unless the query names an encoding. Each byte then stays
-//            a letter of its own, so that no two names become one.
+//            a letter of its own, so that no two names become one. DuckDB cannot read Windows-1252, or files with
+//            different encodings at once. It gets copies in UTF-8, in a private folder that lasts as long as the query.
 
 using System.Collections.Immutable;
 using System.Data.Common;
@@ -38,16 +39,45 @@ internal static partial class QueryFiles
     [GeneratedRegex(@"\b(read_\w+|parquet_\w+|sniff_csv)\s*\(\s*(\[(\s*'[^']*'\s*,)*\s*)?$", RegexOptions.IgnoreCase)]
     private static partial Regex FunctionBefore();
 
+    [GeneratedRegex("""(?i)(?<name>\w+|"[^"]+")(\s*::\s*|\s+AS\s+)(text|varchar|string)\b""")]
+    private static partial Regex CastToText();
+
+    // Also texts, such as the names of files.
+    [GeneratedRegex("""(?i)\bAS\s+(\w+|"[^"]+")|\bEXCLUDE\s*\([^)]*\)|'[^']*'""")]
+    private static partial Regex AliasOrExclusion();
+
     /// <param name="query">The query with the full paths of its files.</param>
     /// <exception cref="FaultException">FA-2001, FA-2010, FA-2011: a file is missing or is another one.</exception>
     public static DbConnection Open(PatientSource source, out string query)
+    {
+        var copies = new Lazy<string>(() => Directory.CreateTempSubdirectory("fedactors-utf8-").FullName);
+        try
+        {
+            var connection = Open(source, copies, out query);
+            connection.Disposed += (_, _) => DeleteCopies();
+            return connection;
+        }
+        catch
+        {
+            DeleteCopies();
+            throw;
+        }
+
+        void DeleteCopies()
+        {
+            if (copies.IsValueCreated && Directory.Exists(copies.Value))
+                Directory.Delete(copies.Value, recursive: true);
+        }
+    }
+
+    private static DuckDBConnection Open(PatientSource source, Lazy<string> copies, out string query)
     {
         var files = new SortedSet<string>(StringComparer.Ordinal);
         // A comment can stand between FROM and a file. Positions stay the same.
         var text = Texts().Replace(source.Query, match =>
             match.Groups["comment"].Success ? new string(' ', match.Length) : match.Value);
         query = Texts().Replace(source.Query, match => match.Groups["file"].Success
-            ? Resolve(source, text, match, files)
+            ? Resolve(source, text, match, files, copies)
             : match.Value);
         foreach (var (name, expected) in source.Sha256)
             Check(source, name, expected);
@@ -76,7 +106,8 @@ internal static partial class QueryFiles
         return command.ExecuteScalar();
     }
 
-    private static string Resolve(PatientSource source, string query, Match match, SortedSet<string> files)
+    private static string Resolve(
+        PatientSource source, string query, Match match, SortedSet<string> files, Lazy<string> copies)
     {
         var (names, before) = (match.Groups["file"].Captures, query[..match.Index]);
         var isTable = TableBefore().IsMatch(before);
@@ -85,9 +116,14 @@ internal static partial class QueryFiles
             return match.Value;
         ImmutableArray<string> found =
             [.. names.SelectMany(name => FilesOf(source, name.Value.Replace("''", "'", StringComparison.Ordinal)))];
+        var options = "";
+        if (found.All(path => IsCsv(path) && !path.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)))
+        {
+            (found, options) = InOneEncoding(source, found, copies);
+            options += OptionsFor(source, found);
+        }
         files.UnionWith(found);
         var list = found.Length == 1 ? Sql.Text(found[0]) : $"[{string.Join(", ", found.Select(Sql.Text))}]";
-        var options = OptionsFor(source, found);
         if (isArgument)
             return options.Length > 0 && EndsArgument(query, match) ? list + options : list;
         return found.Length == 1 && options.Length == 0 && IsKnown(names[0].Value)
@@ -183,11 +219,9 @@ internal static partial class QueryFiles
     // What the database cannot find out about these files, as options of read_csv.
     private static string OptionsFor(PatientSource source, ImmutableArray<string> paths)
     {
-        if (!paths.All(IsCsv) || paths.Any(path => path.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)))
-            return "";
         ImmutableArray<CsvFile> files = [.. paths.Select(path => new CsvFile(path))];
         CheckLastLines(source, files);
-        return EncodingOf(source, files) + LineEndOf(source, files) + HeaderOf(source, files)
+        return TypesOf(source, files) + LineEndOf(source, files) + HeaderOf(source, files)
             + (HaveOtherOrder(source, files) ? ", union_by_name = true" : "");
     }
 
@@ -254,36 +288,50 @@ internal static partial class QueryFiles
             : "";
     }
 
-    private static string EncodingOf(PatientSource source, ImmutableArray<CsvFile> files)
+    // A column that the query only casts to text is read as text. As numbers, the codes 250.0 and 250.00 would be one.
+    private static string TypesOf(PatientSource source, ImmutableArray<CsvFile> files)
     {
-        if (Names(source, "encoding"))
+        if (Names(source, "types") || Names(source, "names") || Names(source, "columns") || Names(source, "header"))
             return "";
-        var byEncoding = files.ToLookup(file => file.EncodingName());
-        if (byEncoding[CsvFile.Mixed].FirstOrDefault() is { } mixed)
-            throw new FaultException(new Fault(FaultNumber.QueryFailed,
-                $"{mixed.Name} has lines in UTF-8 and lines in Latin-1, so the same word would have two forms.",
-                source.Where, "Export the file again. If it was joined from several files, save each in UTF-8 first."));
-        var special = byEncoding.Where(one => one.Key != CsvFile.Plain).ToList();
-        if (special.Count == 0 || special is [{ Key: "utf-8" }])
-            return "";
-        if (special is [{ Key: var encoding }] && (encoding == "latin-1" || !byEncoding.Contains(CsvFile.Plain)))
-            return $", encoding = '{encoding}'";
-        var (one, other) = (special[0], special.Count > 1 ? special[1] : byEncoding[CsvFile.Plain]);
-        throw new FaultException(new Fault(FaultNumber.QueryFailed,
-            $"{one.First().Name} is in {one.Key}, but {other.First().Name} is not. Names with special "
-                + "letters would differ from file to file.", source.Where,
-            "Save all files in UTF-8, or read the two kinds apart: read_csv('FILE', encoding = 'latin-1')."));
+        var cast = CastToText().Matches(source.Query).Select(match => match.Groups["name"].Value.Trim('"'));
+        var otherUses = AliasOrExclusion().Replace(CastToText().Replace(source.Query, ""), "");
+        // With a privacy ledger, no patient's value may decide how the values of others are read.
+        var codes = files[0].Header.Intersect(cast, StringComparer.OrdinalIgnoreCase)
+            .Where(column => source.KeepsPatientsApart || files.Any(file => file.HasPoints(column)))
+            .Where(column => !Regex.IsMatch(otherUses, $@"(?i)(?<!\w){Regex.Escape(column)}(?!\w)"))
+            .Select(column => $"{Sql.Text(column)}: 'VARCHAR'").ToList();
+        return codes.Count == 0 ? "" : $", types = {{{string.Join(", ", codes)}}}";
     }
 
-    // Whether the files have the same columns in different orders or spellings. Without the option for such files, the
-    // database would take the types of the columns by their places, so numbers would become words.
+    // The files or their copies, and the option of read_csv for their encoding.
+    private static (ImmutableArray<string> Paths, string Option) InOneEncoding(
+        PatientSource source, ImmutableArray<string> paths, Lazy<string> copies)
+    {
+        if (Names(source, "encoding"))
+            return (paths, "");
+        var encodings = paths.Select(path => new CsvFile(path).EncodingName()).ToList();
+        if (encodings.IndexOf(CsvFile.Mixed) is >= 0 and var mixed)
+            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                $"{Path.GetFileName(paths[mixed])} has lines in UTF-8 and lines in Latin-1, so the same word would "
+                    + "have two forms.",
+                source.Where, "Export the file again. If it was joined from several files, save each in UTF-8 first."));
+        if (encodings.Except([CsvFile.Plain]).ToList() is ["latin-1"])
+            return (paths, ", encoding = 'latin-1'");
+        if (encodings.TrueForAll(encoding => encoding == "utf-16"))
+            return (paths, ", encoding = 'utf-16'");
+        return ([.. paths.Zip(encodings, (path, encoding) =>
+            encoding is CsvFile.Plain or "utf-8" ? path : new CsvFile(path).CopyAsUtf8(copies.Value))], "");
+    }
+
+    // Whether the files have the first one's columns in other orders or spellings, or more columns. Without the option
+    // for such files, the database would take the types of the columns by their places, and drop further columns.
     private static bool HaveOtherOrder(PatientSource source, ImmutableArray<CsvFile> files)
     {
         if (files.Length < 2 || Names(source, "union_by_name"))
             return false;
         var headers = files.Select(file => file.Header).DistinctBy(header => string.Join('\n', header)).ToList();
         return headers.Count > 1 && headers.TrueForAll(header =>
-            header.Select(Lower).Order().SequenceEqual(headers[0].Select(Lower).Order()));
+            !headers[0].Select(Lower).Except(header.Select(Lower)).Any());
 
         static string Lower(string name) => name.ToLowerInvariant();
     }

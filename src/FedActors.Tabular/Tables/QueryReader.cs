@@ -138,25 +138,25 @@ internal static class QueryReader
             return code is not (TypeCode.Single or TypeCode.Double or TypeCode.Decimal)
                 ? new WordReader(name)
                 : throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                    $"'{name}' is a number with decimals. Rounding could make two names one.", where,
-                    $"Read the column as text: read_csv('FILE', types = {{'{name}': 'VARCHAR'}}). "
-                    + $"If another program wrote 7 as 7.0, this is enough: \"{name}\"::BIGINT AS \"{name}\"."));
+                    $"'{name}' is a number with decimals, or a very long one. Rounding could make two names one.",
+                    where, "Read it as text, under its name in the file: read_csv('FILE', types = {'COLUMN': "
+                        + "'VARCHAR'}). If another program wrote 7 as 7.0, this is enough: COLUMN::BIGINT."));
+        if (IsDate(type))
+            return new WordReader(name, holdsDates: true);
         if (type == typeof(string) || type == typeof(char) || type == typeof(Guid) || type.IsEnum)
             return new WordReader(name);
         if (code is >= TypeCode.SByte and <= TypeCode.Decimal or TypeCode.Boolean || type == typeof(BigInteger))
             return new NumberReader(name, type);
         throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-            $"'{name}' is neither a number nor a word, but a {TypeName(type)}.", where, IsDate(type)
-                ? $"Write a number, for example date_diff('day', \"{name}\", another_date), or leave the column out: "
-                    + $"SELECT * EXCLUDE (\"{name}\")."
-                : $"Leave the column out: SELECT * EXCLUDE (\"{name}\")."));
+            $"'{name}' is neither a number nor a word, but a {TypeName(type)}.", where,
+            $"Leave the column out: SELECT * EXCLUDE (\"{name}\")."));
     }
 
-    private static bool IsDate(Type type) =>
-        type == typeof(DateTime) || type == typeof(DateOnly) || type == typeof(DateTimeOffset);
+    private static bool IsDate(Type type) => type == typeof(DateTime) || type == typeof(DateOnly)
+        || type == typeof(DateTimeOffset) || type == typeof(TimeOnly);
 
-    private static string TypeName(Type type) => IsDate(type) ? "date" : type == typeof(byte[]) ? "blob"
-        : type.IsGenericType ? "list or a structure" : type.Name;
+    private static string TypeName(Type type) =>
+        type == typeof(byte[]) ? "blob" : type.IsGenericType ? "list or a structure" : type.Name;
 
     private abstract class Reader(string name)
     {
@@ -265,7 +265,7 @@ internal static class QueryReader
         }
     }
 
-    private sealed class WordReader(string name) : Reader(name)
+    private sealed class WordReader(string name, bool holdsDates = false) : Reader(name)
     {
         private readonly Dictionary<string, int> _codes = new(StringComparer.Ordinal);
         private readonly List<string> _words = [];
@@ -289,8 +289,9 @@ internal static class QueryReader
                 Add(values.IsNull(i) ? "" : textAt(i));
         }
 
-        private static string TextOf(object? value) =>
-            value as string ?? Convert.ToString(value, CultureInfo.InvariantCulture)!;
+        private string TextOf(object? value) => holdsDates && value is IFormattable date
+            ? date.ToString("O", CultureInfo.InvariantCulture)
+            : value as string ?? Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
         private void Add(string word)
         {
@@ -313,6 +314,6 @@ internal static class QueryReader
         }
 
         public override Column End() =>
-            new(Name, [.. _rows], [.. _words]);
+            new(Name, [.. _rows], [.. _words]) { HoldsDates = holdsDates };
     }
 }

@@ -64,6 +64,9 @@ public sealed partial class Column
     /// <summary>Whether the database read numbers with a point, even if they are whole.</summary>
     internal bool HadPoints { get; init; }
 
+    /// <summary>Whether the words are dates or times of day. No model can use them as they are.</summary>
+    public bool HoldsDates { get; init; }
+
     /// <summary>Whether the database returned text.</summary>
     public bool IsText => _numbers is null;
 
@@ -98,7 +101,8 @@ public sealed partial class Column
         && !double.IsNaN(NumberOf(word)));
 
     /// <summary>The same column in a table where commas are decimal.</summary>
-    internal Column WithDecimalCommas() => new(Name, _codes, Words) { _hasDecimalCommas = true };
+    internal Column WithDecimalCommas() =>
+        new(Name, _codes, Words) { _hasDecimalCommas = true, HoldsDates = HoldsDates };
 
     /// <summary>The index of a row's word in <see cref="Words"/>; -1 if it is missing. Only for text.</summary>
     public int Code(int row) => _codes[row];

@@ -64,6 +64,26 @@ public sealed class OwnTablesTests
         Assert.That(described.Statistics.Patients, Is.EqualTo(240));
     }
 
+    [Test]
+    public void A_column_of_dates_is_left_out_with_a_note()
+    {
+        var job = Load("empty-cell-advised-to-write-a-decimal-point", Files, "DATE '2020-01-01' + AGE::int % 3 AS day");
+        Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEX=M", "CRP" }));
+        Assert.That(job.Notes, Has.Some.StartsWith("'day' holds dates"));
+    }
+
+    [Test]
+    public void A_description_warns_counts_each_person_once_and_gives_whole_quartiles_of_whole_numbers()
+    {
+        const string Data = "sentinel-999999-advice-raise-range-makes-it-worse";
+        Load(Data, Files, "row_number() OVER () % 100 AS patient, 1 + row_number() OVER () % 3 AS stage");
+        var described = SimulatedJob.Describe(OptionsOf(Data), CancellationToken.None);
+        Assert.That(described.Notes, Has.Some.Contain("share a value of 'CRP'"));
+        Assert.That(described.Statistics.Patients, Is.EqualTo(100));
+        Assert.That(described.Statistics.Columns.Single(column => column.Column == "stage").Quantiles,
+            Is.EqualTo(new[] { 1, 1, 2, 3, 3 }));
+    }
+
     [TestCase("huge-value-overflows-in-scaling-FA-9001", "FA-2004", "'CRP'", "at hospital bergen")]
     public void A_table_that_cannot_be_used_is_refused_with_the_true_cause(string data, params string[] says)
     {

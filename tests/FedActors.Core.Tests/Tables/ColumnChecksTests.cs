@@ -11,6 +11,8 @@ public class ColumnChecksTests
     private static readonly double[] Ill = [.. Enumerable.Range(0, Rows).Select(i => i % 3 == 0 ? 1.0 : 0)];
 
     [TestCase(999)]
+    [TestCase(998)]
+    [TestCase(999.9)]
     [TestCase(99999)]
     [TestCase(99)]
     [TestCase(-1)]
@@ -34,6 +36,22 @@ public class ColumnChecksTests
         var table = ColumnChecks.WithoutPlaceholders(new Table([crp], Rows), [("", [.. Enumerable.Range(0, Rows)])], notes);
         Assert.That(Enumerable.Range(0, Rows).Where(table.Columns[0].IsMissing), Is.EqualTo(new[] { 7, 27, 47 }));
     }
+
+    [Test]
+    public void A_long_placeholder_is_found_in_one_row_and_in_all_rows([Values(1, Rows)] int count)
+    {
+        var (table, _) = Checked([.. Enumerable.Range(0, Rows).Select(i => i < count ? 999.0 : 40 + i % 11)]);
+        Assert.That(Enumerable.Range(0, Rows).Count(table.Columns[0].IsMissing), Is.EqualTo(count));
+    }
+
+    [Test]
+    public void Minus_one_beside_one_other_value_is_an_answer([Values(0, 1)] int other) =>
+        Assert.That(Checked([.. Ill.Select(ill => ill == 1 ? -1.0 : other)]).Item2, Is.Empty);
+
+    [TestCase(540, ExpectedResult = true)]
+    [TestCase(104, ExpectedResult = false)]
+    public bool Any_other_value_far_from_the_rest_is_named(double age) => ColumnChecks.FarValues(
+        new Column("age", [age, .. Enumerable.Range(0, 199).Select(i => 40.0 + i % 41)]), 200) is not null;
 
     [TestCase(888, 999)]
     [TestCase(-8, -9)]

@@ -108,14 +108,42 @@ public sealed class QueryFilesTests
     }
 
     [Test]
-    public void Files_with_special_letters_in_different_encodings_are_not_mixed()
+    public void Files_with_special_letters_in_different_encodings_give_the_same_words()
     {
         _files.Write("wards/a.csv", Encoding.UTF8.GetBytes("name\nMüller\n"));
         _files.Write("wards/b.csv", Encoding.Latin1.GetBytes("name\nMüller\n"));
-        Assert.That(FaultOf("FROM 'wards/*.csv'").What, Does.Contain("a.csv is in utf-8, but b.csv is not."));
+        Assert.That(_files.Read("FROM 'wards/*.csv' WHERE name = 'Müller'").Rows, Is.EqualTo(2));
         _files.Write("wards/a.csv", "name\nMiller\n");
         Assert.That(_files.Read("FROM 'wards/*.csv' WHERE name = 'Müller'").Rows, Is.EqualTo(1), "a.csv fits both");
         Assert.That(_files.Read("FROM read_csv(['wards/a.csv', 'wards/b.csv']) WHERE name = 'Müller'").Rows, Is.EqualTo(1));
+    }
+
+    [Test]
+    public void An_export_of_Windows_keeps_its_dashes_and_leaves_no_copy([Values("w.csv", "w.csv.gz")] string name)
+    {
+        byte[] content = [.. "age,fee\n40"u8, 0x96, .. "49,5 "u8, 0x80, .. "\n"u8];
+        _files.Write(name, name == "w.csv" ? content : Packed(content));
+
+        var table = _files.Read($"FROM read_csv('{name}', filename = true)");
+
+        Assert.That((table.Columns[0].Text(0), table.Columns[1].Text(0)), Is.EqualTo(("40–49", "5 €")));
+        Assert.That(table.Find("filename")!.Text(0), Does.EndWith(name).And.Not.Exist);
+    }
+
+    [TestCase("SELECT icd::text AS icd FROM 'icd.csv'")]
+    [TestCase("SELECT * REPLACE (CAST(\"ICD\" AS VARCHAR) AS icd) FROM read_csv('icd.csv')")]
+    public void Codes_that_are_equal_as_numbers_stay_different_as_text(string query)
+    {
+        _files.Write("icd.csv", "icd,age\n250.0,1\n250.00,2\n428.10,3\n");
+        Assert.That(_files.Read(query).Columns[0].Words, Is.EqualTo(new[] { "250.0", "250.00", "428.10" }));
+        Assert.That(_files.Read("SELECT icd::text AS icd FROM 'icd.csv' WHERE 300 < icd").Rows, Is.EqualTo(1));
+    }
+
+    [Test]
+    public void A_column_that_only_a_later_file_has_is_not_lost()
+    {
+        _files.Write("q.csv", "name,age,crp\nEve,70,5\n");
+        Assert.That(_files.Read("FROM '*.csv'").Find("crp"), Is.Not.Null);
     }
 
     [Test]

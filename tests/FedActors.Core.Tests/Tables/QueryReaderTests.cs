@@ -37,8 +37,15 @@ public sealed class QueryReaderTests
         Assert.That((fault.Number, fault.Fix.Contains("'VARCHAR'")), Is.EqualTo((FaultNumber.ValueNotAllowed, true)));
     }
 
-    [TestCase("SELECT DATE '1950-02-03' AS born", "date_diff('day', \"born\"")]
-    [TestCase("SELECT TIMESTAMP '1950-02-03 10:00:00' AS born", "date_diff('day', \"born\"")]
+    [TestCase("SELECT DATE '1950-02-03' AS born")]
+    [TestCase("SELECT TIMESTAMP '1950-02-03 10:00:00' AS born")]
+    public void Dates_are_refused_only_if_a_job_needs_them_or_the_node_has_a_ledger(string query)
+    {
+        Assert.That(PreparedTable.Missing(["born"], _files.Read(query))?.Fix, Does.Contain("date_diff('day', \"born\""));
+        Assert.That(() => PatientFiles.Read(_files.Query(query) with { KeepsPatientsApart = true }),
+            Throws.TypeOf<FaultException>().With.Message.Contains("but a date"));
+    }
+
     [TestCase("SELECT [1, 2] AS list", "EXCLUDE (\"list\")")]
     [TestCase("SELECT {'a': 1} AS record", "EXCLUDE (\"record\")")]
     [TestCase("SELECT 'a'::BLOB AS photo", "EXCLUDE (\"photo\")")]
