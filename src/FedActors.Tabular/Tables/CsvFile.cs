@@ -183,6 +183,23 @@ internal sealed partial class CsvFile(string path)
         return copy;
     }
 
+    /// <inheritdoc cref="NumberForms.Of"/>
+    public string? FormsOfNumbers()
+    {
+        if (_firstPart.Value.Length == 0)
+            return null;
+        using var file = Unpack(path);
+        return NumberForms.Of(file, (byte)MarkOf(_firstPart.Value.Split('\n').Take(LinesWithHeader).ToList()));
+
+        // Titles have no marks, and patients can have decimal commas. So only the true mark has the same count in the
+        // most lines.
+        static char MarkOf(List<string> lines) => "\t;|, ".MaxBy(mark => lines.Select(line => Cells(line, mark).Length)
+            .Where(cells => cells > 1).CountBy(cells => cells).Select(same => same.Value).DefaultIfEmpty().Max());
+    }
+
+    /// <summary>The character between the cells of the first line.</summary>
+    public char Mark => MarkOf(_firstPart.Value.Split('\n')[0]);
+
     /// <summary>Whether a column has a decimal point in one of the first lines.</summary>
     public bool HasPoints(string column)
     {

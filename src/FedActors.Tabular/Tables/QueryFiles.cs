@@ -122,6 +122,7 @@ internal static partial class QueryFiles
             (found, options) = InOneEncoding(source, found, copies);
             options += OptionsFor(source, found);
         }
+        options += found.All(IsCsv) ? SampleOf(source, found) : "";
         files.UnionWith(found);
         var list = found.Length == 1 ? Sql.Text(found[0]) : $"[{string.Join(", ", found.Select(Sql.Text))}]";
         if (isArgument)
@@ -288,6 +289,19 @@ internal static partial class QueryFiles
             : "";
     }
 
+    // The database takes the types of columns from the first lines of the first files, unless it is told otherwise.
+    private static string SampleOf(PatientSource source, ImmutableArray<string> paths)
+    {
+        if (Names(source, "sample_size") || Names(source, "files_to_sniff"))
+            return "";
+        // Files in zstd, and decimal commas that the database reads itself, are not checked.
+        var forms = paths.Select(path =>
+            Names(source, "decimal_separator") || path.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)
+                ? null
+                : new CsvFile(path).FormsOfNumbers());
+        return forms.Distinct().ToList() is [not null] ? "" : ", sample_size = -1, files_to_sniff = -1";
+    }
+
     // A column that the query only casts to text is read as text. As numbers, the codes 250.0 and 250.00 would be one.
     private static string TypesOf(PatientSource source, ImmutableArray<CsvFile> files)
     {
@@ -323,13 +337,14 @@ internal static partial class QueryFiles
             encoding is CsvFile.Plain or "utf-8" ? path : new CsvFile(path).CopyAsUtf8(copies.Value))], "");
     }
 
-    // Whether the files have the first one's columns in other orders or spellings, or more columns. Without the option
-    // for such files, the database would take the types of the columns by their places, and drop further columns.
+    // Whether the files have the first one's columns in other orders or spellings, with other marks between them, or
+    // more columns. Without the option for such files, the database would take the types of the columns by their
+    // places, and drop further columns.
     private static bool HaveOtherOrder(PatientSource source, ImmutableArray<CsvFile> files)
     {
         if (files.Length < 2 || Names(source, "union_by_name"))
             return false;
-        var headers = files.Select(file => file.Header).DistinctBy(header => string.Join('\n', header)).ToList();
+        var headers = files.DistinctBy(file => string.Join(file.Mark, file.Header)).Select(file => file.Header).ToList();
         return headers.Count > 1 && headers.TrueForAll(header =>
             !headers[0].Select(Lower).Except(header.Select(Lower)).Any());
 

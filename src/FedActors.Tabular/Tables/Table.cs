@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using FedActors.Core.Privacy;
 
@@ -108,9 +109,11 @@ public sealed partial class Column
     public int Code(int row) => _codes[row];
 
     /// <summary>The number in a row; NaN if it is missing. A word counts as the number that it spells.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public double Number(int row) =>
-        _numbers is not null ? _numbers[row >> BlockBits][row & (RowsInBlock - 1)]
-        : _codes[row] < 0 ? double.NaN : NumbersOfWords[_codes[row]];
+        _numbers is not null ? _numbers[row >> BlockBits][row & (RowsInBlock - 1)] : NumberOfWord(row);
+
+    private double NumberOfWord(int row) => _codes[row] < 0 ? double.NaN : NumbersOfWords[_codes[row]];
 
     /// <summary>The numbers in some rows, as <see cref="Number"/> gives them.</summary>
     /// <param name="into">As long as <paramref name="rows"/>; overwritten.</param>

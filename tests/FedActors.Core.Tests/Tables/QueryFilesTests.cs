@@ -140,6 +140,34 @@ public sealed class QueryFilesTests
     }
 
     [Test]
+    public void A_late_line_is_neither_rounded_nor_merged(
+        [Values("7.4", "007")] string late, [Values(',', ';', '\t')] char mark, [Values("big.csv", "b*.csv")] string name)
+    {
+        var usual = $"\"a{mark}\nb\"{mark}1.5{mark}7\n";
+        _files.Write("b.csv", $"note{mark}x{mark}y\n{usual}");
+        _files.Write("big.csv",
+            $"note{mark}x{mark}y\n{string.Concat(Enumerable.Repeat(usual, 30_000))}c{mark}1.5{mark}{late}\n");
+
+        Assert.That(_files.Read($"SELECT y FROM '{name}' WHERE note = 'c'").Columns[0].Text(0), Is.EqualTo(late));
+    }
+
+    [Test]
+    public void Decimals_in_only_the_last_of_many_files_are_kept([Values(30, 3000)] int rows)
+    {
+        for (var i = 10; i < 25; i++)
+            _files.Write($"many/{i}.csv", "k,x\n" + string.Concat(Enumerable.Repeat(i < 24 ? "1,7\n" : "2,7.4\n", rows)));
+
+        Assert.That(_files.Read("SELECT max(x) FROM 'many/*.csv'").Columns[0].Number(0), Is.EqualTo(7.4));
+    }
+
+    [Test]
+    public void A_file_whose_numbers_keep_their_forms_needs_no_second_look()
+    {
+        _files.Write("even.csv", string.Concat(Enumerable.Range(0, 30_000).Select(i => $"\"a,{i}\",{i}.05,{i},0{i}\r\n")));
+        Assert.That(new CsvFile(Path.Combine(_files.Folder, "even.csv")).FormsOfNumbers(), Is.Not.Null);
+    }
+
+    [Test]
     public void A_column_that_only_a_later_file_has_is_not_lost()
     {
         _files.Write("q.csv", "name,age,crp\nEve,70,5\n");
