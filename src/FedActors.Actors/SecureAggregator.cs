@@ -30,6 +30,11 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
     private const long WindowBytesEach = 1 << 20;
     private const int LargeAtOnce = 16;
 
+    // A slow hospital must not keep the others waiting for its memory. After this time, small vectors use files too.
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
+
+    private sealed record WaitedTooLong : INoSerializationVerificationNeeded;
+
     private sealed record PhaseOver(AggregationPhase Phase) : INoSerializationVerificationNeeded;
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -45,6 +50,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
     private ImmutableHashSet<HospitalId> _absent = [];
     private SignedLedgerHead? _ahead;
     private bool _isWaitingForJournal;
+    private bool _hasWaitedTooLong;
     private int _dropoutsTold;
     private long _bytesReceived;
 
@@ -63,6 +69,11 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
         Receive<Masked>(OnMasked);
         Receive<MaskedChunk>(OnChunk);
         Receive<FromHospital>(OnAnswer);
+        Receive<WaitedTooLong>(_ =>
+        {
+            _hasWaitedTooLong = true;
+            BeginUploads();
+        });
         Receive<PhaseOver>(over =>
         {
             if (over.Phase == _session.Phase && !_isWaitingForJournal)
@@ -257,21 +268,24 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
     private void BeginUploads()
     {
         var isSmall = _task.Spec.Ring.Bytes <= SmallBytes;
-        var window = isSmall
+        var inMemory = isSmall
             ? Math.Max(1, WindowBytesEach * _task.Spec.Cohort.Length / _task.Spec.Ring.Bytes)
-            : LargeAtOnce;
-        while (_uploads.Count < window && _announced.TryDequeue(out var upload))
+            : 0;
+        var inFiles = isSmall && !_hasWaitedTooLong ? 0 : LargeAtOnce;
+        while (_uploads.Count < inMemory + inFiles && _announced.TryDequeue(out var upload))
         {
             if (!_session.Awaits(upload.Hospital))                              // it left, or the phase ended
             {
                 upload.Dispose();
                 continue;
             }
-            if (!isSmall)
+            if (_uploads.Count >= inMemory)
                 upload.SpoolTo(NamelessFile.Create(_hub.Folder));
             _uploads.Add(upload.Hospital, new Upload(upload));
             Grant(upload.Hospital);
         }
+        if (_announced.Count > 0 && inFiles == 0 && !Timers.IsTimerActive(nameof(WaitedTooLong)))
+            Timers.StartSingleTimer(nameof(WaitedTooLong), new WaitedTooLong(), LongestWait);
     }
 
     private void OnChunk(MaskedChunk chunk)

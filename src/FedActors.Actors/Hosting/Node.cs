@@ -288,8 +288,8 @@ public sealed class Node : IAsyncDisposable
             Mark = Path.Combine(plan.Data, HubConnection.HeardMark),
         };
         var spool = new ModelSpool(Path.Combine(plan.Data, "models"));
-        var uplink = edge.ActorOf(HubConnection.Props(settings, agent, models, spool), "uplink");
-        edge.ActorOf(KitWatch.Props(kit, uplink), "kit");
+        var connection = edge.ActorOf(HubConnection.Props(settings, agent, models, spool), "connection");
+        edge.ActorOf(KitWatch.Props(kit, connection), "kit");
     }
 
     private static ImmutableArray<HubNode> NodesOf(ActorSystem system) => NodesOf(Cluster.Get(system).State);

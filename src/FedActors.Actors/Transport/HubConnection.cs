@@ -21,7 +21,7 @@ namespace FedActors.Actors.Transport;
 /// </summary>
 public sealed class HubConnection : ReceiveActor, IWithTimers
 {
-    /// <summary>The settings of an uplink.</summary>
+    /// <summary>The settings of a connection.</summary>
     /// <param name="Roster">The current list of members.</param>
     /// <param name="Hub">How the hub is reached.</param>
     public sealed record Settings(
@@ -466,14 +466,14 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         return _relays[conversation] = Context.ActorOf(Akka.Actor.Props.Create<Relay>(conversation));
     }
 
-    /// <summary>Represents one of the hub's actors at the hospital. Parent: the uplink. Children: none.</summary>
+    /// <summary>Represents one of the hub's actors at the hospital. Parent: the connection. Children: none.</summary>
     private sealed class Relay : ReceiveActor
     {
         public Relay(long conversation)
         {
-            var uplink = Context.Parent;
-            Receive<RoundProtocol.UpdateChunk>(chunk => uplink.Tell(new Answer(conversation, chunk.Announced())));
-            Receive<IWireMessage>(message => uplink.Tell(new Answer(conversation, message)));
+            var connection = Context.Parent;
+            Receive<RoundProtocol.UpdateChunk>(chunk => connection.Tell(new Answer(conversation, chunk.Announced())));
+            Receive<IWireMessage>(message => connection.Tell(new Answer(conversation, message)));
         }
     }
 }
