@@ -108,7 +108,8 @@ internal static class DataCommands
             : Csv(relative, marks);
         var fileNames = !hasFileNames ? null : PatientQuery.ReadAny(source with
         {
-            Query = $"SELECT filename FROM {Csv(files.Select(Path.GetFullPath), marks, "filename = true")}",
+            Query = "SELECT parse_filename(filename) "
+                + $"FROM {Csv(files.Select(Path.GetFullPath), marks, "filename = true")}",
         }).Table.Columns[0];
         var name = new string(
             [.. Path.GetFileNameWithoutExtension(path).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')]);

@@ -151,7 +151,8 @@ internal static class EncodeCommand
     }
 
     private static IEnumerable<string> NotesOf(EncodingResult result) =>
-        result.Rows == 0 ? [] : Notes(result.Encoded, "whose rows are named FILE#1, FILE#2 and so on");
+        result.Rows == 0 ? []
+            : Notes(result.Encoded, "whose rows are named FILE#1, FILE#2 and need the join in docs/images.md");
 
     private static Action<int> Progress(Terminal terminal, int files)
     {

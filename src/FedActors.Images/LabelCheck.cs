@@ -8,8 +8,10 @@ namespace FedActors.Images;
 /// <summary>The names that a join of images and labels would leave out, in alphabetical order.</summary>
 internal sealed record LabelCheck(ImmutableArray<string> ImagesWithoutLabel, ImmutableArray<string> LabelsWithoutImage)
 {
+    /// <summary>A label can name one frame, or its whole file.</summary>
     public static LabelCheck Of(ImmutableSortedSet<string> images, ImmutableSortedSet<string> labelled) =>
-        new([.. images.Except(labelled)], [.. labelled.Except(images)]);
+        new([.. images.Except(labelled).Where(image => !labelled.Contains(image.Split('#')[0]))],
+            [.. labelled.Except(images).Except(images.Select(image => image.Split('#')[0]))]);
 
     /// <summary>The column <c>file</c> of a table in CSV, Parquet or JSON.</summary>
     /// <exception cref="FaultException">The table cannot be read, or has no such column.</exception>

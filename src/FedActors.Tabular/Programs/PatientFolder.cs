@@ -96,8 +96,8 @@ public sealed class PatientFolder
 
     /// <summary>The patients that have the target of a job.</summary>
     /// <exception cref="FaultException">FA-4010: the query does not return the target.</exception>
-    public PatientFolder Of(Preparation preparation) =>
-        PreparedTable.Misfit(preparation, _train.Table) is { } misfit
+    public PatientFolder Of(Preparation preparation, bool isPrivate = false) =>
+        PreparedTable.Misfit(preparation, _train.Table, isPrivate) is { } misfit
             ? throw new FaultException(misfit)
             : new PatientFolder(this, _train.Usable(preparation), _heldOut.Usable(preparation));
 

@@ -92,7 +92,7 @@ public sealed partial class ProgramTrainer : ITrainer
         var misfit = await MisfitAsync(job.Model.Program.Length == 0 ? null : Digest.Parse(job.Model.Program));
         try
         {
-            _patients = _all.Of(Preparation.Of(job.Model));
+            _patients = _all.Of(Preparation.Of(job.Model), job.Privacy.Mode != PrivacyMode.Off);
         }
         catch (FaultException e)
         {

@@ -316,6 +316,9 @@ public static partial class ColumnChecks
                 values.Add(column.Number(row));
         }
         values.Sort();
+        if (values is [-1, ..] && values.TrueForAll(value => value is -1 or 0 or 1))
+            return $"In '{column.Name}', -1 counts as an answer. If it means a missing value, write in the query: "
+                + $"nullif({Sql.Name(column.Name)}, -1).";
         var inner = values.FindAll(value => value > values[0] && value < values[^1]);
         if (inner.Count < 5 * Enough || 2 * inner.Count < values.Count || inner[0] == inner[^1])
             return null;

@@ -186,10 +186,15 @@ internal sealed partial class CsvFile(string path)
     /// <inheritdoc cref="NumberForms.Of"/>
     public string? FormsOfNumbers()
     {
-        if (_firstPart.Value.Length == 0)
-            return null;
-        using var file = Unpack(path);
-        return NumberForms.Of(file, (byte)MarkOf(_firstPart.Value.Split('\n').Take(LinesWithHeader).ToList()));
+        try
+        {
+            using var file = Unpack(path);
+            return NumberForms.Of(file, (byte)MarkOf([.. _firstPart.Value.Split('\n').Take(LinesWithHeader)]));
+        }
+        catch (InvalidDataException)
+        {
+            return null;                                                        // not packed: the database says so
+        }
 
         // Titles have no marks, and patients can have decimal commas. So only the true mark has the same count in the
         // most lines.
@@ -200,21 +205,15 @@ internal sealed partial class CsvFile(string path)
     /// <summary>The character between the cells of the first line.</summary>
     public char Mark => MarkOf(_firstPart.Value.Split('\n')[0]);
 
-    /// <summary>Whether a column has a decimal point in one of the first lines.</summary>
-    public bool HasPoints(string column)
-    {
-        var (lines, at) = (_firstPart.Value.Split('\n'), Header.IndexOf(column));
-        var mark = MarkOf(lines[0]);
-        return lines.Skip(1).Any(line => Cells(line, mark).ElementAtOrDefault(at)?.Contains('.') == true);
-    }
-
     // The two bytes of ä in UTF-8 are Ã¤ in Latin-1, which no word contains.
     private static string OneByteEncoding(string path)
     {
         using var text = new StreamReader(Unpack(path), Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
-        var hasWindowsLetters = false;
+        var (hasWindowsLetters, moreInUtf8) = (false, 0);
         while (text.ReadLine() is { } line)
         {
+            if (!Ascii.IsValid(line))
+                moreInUtf8 += System.Text.Unicode.Utf8.IsValid(Encoding.Latin1.GetBytes(line)) ? 1 : -1;
             hasWindowsLetters |= line.AsSpan().ContainsAnyInRange('\u0080', '\u009F');
             for (var at = line.IndexOf('\u00C3'); at >= 0; at = line.IndexOf('\u00C3', at + 1))
             {
@@ -222,7 +221,7 @@ internal sealed partial class CsvFile(string path)
                     return Mixed;
             }
         }
-        return hasWindowsLetters ? Windows : "latin-1";
+        return moreInUtf8 >= 0 ? Mixed : hasWindowsLetters ? Windows : "latin-1";
     }
 
     // Most files are pure ASCII, and this check is much faster than decoding them.

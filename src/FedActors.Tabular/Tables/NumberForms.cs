@@ -38,7 +38,7 @@ internal sealed class NumberForms(byte mark)
                 return null;
             bytes.AsSpan(^2).CopyTo(bytes);
         }
-        return Convert.ToHexString(forms._forms.AsSpan().TrimEnd((byte)0));
+        return forms._isQuoted ? null : Convert.ToHexString(forms._forms.AsSpan().TrimEnd((byte)0));
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -51,6 +51,11 @@ internal sealed class NumberForms(byte mark)
             var quoted = _isQuoted ? uint.MaxValue : 0;
             for (var quotes = Is(here, '"'); quotes != 0; quotes &= quotes - 1, _isQuoted = !_isQuoted)
                 quoted ^= uint.MaxValue << BitOperations.TrailingZeroCount(quotes);
+            // After a quote inside a cell, as in 5'10", this method cannot tell the cells apart.
+            var starts = Is(before, mark) | Is(before, '\n') | Is(before, '\r') | Is(before, '"')
+                | Is(before, 0) | Is(before, 0xbf);                             // the file's start, or its byte order mark
+            if ((Is(here, '"') & quoted & ~starts) != 0)
+                return true;
             var marks = Is(here, mark) & ~quoted;
             var ends = (Is(here, '\r') | Is(here, '\n') & ~Is(before, '\r')) & ~quoted;
             var decimals = Digits(here) & Is(before, '.');

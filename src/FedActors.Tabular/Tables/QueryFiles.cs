@@ -46,6 +46,9 @@ internal static partial class QueryFiles
     [GeneratedRegex("""(?i)\bAS\s+(\w+|"[^"]+")|\bEXCLUDE\s*\([^)]*\)|'[^']*'""")]
     private static partial Regex AliasOrExclusion();
 
+    [GeneratedRegex(@"(?i)(?<!parse_filename\s*\(\s*(\w+\.)?)\bfilename\b(?!\s*=\s*true)")]
+    private static partial Regex WholeFileName();
+
     /// <param name="query">The query with the full paths of its files.</param>
     /// <exception cref="FaultException">FA-2001, FA-2010, FA-2011: a file is missing or is another one.</exception>
     public static DbConnection Open(PatientSource source, out string query)
@@ -178,6 +181,7 @@ internal static partial class QueryFiles
     private static IEnumerable<string> Matching(string folder, string[] parts) => parts switch
     {
         _ when !Directory.Exists(folder) => [],
+        [['*', '*', .. var ending]] => Matching(folder, ["**", "*" + ending.TrimStart('*')]),
         [var file] => Directory.EnumerateFiles(folder, file, Visible),
         ["**", .. var rest] => Directory.EnumerateDirectories(folder, "*", Visible)
             .SelectMany(inner => Matching(inner, parts)).Concat(Matching(folder, rest)),
@@ -299,7 +303,8 @@ internal static partial class QueryFiles
             Names(source, "decimal_separator") || path.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)
                 ? null
                 : new CsvFile(path).FormsOfNumbers());
-        return forms.Distinct().ToList() is [not null] ? "" : ", sample_size = -1, files_to_sniff = -1";
+        return (forms.Distinct().ToList() is [not null] ? "" : ", sample_size = -1")
+            + (paths.Length > 1 ? ", files_to_sniff = -1" : "");
     }
 
     // A column that the query only casts to text is read as text. As numbers, the codes 250.0 and 250.00 would be one.
@@ -309,9 +314,7 @@ internal static partial class QueryFiles
             return "";
         var cast = CastToText().Matches(source.Query).Select(match => match.Groups["name"].Value.Trim('"'));
         var otherUses = AliasOrExclusion().Replace(CastToText().Replace(source.Query, ""), "");
-        // With a privacy ledger, no patient's value may decide how the values of others are read.
         var codes = files[0].Header.Intersect(cast, StringComparer.OrdinalIgnoreCase)
-            .Where(column => source.KeepsPatientsApart || files.Any(file => file.HasPoints(column)))
             .Where(column => !Regex.IsMatch(otherUses, $@"(?i)(?<!\w){Regex.Escape(column)}(?!\w)"))
             .Select(column => $"{Sql.Text(column)}: 'VARCHAR'").ToList();
         return codes.Count == 0 ? "" : $", types = {{{string.Join(", ", codes)}}}";
@@ -333,6 +336,12 @@ internal static partial class QueryFiles
             return (paths, ", encoding = 'latin-1'");
         if (encodings.TrueForAll(encoding => encoding == "utf-16"))
             return (paths, ", encoding = 'utf-16'");
+        // The folder of a copy has a new name each time. It must not become a part of a patient's id.
+        if (encodings.FindIndex(encoding => encoding is not (CsvFile.Plain or "utf-8")) is >= 0 and var copied
+            && WholeFileName().IsMatch(AliasOrExclusion().Replace(source.Query, "")))
+            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                $"{Path.GetFileName(paths[copied])} is in {encodings[copied]}, so the query cannot use its whole path.",
+                source.Where, "Write parse_filename(filename) instead of filename, or save the file in UTF-8."));
         return ([.. paths.Zip(encodings, (path, encoding) =>
             encoding is CsvFile.Plain or "utf-8" ? path : new CsvFile(path).CopyAsUtf8(copies.Value))], "");
     }

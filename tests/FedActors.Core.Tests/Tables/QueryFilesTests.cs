@@ -27,6 +27,7 @@ public sealed class QueryFilesTests
     [TestCase("sites/*/2024/a.csv", 2)]
     [TestCase("sites/b?rlin/*/*.csv", 2)]
     [TestCase("sites/**/*.csv", 3)]
+    [TestCase("sites/**.csv", 3)]
     [TestCase("**/2023/*.csv", 1)]
     public void A_pattern_may_stand_in_the_names_of_folders_too(string pattern, int rows)
     {
@@ -128,6 +129,8 @@ public sealed class QueryFilesTests
 
         Assert.That((table.Columns[0].Text(0), table.Columns[1].Text(0)), Is.EqualTo(("40–49", "5 €")));
         Assert.That(table.Find("filename")!.Text(0), Does.EndWith(name).And.Not.Exist);
+        Assert.That(FaultOf($"SELECT filename AS patient FROM '{name}'").Fix, Does.Contain("parse_filename"));
+        Assert.That(_files.Read($"SELECT parse_filename(filename) FROM '{name}'").Columns[0].Text(0), Is.EqualTo(name));
     }
 
     [TestCase("SELECT icd::text AS icd FROM 'icd.csv'")]
@@ -165,6 +168,21 @@ public sealed class QueryFilesTests
     {
         _files.Write("even.csv", string.Concat(Enumerable.Range(0, 30_000).Select(i => $"\"a,{i}\",{i}.05,{i},0{i}\r\n")));
         Assert.That(new CsvFile(Path.Combine(_files.Folder, "even.csv")).FormsOfNumbers(), Is.Not.Null);
+    }
+
+    [Test]
+    public void A_stray_quote_hides_no_late_decimals()
+    {
+        var usual = string.Concat(Enumerable.Repeat("a,7\n", 30_000));
+        _files.Write("q.csv", $"note,x\n5'10\",7\n{usual}b,7.4\n6'1\",7\n");
+        Assert.That(_files.Read("SELECT max(x) FROM 'q.csv'").Columns[0].Number(0), Is.EqualTo(7.4));
+    }
+
+    [Test]
+    public void One_damaged_byte_does_not_change_the_words_of_other_patients()
+    {
+        _files.Write("d.csv", [.. "age\n≥65\n≥65\n"u8, 0x96, .. "\n"u8]);
+        Assert.That(FaultOf("FROM 'd.csv'").What, Does.Contain("has lines in UTF-8"));
     }
 
     [Test]
