@@ -94,6 +94,7 @@ internal static class ReportStyle
         .images figure { margin: 0; width: min-content; overflow-wrap: anywhere; }
         .images span { display: flex; gap: 2px; }
         .images img { width: 6.4rem; height: 6.4rem; object-fit: contain; background: #000; }
+        .images img:only-child { width: 12.9rem; height: 12.9rem; }
         .pair { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 24rem), 1fr)); gap: 1rem 2.5rem; }
         svg { overflow: visible; }
         svg.plot { display: block; width: 100%; height: auto; }
