@@ -16,7 +16,11 @@ Task("Clean").Does(() =>
 Task("Restore").Does(() => DotNetRestore(solution));
 
 // Only the layout. The build enforces the analyzers and the code style.
-Task("Lint").Does(() => DotNetTool("format whitespace --folder --include src/ tests/ --verify-no-changes"));
+Task("Lint").Does(() =>
+{
+    if (StartProcess("dotnet", "format whitespace --folder --include src/ tests/ --verify-no-changes") != 0)
+        throw new CakeException("Some files are not formatted. Run: dotnet format whitespace --folder");
+});
 
 Task("Build").IsDependentOn("Restore").Does(() => DotNetBuild(solution, new DotNetBuildSettings
 {
