@@ -33,9 +33,8 @@ public static class PatientQuery
             command.CommandTimeout = (int)Math.Ceiling(source.TimeLimit.TotalSeconds);
             using var cancelled = limit.Token.Register(command.Cancel);
             var table = QueryReader.Read(command, isName, source.Where, limit.Token);
-            // One patient's value can turn a column of dates into text. The hub must not learn this from a refusal.
-            if (source.KeepsPatientsApart && ColumnChecks.DateFault(table.Columns, source.Where) is { } dates)
-                throw new FaultException(dates);
+            if (source.KeepsPatientsApart)
+                QueryRules.Check(table, source.Where);
             return table.Columns.IsEmpty || table.Rows == 0
                 ? throw new FaultException(new Fault(FaultNumber.EmptyHospital, "The query returns no row.",
                     source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))

@@ -25,7 +25,7 @@ internal sealed partial class PatientRoles
     [GeneratedRegex(@"(?<![\w.])\d([.,]\d+)?E\+\d+$", RegexOptions.IgnoreCase)]
     private static partial Regex Rounded();
 
-    /// <exception cref="FaultException">FA-2004: held_out has other values than true and false.</exception>
+    /// <exception cref="FaultException">FA-2005: held_out has other values than true and false.</exception>
     public PatientRoles(Table table, string where)
     {
         (HospitalColumn, PatientColumn, HeldOutColumn) =

@@ -3,14 +3,12 @@
 //      no network, no extension, and it writes nothing.
 //  Names:    a file is looked for in the given folders, and the first folder that has it wins. DuckDB's own search
 //            would take a file from the folder that the program runs in, or read a file from every folder.
-//  Letters:  a CSV file that is not UTF-8 is read as Latin-1, unless the query names an encoding. Each byte then stays
-//            a letter of its own, so that no two names become one. DuckDB cannot read Windows-1252, or files with
-//            different encodings at once. It gets copies in UTF-8, in a private folder that lasts as long as the query.
 
 using System.Collections.Immutable;
 using System.Data.Common;
 using System.IO.Enumeration;
 using System.Security.Cryptography;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using DuckDB.NET.Data;
 using FedActors.Core.Faults;
@@ -39,101 +37,110 @@ internal static partial class QueryFiles
     [GeneratedRegex(@"\b(read_\w+|parquet_\w+|sniff_csv)\s*\(\s*(\[(\s*'[^']*'\s*,)*\s*)?$", RegexOptions.IgnoreCase)]
     private static partial Regex FunctionBefore();
 
-    [GeneratedRegex("""(?i)(?<name>\w+|"[^"]+")(\s*::\s*|\s+AS\s+)(text|varchar|string)\b""")]
-    private static partial Regex CastToText();
+    // The further arguments of a call, up to its closing bracket. The input has no texts.
+    [GeneratedRegex(@"\G\s*(,(?>(?<open>\()|(?<-open>\))|[^()])*?(?(open)(?!)))?(?=\))")]
+    private static partial Regex FurtherArguments();
 
-    // Also texts, such as the names of files.
-    [GeneratedRegex("""(?i)\bAS\s+(\w+|"[^"]+")|\bEXCLUDE\s*\([^)]*\)|'[^']*'""")]
-    private static partial Regex AliasOrExclusion();
+    [GeneratedRegex(@"(?<name>\w+)""?\s*:?=")]
+    private static partial Regex OptionName();
 
-    [GeneratedRegex(@"(?i)(?<!parse_filename\s*\(\s*(\w+\.)?)\bfilename\b(?!\s*=\s*true)")]
-    private static partial Regex WholeFileName();
+    /// <summary>One place where the query reads files.</summary>
+    /// <param name="Function">Reads the files. Empty if the query names a function.</param>
+    /// <param name="Arguments">The full paths, and the options that FedActors adds.</param>
+    /// <param name="Own">The query's further arguments of read_csv. Null if the call takes no options for CSV.</param>
+    private sealed record Reading(ImmutableArray<string> Paths, string Function, string Arguments, string? Own)
+    {
+        public string With(string option) => Function.Length == 0 ? Arguments + option
+            : Arguments + option == Sql.Text(Paths[0]) && IsKnown(Paths[0]) ? Arguments
+            : $"{Function}({Arguments}{option})";
+    }
 
     /// <param name="query">The query with the full paths of its files.</param>
     /// <exception cref="FaultException">FA-2001, FA-2010, FA-2011: a file is missing or is another one.</exception>
     public static DbConnection Open(PatientSource source, out string query)
     {
         var copies = new Lazy<string>(() => Directory.CreateTempSubdirectory("fedactors-utf8-").FullName);
+        var connection = new DuckDBConnection("DataSource=:memory:");
+        connection.Disposed += (_, _) =>
+        {
+            if (copies.IsValueCreated && Directory.Exists(copies.Value))
+                Directory.Delete(copies.Value, recursive: true);
+        };
         try
         {
-            var connection = Open(source, copies, out query);
-            connection.Disposed += (_, _) => DeleteCopies();
+            Open(connection, source, copies, out query);
             return connection;
         }
         catch
         {
-            DeleteCopies();
+            connection.Dispose();
             throw;
-        }
-
-        void DeleteCopies()
-        {
-            if (copies.IsValueCreated && Directory.Exists(copies.Value))
-                Directory.Delete(copies.Value, recursive: true);
         }
     }
 
-    private static DuckDBConnection Open(PatientSource source, Lazy<string> copies, out string query)
+    private static void Open(DuckDBConnection connection, PatientSource source, Lazy<string> copies, out string query)
     {
-        var files = new SortedSet<string>(StringComparer.Ordinal);
         // A comment can stand between FROM and a file. Positions stay the same.
         var text = Texts().Replace(source.Query, match =>
             match.Groups["comment"].Success ? new string(' ', match.Length) : match.Value);
-        query = Texts().Replace(source.Query, match => match.Groups["file"].Success
-            ? Resolve(source, text, match, files, copies)
-            : match.Value);
+        var readings = Texts().Matches(source.Query)
+            .ToDictionary(match => match.Index, match => Resolve(source, text, match, copies));
         foreach (var (name, expected) in source.Sha256)
             Check(source, name, expected);
-        var connection = new DuckDBConnection("DataSource=:memory:");
+        var files = readings.Values.SelectMany(reading => reading?.Paths ?? []).Distinct();
         connection.Open();
-        Run(connection, $"""
+        Sql.Run(connection, $"""
             SET autoinstall_known_extensions = false; SET autoload_known_extensions = false;
-            SET allow_persistent_secrets = false; SET memory_limit = '{source.MemoryMegabytes}MB'; SET temp_directory = '';
-            SET allowed_paths = [{string.Join(", ", files.Select(Sql.Text))}];
+            SET allow_persistent_secrets = false; SET memory_limit = '{source.MemoryMegabytes}MB';
+            SET temp_directory = ''; SET allowed_paths = [{string.Join(", ", files.Select(Sql.Text))}];
             SET enable_external_access = false; SET lock_configuration = true
             """);
+        var tree = JsonNode.Parse(Sql.TreeOf(connection, Rewrite(_ => "")), documentOptions: Sql.DeepTree)!;
+        var codes = tree["statements"] is JsonArray and [{ } select] ? new CodeColumns(select) : null;
+        query = Rewrite(reading => codes is null || reading.Own is null ? ""
+            : codes.OptionFor(connection, reading.Arguments + reading.Own, OptionsIn(reading.Own), source.Where));
         // One SELECT runs as it stands, so that errors name its lines. query() refuses everything else.
         // Text that is not SQL does nothing, so it can run too.
-        if (Run(connection, $"""
-            SELECT coalesce(tree->>'$.error_type', json_array_length(tree, '$.statements')::VARCHAR)
-            FROM (SELECT json_serialize_sql({Sql.Text(query)}) AS tree)
-            """) is not ("1" or "parser"))
+        if (codes is null && $"{tree["error_type"]}" != "parser")
             query = $"FROM query({Sql.Text(query)})";
-        return connection;
+
+        string Rewrite(Func<Reading, string> optionOf) => Texts().Replace(source.Query, match =>
+            readings[match.Index] is { } reading ? reading.With(optionOf(reading)) : match.Value);
     }
 
-    private static object? Run(DbConnection connection, string sql)
-    {
-        using var command = connection.CreateCommand();
-        command.CommandText = sql;
-        return command.ExecuteScalar();
-    }
-
-    private static string Resolve(
-        PatientSource source, string query, Match match, SortedSet<string> files, Lazy<string> copies)
+    // Null if the text does not name files.
+    private static Reading? Resolve(PatientSource source, string query, Match match, Lazy<string> copies)
     {
         var (names, before) = (match.Groups["file"].Captures, query[..match.Index]);
-        var isTable = TableBefore().IsMatch(before);
-        var isArgument = FunctionBefore().IsMatch(before);
-        if (!isTable && !isArgument)
-            return match.Value;
+        var isArgument = names.Count > 0 && FunctionBefore().IsMatch(before);
+        if (names.Count == 0 || !isArgument && !TableBefore().IsMatch(before))
+            return null;
         ImmutableArray<string> found =
             [.. names.SelectMany(name => FilesOf(source, name.Value.Replace("''", "'", StringComparison.Ordinal)))];
-        var options = "";
-        if (found.All(path => IsCsv(path) && !path.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)))
-        {
-            (found, options) = InOneEncoding(source, found, copies);
-            options += OptionsFor(source, found);
-        }
-        options += found.All(IsCsv) ? SampleOf(source, found) : "";
-        files.UnionWith(found);
+        var own = !found.All(IsCsv) ? null : isArgument ? CsvArgumentsAfter(match, query) : "";
+        (found, var options) = own is null ? (found, "") : new CsvOptions(source, OptionsIn(own), copies).For(found);
         var list = found.Length == 1 ? Sql.Text(found[0]) : $"[{string.Join(", ", found.Select(Sql.Text))}]";
-        if (isArgument)
-            return options.Length > 0 && EndsArgument(query, match) ? list + options : list;
-        return found.Length == 1 && options.Length == 0 && IsKnown(names[0].Value)
-            ? list
-            : $"{FunctionFor(names[0].Value)}({list}{options})";
+        return new Reading(found, isArgument ? "" : FunctionFor(names[0].Value), list + options, own);
     }
+
+    // Null unless the files are the whole first argument of a function for CSV.
+    private static string? CsvArgumentsAfter(Match files, string query)
+    {
+        var function = FunctionBefore().Match(query[..files.Index]).Value.TrimEnd();
+        var rest = FurtherArguments().Match(WithoutTexts(query), files.Index + files.Length);
+        return function.Contains("csv", StringComparison.OrdinalIgnoreCase) && function.EndsWith('(') && rest.Success
+            ? query.Substring(rest.Index, rest.Length)
+            : null;
+    }
+
+    private static HashSet<string> OptionsIn(string arguments) => OptionName().Matches(WithoutTexts(arguments))
+        .Select(match => match.Groups["name"].Value).ToHashSet(StringComparer.OrdinalIgnoreCase);
+
+    // A plain name in double quotes stays, because it can name an option.
+    private static string WithoutTexts(string sql) => Texts().Replace(sql, match =>
+        match.Value.All(letter => char.IsLetter(letter) || letter is '"' or '_')
+            ? match.Value
+            : new string('?', match.Length));
 
     private static ImmutableArray<string> FilesOf(PatientSource source, string name)
     {
@@ -155,11 +162,6 @@ internal static partial class QueryFiles
                 source.Where, "Export the file again, or leave it out."));
         return found;
     }
-
-    // Options can only follow a whole argument: one file, or the whole list.
-    private static bool EndsArgument(string query, Match match) =>
-        query[..match.Index].TrimEnd().EndsWith('(')
-        && query[(match.Index + match.Length)..].TrimStart() is [',' or ')', ..];
 
     private static ImmutableArray<string> Find(PatientSource source, string name)
     {
@@ -220,145 +222,6 @@ internal static partial class QueryFiles
         || name.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)
             ? Path.GetFileNameWithoutExtension(name)
             : name;
-
-    // What the database cannot find out about these files, as options of read_csv.
-    private static string OptionsFor(PatientSource source, ImmutableArray<string> paths)
-    {
-        ImmutableArray<CsvFile> files = [.. paths.Select(path => new CsvFile(path))];
-        CheckLastLines(source, files);
-        return TypesOf(source, files) + LineEndOf(source, files) + HeaderOf(source, files)
-            + (HaveOtherOrder(source, files) ? ", union_by_name = true" : "");
-    }
-
-    private static bool Names(PatientSource source, string option) =>
-        source.Query.Contains(option, StringComparison.OrdinalIgnoreCase);
-
-    // Such a line would count as a patient, make words of numbers, or hide all other lines.
-    private static void CheckLastLines(PatientSource source, ImmutableArray<CsvFile> files)
-    {
-        foreach (var file in files)
-        {
-            if (file.Footer() is not { } line)
-                continue;
-            var (name, first, isShort) = (file.Name, line.Cells[0], line.Cells.Length < line.Columns);
-            if (isShort ? Names(source, "ignore_errors") || Names(source, "null_padding") || Names(source, "comment")
-                : Names(source, line.Subtotal.Length > 0 ? $"'{line.Subtotal}"
-                    : first.Length > 0 ? Sql.Text(first) : "IS NOT NULL"))
-                continue;
-            // Without a header, the first line is a patient.
-            var column = source.MayQuote ? Sql.Name(line.FirstColumn) : "COLUMN";
-            throw new FaultException(new Fault(FaultNumber.QueryFailed,
-                isShort ? $"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, "
-                        + "so it is not a whole patient."
-                    : line.Subtotal.Length > 0 ? $"{name} has lines with subtotals among the patients."
-                    : $"The last line of {name} looks like a total or a remark, not like a patient.",
-                source.Where,
-                isShort ? "If the export stopped early, repeat it. Else delete this line, or leave out all such lines: "
-                        + "read_csv('FILE', delim = ',', header = true, ignore_errors = true)."
-                    : line.Subtotal.Length > 0 ? "Delete all such lines, or leave them out in the query: "
-                        + $"WHERE ({column} ILIKE '{line.Subtotal}%') IS NOT TRUE."
-                    : "Delete this line, or leave it out in the query: WHERE " + column + (first.Length == 0
-                        ? " IS NOT NULL."
-                        : $" IS DISTINCT FROM {(source.MayQuote ? Sql.Text(first) : "'ITS FIRST WORD'")}.")));
-        }
-    }
-
-    private static string HeaderOf(PatientSource source, ImmutableArray<CsvFile> files)
-    {
-        if (Names(source, "skip") || Names(source, "header") || Names(source, "names") || Names(source, "columns")
-            || Names(source, "delim"))
-            return "";
-        if (files.Length > 1 && files.FirstOrDefault(file => file.BeginsWithPatient) is { } bare
-            && files.Any(file => !file.BeginsWithPatient))
-            throw new FaultException(new Fault(FaultNumber.QueryFailed,
-                $"{bare.Name} has no line with the names of the columns, but other files have one.", source.Where,
-                "Copy this line from another file."));
-        var byOptions = files.ToLookup(file => file.HeaderOptions());
-        return byOptions.Count == 1 ? byOptions.First().Key : throw new FaultException(new Fault(
-            FaultNumber.QueryFailed,
-            $"{byOptions.First(one => one.Key.Length > 0).First().Name} has its names of columns at another place "
-            + "than other files.",
-            source.Where,
-            "Remove titles above the names of the columns, and let R write its files with row.names = FALSE."));
-    }
-
-    private static string LineEndOf(PatientSource source, ImmutableArray<CsvFile> files)
-    {
-        if (Names(source, "new_line"))
-            return "";
-        var ends = files.Select(file => file.LineEnd()).Distinct().ToList();
-        return ends.Exists(one => one.IsMixed) && ends.DistinctBy(one => one.End).Count() == 1
-            ? ", new_line = '" + ends[0].End.Replace("\r", @"\r", StringComparison.Ordinal)
-                .Replace("\n", @"\n", StringComparison.Ordinal) + "'"
-            : "";
-    }
-
-    // The database takes the types of columns from the first lines of the first files, unless it is told otherwise.
-    private static string SampleOf(PatientSource source, ImmutableArray<string> paths)
-    {
-        if (Names(source, "sample_size") || Names(source, "files_to_sniff"))
-            return "";
-        // Files in zstd, and decimal commas that the database reads itself, are not checked.
-        var forms = paths.Select(path =>
-            Names(source, "decimal_separator") || path.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)
-                ? null
-                : new CsvFile(path).FormsOfNumbers());
-        return (forms.Distinct().ToList() is [not null] ? "" : ", sample_size = -1")
-            + (paths.Length > 1 ? ", files_to_sniff = -1" : "");
-    }
-
-    // A column that the query only casts to text is read as text. As numbers, the codes 250.0 and 250.00 would be one.
-    private static string TypesOf(PatientSource source, ImmutableArray<CsvFile> files)
-    {
-        if (Names(source, "types") || Names(source, "names") || Names(source, "columns") || Names(source, "header"))
-            return "";
-        var cast = CastToText().Matches(source.Query).Select(match => match.Groups["name"].Value.Trim('"'));
-        var otherUses = AliasOrExclusion().Replace(CastToText().Replace(source.Query, ""), "");
-        var codes = files[0].Header.Intersect(cast, StringComparer.OrdinalIgnoreCase)
-            .Where(column => !Regex.IsMatch(otherUses, $@"(?i)(?<!\w){Regex.Escape(column)}(?!\w)"))
-            .Select(column => $"{Sql.Text(column)}: 'VARCHAR'").ToList();
-        return codes.Count == 0 ? "" : $", types = {{{string.Join(", ", codes)}}}";
-    }
-
-    // The files or their copies, and the option of read_csv for their encoding.
-    private static (ImmutableArray<string> Paths, string Option) InOneEncoding(
-        PatientSource source, ImmutableArray<string> paths, Lazy<string> copies)
-    {
-        if (Names(source, "encoding"))
-            return (paths, "");
-        var encodings = paths.Select(path => new CsvFile(path).EncodingName()).ToList();
-        if (encodings.IndexOf(CsvFile.Mixed) is >= 0 and var mixed)
-            throw new FaultException(new Fault(FaultNumber.QueryFailed,
-                $"{Path.GetFileName(paths[mixed])} has lines in UTF-8 and lines in Latin-1, so the same word would "
-                    + "have two forms.",
-                source.Where, "Export the file again. If it was joined from several files, save each in UTF-8 first."));
-        if (encodings.Except([CsvFile.Plain]).ToList() is ["latin-1"])
-            return (paths, ", encoding = 'latin-1'");
-        if (encodings.TrueForAll(encoding => encoding == "utf-16"))
-            return (paths, ", encoding = 'utf-16'");
-        // The folder of a copy has a new name each time. It must not become a part of a patient's id.
-        if (encodings.FindIndex(encoding => encoding is not (CsvFile.Plain or "utf-8")) is >= 0 and var copied
-            && WholeFileName().IsMatch(AliasOrExclusion().Replace(source.Query, "")))
-            throw new FaultException(new Fault(FaultNumber.QueryFailed,
-                $"{Path.GetFileName(paths[copied])} is in {encodings[copied]}, so the query cannot use its whole path.",
-                source.Where, "Write parse_filename(filename) instead of filename, or save the file in UTF-8."));
-        return ([.. paths.Zip(encodings, (path, encoding) =>
-            encoding is CsvFile.Plain or "utf-8" ? path : new CsvFile(path).CopyAsUtf8(copies.Value))], "");
-    }
-
-    // Whether the files have the first one's columns in other orders or spellings, with other marks between them, or
-    // more columns. Without the option for such files, the database would take the types of the columns by their
-    // places, and drop further columns.
-    private static bool HaveOtherOrder(PatientSource source, ImmutableArray<CsvFile> files)
-    {
-        if (files.Length < 2 || Names(source, "union_by_name"))
-            return false;
-        var headers = files.DistinctBy(file => string.Join(file.Mark, file.Header)).Select(file => file.Header).ToList();
-        return headers.Count > 1 && headers.TrueForAll(header =>
-            !headers[0].Select(Lower).Except(header.Select(Lower)).Any());
-
-        static string Lower(string name) => name.ToLowerInvariant();
-    }
 
     private static void Check(PatientSource source, string name, Digest expected)
     {

@@ -3,8 +3,10 @@
 //      the patient's own rows.
 //  Refused:  window functions, LIMIT, samples, DISTINCT ON, aggregates without the patient in GROUP BY, and subqueries
 //            that give one value. Each can use the rows of other patients.
+//            Also a column whose meaning a few values decide for all rows.
 //  Not seen: a join of patients with each other. docs/privacy.md says so.
 
+using System.Globalization;
 using System.Text.Json;
 using DuckDB.NET.Data;
 using FedActors.Core.Faults;
@@ -15,14 +17,15 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Checks a query at a hospital that has a privacy ledger.</summary>
 internal static class QueryRules
 {
+    // So many rows can belong to one patient.
+    private const int FewRows = 10;
+
     /// <exception cref="FaultException">FA-2040: one patient can change another patient's row.</exception>
     public static void Check(PatientSource source)
     {
         using var connection = new DuckDBConnection("DataSource=:memory:");
         connection.Open();
-        using var command = connection.CreateCommand();
-        command.CommandText = $"SELECT json_serialize_sql({Sql.Text(source.Query)})";
-        using var parsed = JsonDocument.Parse((string)command.ExecuteScalar()!);
+        using var parsed = JsonDocument.Parse(Sql.TreeOf(connection, source.Query), Sql.DeepTree);
         // A query that is not SQL fails later, with the database's own message.
         var found = !parsed.RootElement.GetProperty("error").GetBoolean()
             ? new Search(AggregatesOf(connection), NamesOfPatients(parsed.RootElement)).In(parsed.RootElement, false)
@@ -33,6 +36,50 @@ internal static class QueryRules
                     + "charges too little.", source.Where,
                 "Let each row depend on one patient. Aggregates are allowed with GROUP BY patient. "
                 + "If jobs with noise have run before, read 'fedactors privacy reconcile --help'."));
+    }
+
+    /// <summary>Checks the result of the query. This happens when the node starts, so no job's refusal depends on a
+    /// patient's value.</summary>
+    /// <exception cref="FaultException">FA-2005: a column holds dates. FA-2040: a few values decide how all other
+    /// values of a column are read.</exception>
+    public static void Check(Table table, string where)
+    {
+        if (ColumnChecks.DateFault(table.Columns, where) is { } dates)
+            throw new FaultException(dates);
+        // Without ids, the hash of a row decides who is held out. Numbers and text have different hashes.
+        var hashesRows = table.Find(PatientRoles.Patient) is null;
+        foreach (var column in table.Columns.Where(column => column.IsText && !PatientRoles.IsRole(column.Name)))
+        {
+            var name = Sql.Name(column.Name);
+            var (what, fix) =
+                !column.NumbersOfWords.SequenceEqual(column.Words.Select(Column.NumberOf))
+                    ? ("commas that can mean decimals or thousands",
+                        "Give read_csv the option decimal_separator = ',' or thousands = ','.")
+                : HasFewOthers(column, table.Rows, IsTruth)
+                    ? ("a few other values among words for yes and no", $"Write try_cast({name} AS BOOLEAN) AS {name}.")
+                : hashesRows && HasFewOthers(column, table.Rows, IsNumber)
+                    ? ("a few other values among numbers",
+                        $"Write try_cast({name} AS DOUBLE) AS {name}, or let the query return the column patient.")
+                : ("", "");
+            if (what.Length > 0)
+                throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
+                    $"'{column.Name}' has {what}. So one patient can change how the other rows are read, and the "
+                        + "privacy ledger charges too little.", where, fix));
+        }
+
+        // T and F are left out, because F more often means female.
+        static bool IsTruth(string word) => word.ToLowerInvariant() is "true" or "false" or "yes" or "no";
+
+        // DuckDB takes 007 for text.
+        static bool IsNumber(string word) => word is not ['0', >= '0' and <= '9', ..]
+            && double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out _);
+    }
+
+    private static bool HasFewOthers(Column column, int rows, Func<string, bool> isUsual)
+    {
+        bool[] usual = [.. column.Words.Select(isUsual)];
+        var codes = Enumerable.Range(0, rows).Select(column.Code).Where(code => code >= 0).ToList();
+        return codes.Count(code => !usual[code]) is > 0 and <= FewRows and var others && 2 * others < codes.Count;
     }
 
     private static HashSet<string> AggregatesOf(DuckDBConnection connection)

@@ -1,6 +1,9 @@
+using System.Data.Common;
+using System.Text.Json;
+
 namespace FedActors.Tabular.Tables;
 
-/// <summary>Writes texts and names into queries.</summary>
+/// <summary>Writes texts and names into queries, and runs short statements.</summary>
 public static class Sql
 {
     /// <summary>A text in quotes.</summary>
@@ -8,4 +11,19 @@ public static class Sql
 
     /// <summary>The name of a column in quotes. Without them, a name could be a word of SQL, such as end.</summary>
     public static string Name(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+
+    /// <summary>DuckDB allows expressions with 1,000 levels. Each takes up to three levels of JSON.</summary>
+    internal static JsonDocumentOptions DeepTree => new() { MaxDepth = 3000 };
+
+    /// <summary>DuckDB's syntax tree of a query, as JSON. Read it with <see cref="DeepTree"/>.</summary>
+    internal static string TreeOf(DbConnection connection, string query) =>
+        (string)Run(connection, $"SELECT json_serialize_sql({Text(query)})")!;
+
+    /// <summary>Runs a statement and returns its first value.</summary>
+    public static object? Run(DbConnection connection, string statement)
+    {
+        using var command = connection.CreateCommand();
+        command.CommandText = statement;
+        return command.ExecuteScalar();
+    }
 }

@@ -135,11 +135,38 @@ public sealed class QueryFilesTests
 
     [TestCase("SELECT icd::text AS icd FROM 'icd.csv'")]
     [TestCase("SELECT * REPLACE (CAST(\"ICD\" AS VARCHAR) AS icd) FROM read_csv('icd.csv')")]
+    [TestCase("SELECT icd::text AS icd FROM read_csv('icd.csv', header = true, nullstr = ['', ')'])")]
+    [TestCase("SELECT code::text FROM read_csv('icd.csv', header = true, names = ['code', 'years'])")]
+    [TestCase("SELECT t.icd::text AS types, age AS columns FROM 'icd.csv' t WHERE icd IS NOT NULL -- header")]
+    [TestCase("SELECT icd::text FROM 'icd.csv' WHERE icd <> '250'")]
     public void Codes_that_are_equal_as_numbers_stay_different_as_text(string query)
     {
         _files.Write("icd.csv", "icd,age\n250.0,1\n250.00,2\n428.10,3\n");
         Assert.That(_files.Read(query).Columns[0].Words, Is.EqualTo(new[] { "250.0", "250.00", "428.10" }));
-        Assert.That(_files.Read("SELECT icd::text AS icd FROM 'icd.csv' WHERE 300 < icd").Rows, Is.EqualTo(1));
+    }
+
+    [TestCase("SELECT icd::text AS icd FROM 'icd.csv' WHERE 200 < icd")]
+    [TestCase("SELECT code::text FROM (SELECT icd AS code FROM 'icd.csv')")]
+    [TestCase("SELECT 'icd-' || icd FROM 'icd.csv'")]
+    [TestCase("SELECT icd IN ('250.00') FROM 'icd.csv'")]
+    [TestCase("SELECT a.age FROM 'icd.csv' a JOIN 'icd.csv' b USING (icd)")]
+    [TestCase("SELECT icd::text FROM read_csv('icd.csv', types = {'age': 'INT'})")]
+    public void A_query_is_refused_only_if_it_would_merge_codes(string query)
+    {
+        _files.Write("icd.csv", "icd,age\n250.0,1\n250.1,2\n");
+        Assert.That(_files.Read(query).Rows, Is.EqualTo(2));
+
+        _files.Write("icd.csv", "icd,age\n250.0,1\n250.00,2\n");
+        Assert.That(FaultOf(query).Fix, Does.Contain("types = {'icd': 'VARCHAR'}"));
+    }
+
+    [Test]
+    public void An_option_counts_only_for_its_own_file()
+    {
+        _files.Write("a.csv", "town,n\nKöln,1\n");
+        _files.Write("encoding.csv", Encoding.Latin1.GetBytes("town,n\nZürich,2\n"));
+        var table = _files.Read("FROM read_csv('a.csv', encoding = 'utf-8') UNION ALL FROM 'encoding.csv'");
+        Assert.That(table.Columns[0].Words, Is.EquivalentTo(new[] { "Köln", "Zürich" }));
     }
 
     [Test]

@@ -54,5 +54,27 @@ public sealed class QueryRulesTests
             QueryRules.Check(source), Throws.TypeOf<FaultException>().With.Message.Contain("cannot check"));
     }
 
+    [TestCase("yes", "perhaps", "try_cast(\"x\" AS BOOLEAN)")]
+    [TestCase("7.5", "n/a", "try_cast(\"x\" AS DOUBLE)")]
+    [TestCase("7", "007", "try_cast(\"x\" AS DOUBLE)")]
+    [TestCase("7,411", "37,9", "decimal_separator")]
+    public void One_value_cannot_change_how_the_other_rows_are_read(string usual, string odd, string advice)
+    {
+        using var files = new PatientFiles();
+        var source = files.Query("FROM 'p.csv'") with { KeepsPatientsApart = true };
+        var others = "age;x\n" + string.Concat(Enumerable.Range(20, 40).Select(age => $"{age};{usual}\n"));
+        files.Write("p.csv", others);
+        Assert.That(PatientFiles.Read(source).Rows, Is.EqualTo(40));
+
+        files.Write("p.csv", $"{others}70;{odd}\n71;{usual}\n");
+        var fault = Assert.Throws<FaultException>(() => PatientFiles.Read(source))!.Faults.Single();
+        Assert.That(fault.Fix, Does.Contain(advice));
+        Assert.That($"{fault}", Does.Not.Contain(odd));
+    }
+
+    [Test]
+    public void A_score_of_many_columns_is_allowed() => Assert.That(() => QueryRules.Check(
+        SourceOf($"SELECT {string.Join(" + ", Enumerable.Repeat("x", 100))} FROM 'p.csv'")), Throws.Nothing);
+
     private static PatientSource SourceOf(string query) => new(query, "node.conf") { KeepsPatientsApart = true };
 }

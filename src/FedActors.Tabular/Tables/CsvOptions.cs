@@ -1,0 +1,147 @@
+//  Options for read_csv
+//      DuckDB guesses the form of CSV files. These options correct its guesses. The query's own options always win.
+//  Letters:  a CSV file that is not UTF-8 is read as Latin-1, unless the query names an encoding. Each byte then stays
+//            a letter of its own, so that no two names become one. DuckDB cannot read Windows-1252, or files with
+//            different encodings at once. It gets copies in UTF-8, in a private folder that lasts as long as the query.
+
+using System.Collections.Immutable;
+using System.Text.RegularExpressions;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Tabular.Tables;
+
+/// <summary>Completes one call of read_csv.</summary>
+/// <param name="given">The names of the options that the query gives in this call.</param>
+/// <param name="copies">The folder for copies in UTF-8.</param>
+internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<string> given, Lazy<string> copies)
+{
+    // A name in an alias, an exclusion or a text does not use the column.
+    [GeneratedRegex("""(?i)\bAS\s+(\w+|"[^"]+")|\bEXCLUDE\s*\([^)]*\)|'[^']*'""")]
+    private static partial Regex AliasOrExclusion();
+
+    [GeneratedRegex(@"(?i)(?<!parse_filename\s*\(\s*(\w+\.)?)\bfilename\b(?!\s*=\s*true)")]
+    private static partial Regex WholeFileName();
+
+    /// <returns>The files or their copies, and the further options. Each option begins with a comma.</returns>
+    /// <exception cref="FaultException">A file has lines that are not patients, or the files do not fit.</exception>
+    public (ImmutableArray<string> Paths, string Options) For(ImmutableArray<string> paths)
+    {
+        // .NET cannot unpack zstd.
+        if (paths.Any(path => path.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)))
+            return (paths, SampleOf(paths.Length, forms: [null]));
+        (paths, var encoding) = InOneEncoding(paths);
+        ImmutableArray<CsvFile> files = [.. paths.Select(path => new CsvFile(path))];
+        CheckLastLines(files);
+        var forms = files.Select(file => Gives("decimal_separator") ? null : file.FormsOfNumbers());
+        return (paths, encoding + LineEndOf(files) + HeaderOf(files) + SampleOf(files.Length, forms)
+            + (HaveOtherOrder(files) ? ", union_by_name = true" : ""));
+    }
+
+    private bool Gives(params string[] options) => given.Overlaps(options);
+
+    // Such a line would count as a patient, make words of numbers, or hide all other lines.
+    private void CheckLastLines(ImmutableArray<CsvFile> files)
+    {
+        foreach (var file in files)
+        {
+            if (file.Footer() is not { } line)
+                continue;
+            var (name, first, isShort) = (file.Name, line.Cells[0], line.Cells.Length < line.Columns);
+            var filter = line.Subtotal.Length > 0 ? $"'{line.Subtotal}"
+                : first.Length > 0 ? Sql.Text(first) : "IS NOT NULL";
+            if (isShort ? Gives("ignore_errors", "null_padding", "comment")
+                : source.Query.Contains(filter, StringComparison.OrdinalIgnoreCase))
+                continue;
+            // Without a header, the first line is a patient.
+            var column = source.MayQuote ? Sql.Name(line.FirstColumn) : "COLUMN";
+            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                isShort ? $"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, "
+                        + "so it is not a whole patient."
+                    : line.Subtotal.Length > 0 ? $"{name} has lines with subtotals among the patients."
+                    : $"The last line of {name} looks like a total or a remark, not like a patient.",
+                source.Where,
+                isShort ? "If the export stopped early, repeat it. Else delete this line, or leave out all such lines: "
+                        + "read_csv('FILE', delim = ',', header = true, ignore_errors = true)."
+                    : line.Subtotal.Length > 0 ? "Delete all such lines, or leave them out in the query: "
+                        + $"WHERE ({column} ILIKE '{line.Subtotal}%') IS NOT TRUE."
+                    : "Delete this line, or leave it out in the query: WHERE " + column + (first.Length == 0
+                        ? " IS NOT NULL."
+                        : $" IS DISTINCT FROM {(source.MayQuote ? Sql.Text(first) : "'ITS FIRST WORD'")}.")));
+        }
+    }
+
+    private string HeaderOf(ImmutableArray<CsvFile> files)
+    {
+        if (Gives("skip", "header", "names", "column_names", "columns", "delim", "delimiter", "sep"))
+            return "";
+        if (files.Length > 1 && files.FirstOrDefault(file => file.BeginsWithPatient) is { } bare
+            && files.Any(file => !file.BeginsWithPatient))
+            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                $"{bare.Name} has no line with the names of the columns, but other files have one.", source.Where,
+                "Copy this line from another file."));
+        var byOptions = files.ToLookup(file => file.HeaderOptions());
+        return byOptions.Count == 1 ? byOptions.First().Key : throw new FaultException(new Fault(
+            FaultNumber.QueryFailed,
+            $"{byOptions.First(one => one.Key.Length > 0).First().Name} has its names of columns at another place "
+            + "than other files.",
+            source.Where,
+            "Remove titles above the names of the columns, and let R write its files with row.names = FALSE."));
+    }
+
+    private string LineEndOf(ImmutableArray<CsvFile> files)
+    {
+        if (Gives("new_line"))
+            return "";
+        var ends = files.Select(file => file.LineEnd()).Distinct().ToList();
+        return ends.Exists(one => one.IsMixed) && ends.DistinctBy(one => one.End).Count() == 1
+            ? ", new_line = '" + ends[0].End.Replace("\r", @"\r", StringComparison.Ordinal)
+                .Replace("\n", @"\n", StringComparison.Ordinal) + "'"
+            : "";
+    }
+
+    // The database takes the types of columns from the first lines of the first files, unless it is told otherwise.
+    private string SampleOf(int files, IEnumerable<string?> forms) =>
+        (Gives("sample_size") || forms.Distinct().ToList() is [not null] ? "" : ", sample_size = -1")
+        + (files == 1 || Gives("files_to_sniff") ? "" : ", files_to_sniff = -1");
+
+    // The files or their copies, and the option of read_csv for their encoding.
+    private (ImmutableArray<string> Paths, string Option) InOneEncoding(ImmutableArray<string> paths)
+    {
+        if (Gives("encoding"))
+            return (paths, "");
+        var encodings = paths.Select(path => new CsvFile(path).EncodingName()).ToList();
+        if (encodings.IndexOf(CsvFile.Mixed) is >= 0 and var mixed)
+            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                $"{Path.GetFileName(paths[mixed])} has lines in UTF-8 and lines in Latin-1, so the same word would "
+                    + "have two forms.",
+                source.Where, "Export the file again. If it was joined from several files, save each in UTF-8 first."));
+        if (encodings.Except([CsvFile.Plain]).ToList() is ["latin-1"])
+            return (paths, ", encoding = 'latin-1'");
+        if (encodings.TrueForAll(encoding => encoding == "utf-16"))
+            return (paths, ", encoding = 'utf-16'");
+        // The folder of a copy has a new name each time. It must not become a part of a patient's id.
+        if (encodings.FindIndex(encoding => encoding is not (CsvFile.Plain or "utf-8")) is >= 0 and var copied
+            && WholeFileName().IsMatch(AliasOrExclusion().Replace(source.Query, "")))
+            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                $"{Path.GetFileName(paths[copied])} is in {encodings[copied]}, so the query reads a temporary copy. "
+                    + "The column filename would name this copy.",
+                source.Where, "Write parse_filename(filename) instead of filename, or save the file in UTF-8."));
+        return ([.. paths.Zip(encodings, (path, encoding) =>
+            encoding is CsvFile.Plain or "utf-8" ? path : new CsvFile(path).CopyAsUtf8(copies.Value))], "");
+    }
+
+    // Whether the files have the first one's columns in other orders or spellings, with other marks between them, or
+    // more columns. Without the option for such files, the database would take the types of the columns by their
+    // places, and drop further columns.
+    private bool HaveOtherOrder(ImmutableArray<CsvFile> files)
+    {
+        if (files.Length < 2 || Gives("union_by_name"))
+            return false;
+        var headers = files.DistinctBy(file => string.Join(file.Mark, file.Header)).Select(file => file.Header).ToList();
+        return headers.Count > 1 && headers.TrueForAll(header =>
+            !headers[0].Select(Lower).Except(header.Select(Lower)).Any());
+
+        static string Lower(string name) => name.ToLowerInvariant();
+    }
+}
