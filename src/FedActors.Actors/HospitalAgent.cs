@@ -87,7 +87,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         });
     }
 
-    public override string PersistenceId => $"hospital-{_site.Hospital}";
+    public override string PersistenceId => $"hospital-{_site.Hospital.FileName}";
 
     public static Props Props(HospitalSite site, ModelCache models, string journalPlugin = "") =>
         Akka.Actor.Props.Create<HospitalAgent>(site, models, journalPlugin);

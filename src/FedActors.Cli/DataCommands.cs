@@ -113,7 +113,7 @@ internal static class DataCommands
         }).Table.Columns[0];
         var name = new string(
             [.. Path.GetFileNameWithoutExtension(path).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')]);
-        var (job, predicts) = JobDraft.Of(HospitalId.IsValid(name) ? name : "job", from, table, profiles, fileNames,
+        var (job, predicts) = JobDraft.Of(HospitalId.IsPlain(name) ? name : "job", from, table, profiles, fileNames,
             isCsv ? [] : points) ?? throw new FaultException(
                 new Fault(FaultNumber.OneClassOnly,
                     "No column has exactly two values, so none can be the target of a first job.",

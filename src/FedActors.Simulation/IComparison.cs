@@ -84,7 +84,7 @@ internal sealed class ProgramComparison(
         var (alone, answers) = (ImmutableArray.CreateBuilder<AloneModel>(), new List<ReadOnlyMemory<double>>());
         foreach (var one in job.Data.Hospitals)
         {
-            var (parameters, own, failed) = await TrainAsync($"{one.Hospital}", one.TrainRecords!, cancel);
+            var (parameters, own, failed) = await TrainAsync(one.Hospital.FileName, one.TrainRecords!, cancel);
             alone.Add(new AloneModel(one.Hospital, one.Train.Units, parameters, MetricsOf(own))
             {
                 Failed = failed,

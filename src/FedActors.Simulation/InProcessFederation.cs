@@ -83,7 +83,7 @@ public sealed class InProcessFederation : IAsyncDisposable
                 Privacy = privacy?.Of(hospital),
                 Starts = plan.Start is { } start ? [start] : [],
             };
-            var started = system.ActorOf(HospitalAgent.Props(site, models, journal), $"hospital-{hospital}");
+            var started = system.ActorOf(HospitalAgent.Props(site, models, journal), $"hospital-{hospital.FileName}");
             hospitals.Attach(hospital, started);
             agents.Add(started);
         }

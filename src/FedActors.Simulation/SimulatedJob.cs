@@ -42,7 +42,7 @@ public sealed record SimulatedJob(
         string folder, Action<string> log, Action<FaultException> failed) =>
     [
         .. Data.Hospitals.Select(one => KeyValuePair.Create(one.Hospital, (ITrainer)new ProgramTrainer(
-            Program!, FolderOf(one.TrainRecords!, one.TestRecords!), Path.Combine(folder, $"{one.Hospital}"),
+            Program!, FolderOf(one.TrainRecords!, one.TestRecords!), Path.Combine(folder, one.Hospital.FileName),
             log) { Failed = failed })),
     ];
 

@@ -95,7 +95,7 @@ public sealed class SimulatedPrivacy : IDisposable
     {
         PrivacyRefusal? refusal = null;
         PrivacyLedgerFile? ledger;
-        var path = folder is null ? null : Path.Combine(folder, $"{hospital}.ledger");
+        var path = folder is null ? null : Path.Combine(folder, $"{hospital.FileName}.ledger");
         if (path is null)
             ledger = PrivacyLedgerFile.InMemory(policy.Scope, policy.Rule, clock.GetUtcNow(), policy.Lifetime);
         else if (File.Exists(path))

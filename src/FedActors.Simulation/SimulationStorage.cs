@@ -44,5 +44,5 @@ public sealed class SimulationStorage
 
     private ISpool Spool(HospitalId hospital, string extension) => _spool is null
         ? new MemorySpool()
-        : new FileSpool(Path.Combine(_spool, hospital.ToString()), isFlushed: false, extension);
+        : new FileSpool(Path.Combine(_spool, hospital.FileName), isFlushed: false, extension);
 }

@@ -194,7 +194,7 @@ public sealed class HoconReader
         {
             if (!HospitalId.IsValid(name))
                 Report(FaultNumber.ValueOutOfRange, $"'{name}' is not a valid hospital name.",
-                    key, "Use 1 to 64 letters, digits, '-', '_' or '.'.");
+                    key, $"Use 1 to {HospitalId.Longest} characters on one line.");
             else if (!seen.Add(name))
                 Report(FaultNumber.DuplicateName, $"'{name}' appears twice.", key, "Name each hospital once.");
             else

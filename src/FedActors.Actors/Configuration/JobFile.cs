@@ -141,7 +141,7 @@ public sealed class JobFile
         };
         var name = plan.Name;
         CheckName(job, name);
-        if (plan.StartFrom is { } earlier && (earlier == name || !HospitalId.IsValid(earlier)))
+        if (plan.StartFrom is { } earlier && (earlier == name || !HospitalId.IsPlain(earlier)))
             job.Report(FaultNumber.ValueOutOfRange, $"'{earlier}' is not the name of another job.",
                 "start-from", "Give the name of the earlier job whose model is the starting point.");
         // For mlp, the target's column decides the outcome, and so the default metric.
@@ -201,7 +201,7 @@ public sealed class JobFile
 
     private static void CheckName(HoconReader job, string name)
     {
-        if (name.Length > 0 && !HospitalId.IsValid(name))
+        if (name.Length > 0 && !HospitalId.IsPlain(name))
             job.Report(FaultNumber.ValueOutOfRange, $"'{name}' is not a valid job name.",
                 "name", "Use 1 to 64 letters, digits, '-', '_' or '.'.");
     }

@@ -254,7 +254,7 @@ public sealed class CertificateAuthority
 
     private static void CheckName(string name)
     {
-        if (!HospitalId.IsValid(name))
+        if (!HospitalId.IsPlain(name))
             throw new FaultException(new Fault(FaultNumber.ValueOutOfRange,
                 $"'{name}' is not a valid name for a site or a federation.",
                 "command line", "Use 1 to 64 letters, digits, '-', '_' or '.', the first a letter or a digit."));

@@ -201,7 +201,7 @@ public sealed class Kit
     {
         var name = Certificates.NameOf(certificate);
         var key = name == Manifest.Hub.Name ? Roster.Coordinator
-            : HospitalId.IsValid(name) ? Roster.KeyOf(new HospitalId(name))
+            : HospitalId.IsPlain(name) ? Roster.KeyOf(new HospitalId(name))
             : null;
         return key is not null && key.Equals(Certificates.KeyOf(certificate));
     }

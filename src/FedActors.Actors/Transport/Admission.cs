@@ -25,7 +25,7 @@ public sealed record Admission(
         var asHub = IsHubWelcome && (hospitals.IsEmpty || name == Kit.Manifest.Hub.Name);
         if (Kit.FaultOf(certificate, asHub, Clock.GetUtcNow(), "") is { } fault)
             return fault.ToString();
-        if (!asHub && (!HospitalId.IsValid(name) || !hospitals.Contains(new HospitalId(name))))
+        if (!asHub && (!HospitalId.IsPlain(name) || !hospitals.Contains(new HospitalId(name))))
             return $"'{name}' is not allowed to connect here";
         var expected = asHub ? Kit.Roster.Coordinator : Kit.Roster.KeyOf(new HospitalId(name));
         return expected is not null && expected.Equals(Certificates.KeyOf(certificate))

@@ -1,23 +1,33 @@
+using System.Text;
+
 namespace FedActors.Core.Identity;
 
 /// <summary>
-/// A hospital's name in a federation: 1 to 64 letters, digits, '-', '_' or '.'. The first character is a letter or a
-/// digit. The name is also part of file names, persistence ids and log lines, so other characters are not allowed.
+/// A hospital's name: 1 to 200 characters on one line. A simulation takes the name from the patients' table, as it is
+/// written there. The members of a federation have <see cref="IsPlain">plain</see> names.
 /// </summary>
 public readonly record struct HospitalId : IComparable<HospitalId>
 {
+    /// <summary>The most characters in a name.</summary>
+    public const int Longest = 200;
+
     private readonly string? _name;
 
     /// <exception cref="ArgumentException">Not a hospital name.</exception>
-    public HospitalId(string name)
-    {
-        if (!IsValid(name))
-            throw new ArgumentException(
-                $"'{name}' is not a hospital name: 1 to 64 letters, digits, '-', '_' or '.'.", nameof(name));
-        _name = name;
-    }
+    public HospitalId(string name) => _name = IsValid(name)
+        ? name
+        : throw new ArgumentException($"A hospital name must have 1 to {Longest} characters on one line.", nameof(name));
 
-    public static bool IsValid(string? name) =>
+    /// <summary>Names the hospital's files and actors. A name that is not plain is replaced by its hash.</summary>
+    public string FileName => IsPlain(_name) ? _name! : $"_{Digest.Of(Encoding.UTF8.GetBytes(ToString()))}"[..17];
+
+    public static bool IsValid(string? name) => name is { Length: >= 1 and <= Longest } && !name.Any(char.IsControl);
+
+    /// <summary>
+    /// Whether a name suits files and certificates: 1 to 64 ASCII letters, digits, '-', '_' or '.'. The first character
+    /// is a letter or a digit.
+    /// </summary>
+    public static bool IsPlain(string? name) =>
         name is { Length: >= 1 and <= 64 } && char.IsAsciiLetterOrDigit(name[0])
         && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 

@@ -89,7 +89,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             .Select(column => (column.Name, Advice: ColumnChecks.PointsAdvice(column, table)))
             .Where(one => one.Advice is not null)
             .Select(one => $"The numbers of '{one.Name}' may be too small. {one.Advice}").ToList();
-        var hospitals = only is { } own ? [own] : HospitalsOf(roles.HospitalColumn!, notes);
+        var hospitals = only is { } own ? [own] : HospitalsOf(roles.HospitalColumn!, notes, where);
         CheckNumbers(table, roles, where);
         if (cleans
             && table.Columns.Count(column => column.Words.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
@@ -298,31 +298,14 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         }
     }
 
-    // The id of each word in the column. Ids are ASCII, because files and messages contain them.
-    private static HospitalId[] HospitalsOf(Column column, List<string> notes)
+    private static HospitalId[] HospitalsOf(Column column, List<string> notes, string where)
     {
+        if (!column.Words.All(HospitalId.IsValid))
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"A name in the column hospital has a line break, a tab, or more than {HospitalId.Longest} characters.",
+                where, "Check that the column holds the names of hospitals. Correct the name in the file or the query."));
         if (ColumnChecks.CaseAdvice(column.Name, column.Words) is { } advice)
             notes.Add($"Hospitals: {advice}");
-        var (ids, taken) = (new HospitalId[column.Words.Length], new HashSet<string>(StringComparer.OrdinalIgnoreCase));
-        foreach (var word in column.Words.Where(HospitalId.IsValid))
-            taken.Add(word);
-        for (var h = 0; h < ids.Length; h++)
-        {
-            var word = column.Words[h];
-            if (HospitalId.IsValid(word))
-            {
-                ids[h] = new HospitalId(word);
-                continue;
-            }
-            var plain = new string([.. Letters.Plain(word).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')])
-                .Trim('-');
-            plain = plain.Length == 0 ? "hospital" : plain.Length <= 50 ? plain : plain[..50];
-            var name = plain;
-            for (var twin = 2; !taken.Add(name); twin++)
-                name = $"{plain}-{twin}";
-            ids[h] = new HospitalId(name);
-            notes.Add($"Hospital '{word}' is called {name} here, because names of hospitals are plain letters.");
-        }
-        return ids;
+        return [.. column.Words.Select(word => new HospitalId(word))];
     }
 }

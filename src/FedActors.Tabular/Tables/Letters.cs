@@ -22,18 +22,9 @@ internal static class Letters
     public static bool HasLooseAccents(string word) => word.AsSpan().ContainsAnyInRange('\u0300', '\u036F');
 
     /// <summary>The word with each letter and its accent as one character.</summary>
-    public static string Joined(string word) => Apply("nfc_normalize", word);
-
-    /// <summary>The word without accents.</summary>
-    public static string Plain(string word) => Apply("strip_accents", word);
-
-    private static string Apply(string function, string word)
+    public static string Joined(string word)
     {
         lock (Gate)
-        {
-            using var command = Database.Value.CreateCommand();
-            command.CommandText = $"SELECT {function}({Sql.Text(word)})";
-            return (string)command.ExecuteScalar()!;
-        }
+            return (string)Sql.Run(Database.Value, $"SELECT nfc_normalize({Sql.Text(word)})")!;
     }
 }

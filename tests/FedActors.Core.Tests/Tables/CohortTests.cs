@@ -1,6 +1,5 @@
 using CsCheck;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
 using FedActors.Tabular.Tables;
 
@@ -115,17 +114,15 @@ public class CohortTests
     }
 
     [Test]
-    public void Hospitals_with_special_letters_get_plain_names_and_stay_apart()
+    public void Hospitals_keep_their_names_and_get_different_files()
     {
-        string[] names = ["Köln", "Koln", "köln", "St. Mary's", "St. Mary`s", "東京", "?", "h1", new string('ü', 90)];
+        string[] names = ["Köln", "Koln", "köln", "St. Mary's", "../up", "東京", "?", "h1", new string('ü', 90)];
         var cohort = CohortOf([.. names.Select((name, i) => new Visit($"p{i}", name, i, null))], hasId: true,
             hasHeldOut: true);
-        var ids = cohort.Hospitals.Select(one => $"{one.Hospital}").ToArray();
-        Assert.That(ids, Has.Length.EqualTo(names.Length).And.All.Matches<string>(HospitalId.IsValid));
-        Assert.That(ids.Select(id => id.ToLowerInvariant()), Is.Unique, "a folder can ignore upper and lower case");
-        Assert.That(ids, Does.Contain("Koln").And.Contain("Koln-2").And.Contain("h1"));
-        Assert.That(cohort.Notes, Has.Length.EqualTo(8).And.Some.Contains("'St. Mary's' is called")
-            .And.Some.Contains("'Köln' and 'köln' are different values"));
+        Assert.That(cohort.Hospitals.Select(one => $"{one.Hospital}"), Is.EquivalentTo(names));
+        Assert.That(cohort.Hospitals.Select(one => one.Hospital.FileName.ToLowerInvariant()),
+            Is.Unique.And.All.Match("^[a-z0-9_]+$"));
+        Assert.That(cohort.Notes.Single(), Does.Contain("'Köln' and 'köln' are different values"));
     }
 
     [Test]
