@@ -11,16 +11,18 @@ namespace FedActors.Actors.Transport;
 /// <param name="epoch">The leader's epoch; 0 if there is none.</param>
 internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long epoch)
 {
-    // How many nonces of each caller are remembered to detect replays. The oldest one is forgotten first.
-    private const int NonceLimit = 4096;
+    /// <summary>After so many sessions, a caller gets a new challenge. No old session fits the new challenge, so the
+    /// caller's used nonces can be forgotten.</summary>
+    public const int NonceLimit = 4096;
 
     private static readonly string AttachManifest = WireSerializer.ManifestOf(new SessionProtocol.Attach(default));
 
-    private readonly Dictionary<HospitalId, Queue<Digest>> _used = [];
+    private readonly Dictionary<HospitalId, HashSet<Digest>> _used = [];
+    private readonly Dictionary<HospitalId, Digest> _renewed = [];
 
     public SessionProtocol.Challenge Answer(SessionProtocol.Hello hello)
     {
-        var challenge = new SessionProtocol.Challenge(hello.Hospital, hello.Nonce, nonce, epoch);
+        var challenge = new SessionProtocol.Challenge(hello.Hospital, hello.Nonce, NonceFor(hello.Hospital), epoch);
         return challenge with { Signature = key.Sign(challenge.Statement()) };
     }
 
@@ -39,12 +41,15 @@ internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long epoch)
         try
         {
             if (WireSerializer.Read(piece.Manifest, piece.Bytes.Span.ToArray()) is not SessionProtocol.Attach attach
-                || SessionProtocol.SessionOf(piece.Hospital, attach.Nonce, nonce) != piece.Session
+                || SessionProtocol.SessionOf(piece.Hospital, attach.Nonce, NonceFor(piece.Hospital)) != piece.Session
                 || used.Contains(attach.Nonce) || end.Open(piece) is not SessionStep.Whole)
                 return null;
-            used.Enqueue(attach.Nonce);
-            if (used.Count > NonceLimit)
-                used.Dequeue();
+            used.Add(attach.Nonce);
+            if (used.Count == NonceLimit)
+            {
+                _renewed[piece.Hospital] = Digest.Of(NonceFor(piece.Hospital).ToBytes());
+                used.Clear();
+            }
             return end;
         }
         catch (SerializationException)
@@ -52,4 +57,6 @@ internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long epoch)
             return null;
         }
     }
+
+    private Digest NonceFor(HospitalId caller) => _renewed.GetValueOrDefault(caller, nonce);
 }

@@ -47,6 +47,23 @@ public sealed class HubConnectionTests : VirtualTimeTest
         await _hub.Next<Posted>();
     }
 
+    [Test]
+    public void A_session_cannot_be_replayed_after_thousands_of_others()
+    {
+        var (hub, roster) = (LedBy("first", epoch: 1), _consortium.Hub.Roster);
+        var key = _consortium.SecurityOf(Berlin, new MemorySpool()).Key;
+        Envelope? first = null;
+        for (var i = 0; i <= SessionAcceptor.NonceLimit; i++)
+        {
+            var nonce = Digest.Of(BitConverter.GetBytes(i));
+            var session = SessionOf(Berlin, nonce, hub.Answer(new Hello(Berlin, nonce)).HubNonce);
+            var end = new SessionEndpoint(session, Berlin, isHospital: true, key, roster.Coordinator, PieceBytes);
+            var piece = WireSerializer.Seal(end, 0, new Attach(nonce)).Single();
+            Assert.That(hub.Begin(piece, roster.KeyOf(Berlin)!, PieceBytes), Is.Not.Null);
+            Assert.That(hub.Begin(first ??= piece, roster.KeyOf(Berlin)!, PieceBytes), Is.Null);
+        }
+    }
+
     private void Later() => Advance(TimeSpan.FromSeconds(1));
 
     private void Connect()
