@@ -17,11 +17,12 @@ namespace FedActors.Actors;
 /// Only a robust rule needs all single updates, to compare them. They are kept in memory or, if they are too large, in
 /// a temporary file that is deleted with the actor.
 /// </summary>
-public sealed class PlainAggregator : ReceiveActor
+public sealed class PlainAggregator : ReceiveActor, IWithTimers
 {
     // Total size of the uploads that are requested at the same time. It limits the memory for unfinished uploads.
     private const long WindowBytes = 32L << 20;
     private const int CreditChunks = 16;
+    private const int MostInFiles = 16;
 
     // One hospital trains on each processor. No further hospitals are needed, because adding an update takes much less
     // time than training. They would only use memory while they wait.
@@ -34,6 +35,11 @@ public sealed class PlainAggregator : ReceiveActor
     // If the single updates of a round may take more than this, they are kept in a file.
     private const long RobustMemoryBytes = 512L << 20;
 
+    // Slow hospitals must not keep the others waiting for the window. After this time, further uploads use files.
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
+
+    private sealed record WaitedTooLong : INoSerializationVerificationNeeded;
+
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HubServices _hub;
     private readonly IActorRef _supervisor = Context.Parent;
@@ -44,6 +50,7 @@ public sealed class PlainAggregator : ReceiveActor
     // hospital's update is complete.
     private readonly Queue<HospitalId> _notOffered = new();
     private bool _isWindowed;
+    private bool _hasWaitedTooLong;
     private RoundProtocol.RoundClosed? _receipt;
     private SupervisionProtocol.BeginCollecting? _task;
     private UploadCollection? _uploads;
@@ -63,7 +70,14 @@ public sealed class PlainAggregator : ReceiveActor
         });
         Receive<SupervisionProtocol.EndCollecting>(_ => End());
         Receive<SupervisionProtocol.OpenSum>(Open);
+        Receive<WaitedTooLong>(_ =>
+        {
+            _hasWaitedTooLong = true;
+            GrantWaiting();
+        });
     }
+
+    public ITimerScheduler Timers { get; set; } = null!;
 
     /// <param name="isRobust">Whether a robust rule compares the updates. This takes much processor time, so it runs on
     /// the dispatcher for secure sums.</param>
@@ -73,7 +87,7 @@ public sealed class PlainAggregator : ReceiveActor
         return isRobust ? props.WithDispatcher("fedactors.aggregation-dispatcher") : props;
     }
 
-    protected override void PostStop() => _robust?.Dispose();
+    protected override void PostStop() => Free();
 
     private void Begin(SupervisionProtocol.BeginCollecting task)
     {
@@ -174,11 +188,17 @@ public sealed class PlainAggregator : ReceiveActor
     private void GrantWaiting()
     {
         var window = Math.Max(2, WindowBytes / _task!.Code.Bytes);
-        while (_granted.Count < window && _waiting.TryDequeue(out var next))
+        var inFiles = _hasWaitedTooLong ? MostInFiles : 0;
+        while (_granted.Count < window + inFiles && _waiting.TryDequeue(out var next))
         {
-            if (_uploads!.Expects(next.Hospital))
-                Grant(next.Hospital, next.Update, RoundProtocol.ChunkBytes);
+            if (!_uploads!.Expects(next.Hospital) || _granted.ContainsKey(next.Hospital))
+                continue;
+            if (_granted.Count >= window)
+                _uploads.SpoolTo(next.Hospital, NamelessFile.Create(_hub.Folder));
+            Grant(next.Hospital, next.Update, RoundProtocol.ChunkBytes);
         }
+        if (_waiting.Count > 0 && !_hasWaitedTooLong && !Timers.IsTimerActive(nameof(WaitedTooLong)))
+            Timers.StartSingleTimer(nameof(WaitedTooLong), new WaitedTooLong(), LongestWait);
     }
 
     private void Grant(HospitalId hospital, Digest update, long from)
@@ -206,7 +226,14 @@ public sealed class PlainAggregator : ReceiveActor
         _supervisor.Tell(new SupervisionProtocol.CollectionEnded(
             _task!.Id, [.. uploads.Complete], sum, Digest.Of(sum.AsSpan()), uploads.BytesReceived));
         // The sum is complete. Free the collected updates before the next model needs memory.
+        Free();
+    }
+
+    private void Free()
+    {
+        _uploads?.Dispose();
         _robust?.Dispose();
+        _waiting.Clear();
         (_uploads, _robust) = (null, null);
     }
 

@@ -9,7 +9,7 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Tests;
 
 /// <summary>Hospitals that share one memory: offers are the credit.</summary>
-public sealed class PlainAggregatorTests : ActorTest
+public sealed class PlainAggregatorTests : VirtualTimeTest
 {
     private static readonly RoundId Id = new("small", 1, 1);
     private static readonly JobPlan Plan = Plans.Small();
@@ -60,14 +60,50 @@ public sealed class PlainAggregatorTests : ActorTest
         Assert.That(Cohort.Select(_ => ExpectMsg<ToHospital>().Hospital), Is.EqualTo(Cohort));
     }
 
-    private IActorRef Begin(IHospitalDirectory hospitals)
+    [Test]
+    public void Hospitals_whose_uploads_stall_do_not_keep_the_others_waiting()
+    {
+        const int values = 4_000_000;
+        var aggregator = Begin(new Spread(TestActor), values);
+        ReceiveN(Cohort.Length);
+        var bytes = RoundCode.Of(Plan, round: 1, Cohort.Length, values).Bytes;
+        foreach (var hospital in Cohort[..3])
+            aggregator.Tell(new RoundProtocol.UpdateChunk(
+                Id, hospital, 0, bytes, Digest.Of("update"u8), new(new byte[RoundProtocol.ChunkBytes])));
+        aggregator.Tell(new Identify(0));
+        Assert.That(ReceiveN(2).Cast<ToHospital>().Select(request => request.Hospital), Is.EqualTo(Cohort[..2]));
+        ExpectMsg<ActorIdentity>();
+
+        Advance(TimeSpan.FromSeconds(1));
+
+        Assert.That(ExpectMsg<ToHospital>().Hospital, Is.EqualTo(Cohort[2]));
+    }
+
+    [Test]
+    public void An_update_that_moves_to_a_file_is_added_unchanged([Range(1, 3)] int piecesInMemory)
+    {
+        byte[] update = [.. Enumerable.Range(1, 32).Select(i => (byte)i)];
+        using var uploads = new UploadCollection(ringBits: 32, update.Length, Cohort);
+        var file = new MemoryStream();
+        foreach (var (i, piece) in update.Chunk(8).Index())
+        {
+            if (i == piecesInMemory)
+                uploads.SpoolTo(Cohort[0], file);
+            uploads.Accept(new(Id, Cohort[0], 8 * i, update.Length, Digest.Of(update), new(piece)));
+        }
+        Assert.That(uploads.Sum, Is.EqualTo(update));
+        Assert.That((file.ToArray().Length, file.CanRead), Is.EqualTo((32 - 8 * piecesInMemory, false)));
+    }
+
+    private IActorRef Begin(IHospitalDirectory hospitals, int values = 5)
     {
         var hub = new HubServices(
             hospitals, ActorRefs.Nobody, new ModelCache(), TimeProvider.System, ActorRefs.Nobody, Identity: null);
         var aggregator = Sys.ActorOf(PlainAggregator.Props(hub));
         var offer = new RoundProtocol.RoundOffered(Id, Plan, PlanHash.Of(Plan), Digest.Of("model"u8), Cohort);
         aggregator.Tell(new SupervisionProtocol.BeginCollecting(
-            Id, RoundCode.Of(Plan, round: 1, Cohort.Length, 5), offer, ImmutableDictionary<HospitalId, int>.Empty));
+            Id, RoundCode.Of(Plan, round: 1, Cohort.Length, values), offer,
+            ImmutableDictionary<HospitalId, int>.Empty));
         return aggregator;
     }
 

@@ -11,7 +11,7 @@ namespace FedActors.Core.Rounds;
 /// An update is complete when all bytes are there and match the announced SHA-256. Only an update of a single piece may
 /// leave the SHA-256 out. Keeps only unfinished updates in memory. Not thread-safe: one actor owns it.
 /// </summary>
-public sealed class UploadCollection
+public sealed class UploadCollection : IDisposable
 {
     // A pool of its own: the shared pool would keep one buffer for every thread that returned one. For a large model,
     // this is too much memory.
@@ -78,12 +78,21 @@ public sealed class UploadCollection
             return UploadStep.Ignored.Instance;
         if (bytes.Length == chunk.Total)
             return Finish(chunk.Hospital, upload, bytes, chunk.Content);
-        upload.Buffer ??= Buffers.Rent((int)chunk.Total);
-        bytes.CopyTo(upload.Buffer.AsSpan((int)chunk.Offset));
-        upload.Received += bytes.Length;
+        upload.Append(bytes, UpdateBytes);
         return upload.Received == chunk.Total
-            ? Finish(chunk.Hospital, upload, upload.Buffer.AsSpan(0, (int)chunk.Total), chunk.Content)
+            ? Finish(chunk.Hospital, upload, upload.Whole(), chunk.Content)
             : new UploadStep.Continues(upload.Received);
+    }
+
+    /// <summary>Keeps the further pieces of an update in a file instead of in memory. Call this once.</summary>
+    /// <param name="file">Empty. The collection disposes it.</param>
+    public void SpoolTo(HospitalId hospital, Stream file) => _uploads[hospital].Spool = file;
+
+    /// <summary>Frees the unfinished updates.</summary>
+    public void Dispose()
+    {
+        foreach (var upload in _uploads.Values)
+            upload.Free();
     }
 
     /// <summary>Gives up on this hospital. Returns false if it had finished or was already given up.</summary>
@@ -118,9 +127,8 @@ public sealed class UploadCollection
 
     private void Close(Upload upload, State state)
     {
-        if (upload.Buffer is { } buffer)
-            Buffers.Return(buffer, clearArray: true);
-        (upload.State, upload.Buffer) = (state, null);
+        upload.Free();
+        upload.State = state;
         _open--;
     }
 
@@ -128,11 +136,44 @@ public sealed class UploadCollection
 
     private sealed class Upload
     {
+        // All hospitals send their first piece at once. Memory for the rest is needed only when the rest is requested.
+        private byte[] _first = [];
+        private byte[]? _buffer;
+
         public State State { get; set; }
 
-        public long Received { get; set; }
+        public int Received { get; private set; }
 
-        public byte[]? Buffer { get; set; }
+        public Stream? Spool { get; set; }
+
+        public void Append(ReadOnlySpan<byte> piece, int total)
+        {
+            if (Received == 0)
+                _first = piece.ToArray();
+            else if (Spool is not null)
+                Spool.Write(piece);
+            else
+                piece.CopyTo((_buffer ??= Buffers.Rent(total)).AsSpan(Received));
+            Received += piece.Length;
+        }
+
+        public ReadOnlySpan<byte> Whole()
+        {
+            var update = (_buffer ??= Buffers.Rent(Received)).AsSpan(0, Received);
+            _first.CopyTo(update);
+            Spool?.Seek(0, SeekOrigin.Begin);
+            Spool?.ReadExactly(update[^(int)Spool.Length..]);
+            return update;
+        }
+
+        public void Free()
+        {
+            if (_buffer is not null)
+                Buffers.Return(_buffer, clearArray: true);
+            Array.Clear(_first);
+            Spool?.Dispose();
+            (_first, _buffer, Spool) = ([], null, null);
+        }
     }
 }
 
