@@ -23,6 +23,7 @@ internal static class EncodeCommand
         {
             json,
             Create(terminal, json),
+            PreviewCommand.Create(terminal),
         };
         return new CommandShell(terminal, root, "fedactors-images", "The images that were encoded are kept.");
     }

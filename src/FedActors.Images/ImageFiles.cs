@@ -17,7 +17,7 @@ internal sealed class ImageFiles : IDisposable
     /// <param name="path">A folder or a zip.</param>
     /// <param name="except">The command's output. It is left out, with all files whose names begin like it.</param>
     /// <exception cref="FaultException">FA-2001: there is no such folder or file.</exception>
-    public ImageFiles(string path, string except)
+    public ImageFiles(string path, string? except)
     {
         _root = Path.GetFullPath(path);
         if (!Directory.Exists(_root) && !File.Exists(_root))
@@ -25,9 +25,9 @@ internal sealed class ImageFiles : IDisposable
                 path, "Give the path of a folder or zip with images."));
         var files = File.Exists(_root) ? [_root] : Directory.EnumerateFiles(_root, "*",
             new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = false });
-        var own = Path.GetFullPath(except);
-        Names = [.. files.Where(file => !file.StartsWith(own, StringComparison.Ordinal)).SelectMany(NamesIn)
-            .Order(StringComparer.Ordinal)];
+        var own = except is null ? null : Path.GetFullPath(except);
+        Names = [.. files.Where(file => own is null || !file.StartsWith(own, StringComparison.Ordinal))
+            .SelectMany(NamesIn).Order(StringComparer.Ordinal)];
     }
 
     /// <summary>Relative to the folder or zip, with / between folders.</summary>

@@ -49,23 +49,25 @@ internal sealed class TabularComparison(SimulatedJob job, double threshold) : IC
         ValueTask.FromResult(ModelCatalog.Create(job.Plan.Model).Predict(parameters.AsSpan(), job.Data.Test).Answers);
 
     // An encoder turned images into a table. If the query returns their files, the report can show them.
-    public async Task<ImmutableArray<HeldOutImage>> ShowAsync(
+    public Task<ImmutableArray<HeldOutImage>> ShowAsync(
         ImmutableArray<double> parameters, ImmutableArray<int> rows, CancellationToken cancel)
     {
-        var (tests, images) = (Records.All(job.Data.TestRecords), ImmutableArray.CreateBuilder<HeldOutImage>());
-        if (tests.Table.Find("file") is not { IsText: true } files)
-            return [];
-        foreach (var row in rows)
-        {
-            var path = files.Text(tests.Rows[row]) is { } name
-                ? job.Source.Folders.Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists)
-                : null;
-            if (path is not null && new FileInfo(path).Length <= LargestImage
-                && HeldOutImage.Shown(await File.ReadAllBytesAsync(path, cancel)) is { } image)
-                images.Add(new HeldOutImage(row, image, ""));
-        }
-        return images.ToImmutable();
+        var tests = Records.All(job.Data.TestRecords);
+        if (rows.IsEmpty || tests.Table.Find("file") is not { IsText: true } files)
+            return Task.FromResult(ImmutableArray<HeldOutImage>.Empty);
+        string[] names = [.. rows.Select(row => files.Text(tests.Rows[row]) ?? "")];
+        var previews = ImagePrograms.Images() is { } program
+            ? ImagePrograms.Ask<byte[]?>(program, ["preview", Path.GetFullPath(job.Source.Folders[0])], names, cancel)
+            : null;
+        return Task.FromResult<ImmutableArray<HeldOutImage>>([.. rows
+            .Select((row, i) => new HeldOutImage(row, HeldOutImage.Shown(previews?[i] ?? FileOf(names[i])) ?? "", ""))
+            .Where(image => image.Image.Length > 0)]);
     }
+
+    // Without the program for images, the report can still show small files that a browser knows.
+    private byte[] FileOf(string name) =>
+        job.Source.Folders.Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists) is { } path
+        && new FileInfo(path).Length <= LargestImage ? File.ReadAllBytes(path) : [];
 }
 
 /// <summary>

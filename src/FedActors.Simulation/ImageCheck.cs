@@ -1,6 +1,3 @@
-using System.ComponentModel;
-using System.Diagnostics;
-using System.Text.Json;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Tabular.Programs;
@@ -17,7 +14,8 @@ internal static class ImageCheck
     /// <param name="notes">Receives one sentence for each kind of faulty or unusual file.</param>
     /// <returns>The table with <see cref="Table.RowsWithoutImage"/>.</returns>
     /// <exception cref="FaultException">The column is missing, no image can be read, or the program failed.</exception>
-    public static Table Of(Table table, PatientSource source, TrainerProgram program, ICollection<string> notes)
+    public static Table Of(
+        Table table, PatientSource source, TrainerProgram program, ICollection<string> notes, CancellationToken cancel)
     {
         if (table.Find("file") is not { IsText: true } names)
             throw new FaultException(new Fault(
@@ -25,7 +23,7 @@ internal static class ImageCheck
                 source.Where, "Rename the column in a query: SELECT *, image AS file FROM 'FILE'."));
         var paths = names.Words.Select(name => PatientFolder.Find(source, name)).ToArray();
         string[] existing = [.. paths.OfType<string>().Distinct()];
-        var factsOf = existing.Zip(FactsOf(existing, program, source.Where)).ToDictionary();
+        var factsOf = existing.Zip(FactsOf(existing, program, source.Where, cancel)).ToDictionary();
         var facts = Array.ConvertAll(paths, path => path is null ? ImageFacts.Faulty("does not exist") : factsOf[path]);
         var unreadable = Enumerable.Range(0, table.Rows).Where(row => FaultAt(row).Length > 0).ToArray();
         var sentences = unreadable.GroupBy(FaultAt, row => names.Text(row) ?? $"row {row + 1}").Select(files =>
@@ -44,28 +42,12 @@ internal static class ImageCheck
         string FaultAt(int row) => names.IsMissing(row) ? "no name" : facts[names.Code(row)].Fault;
     }
 
-    private static ImageFacts[] FactsOf(string[] paths, TrainerProgram program, string where)
-    {
-        // The user starts this program on another machine, so the one on this machine reads the images.
-        if (program.Command.IsEmpty)
-            program = NetworkProgram.Find(where);
-        try
-        {
-            using var check = Process.Start(new ProcessStartInfo(program.Command[0], [.. program.Command[1..], "check"])
-            {
-                WorkingDirectory = program.Folder,
-                RedirectStandardInput = true,
-                RedirectStandardOutput = true,
-            })!;
-            check.StandardInput.Write(JsonSerializer.Serialize(paths));
-            check.StandardInput.Close();
-            return JsonSerializer.Deserialize<ImageFacts[]>(check.StandardOutput.BaseStream)!;
-        }
-        catch (Exception e) when (e is Win32Exception or IOException or JsonException)
-        {
-            throw new FaultException(new Fault(FaultNumber.TrainerMissing,
-                "The program fedactors-torch did not check the images.", where,
-                "Build it again: dotnet build -c Release src/FedActors.Torch."));
-        }
-    }
+    // A program without a command runs on another machine. Then the one on this machine reads the images.
+    private static ImageFacts[] FactsOf(
+        string[] paths, TrainerProgram program, string where, CancellationToken cancel) =>
+        ImagePrograms.Ask<ImageFacts>(
+            program.Command.IsEmpty ? ImagePrograms.Torch(where) : program, ["check"], paths, cancel)
+        ?? throw new FaultException(new Fault(FaultNumber.TrainerMissing,
+            "The program fedactors-torch did not check the images.", where,
+            "Build it again: dotnet build -c Release src/FedActors.Torch."));
 }

@@ -20,8 +20,8 @@ public static class NetworkPrediction
         CancellationToken cancel)
     {
         var source = new PatientSource("", "the new patients") { Folders = folders, MayQuote = true };
-        var program = NetworkProgram.Find("model.json");
-        var unreadable = ImageCheck.Of(table, source, program, notes).RowsWithoutImage!;
+        var program = ImagePrograms.Torch("model.json");
+        var unreadable = ImageCheck.Of(table, source, program, notes, cancel).RowsWithoutImage!;
         int[] rows = [.. Enumerable.Range(0, table.Rows).Except(unreadable)];
         var answers = Enumerable.Repeat(double.NaN, table.Rows).ToArray();
         var work = Directory.CreateTempSubdirectory("fedactors-predict-");

@@ -199,7 +199,7 @@ public sealed record SimulatedJob(
         var program = isExternal ? file.ReadTrainer(plan.Model.Trainer, faults) : null;
         var isNetwork = plan.Model.Network.Length > 0;
         if (isNetwork && faults.Count == 0)
-            program ??= NetworkProgram.Find(path);
+            program ??= ImagePrograms.Torch(path);
         if (isExternal && program is null && faults.Count == 0)
             faults.Add(new Fault(FaultNumber.MissingKey, "Nothing says which program trains the model.",
                 $"{path}: job.data.trainer", "Write data { trainer { command = [python3, train.py] } }."));
@@ -215,7 +215,7 @@ public sealed record SimulatedJob(
         var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
         var notes = new List<string>();
         if (isNetwork)
-            table = ImageCheck.Of(table, source, program!, notes);
+            table = ImageCheck.Of(table, source, program!, notes, cancel);
         var key = KeyedHoldout.PublicKey(plan.Seed);
         var holdout = options.Fold is var (parts, part) ? new KeyedHoldout(key, parts, part) : new KeyedHoldout(key);
         var ignoresHeldOut = options.Fold is not null && table.Find(PatientRoles.HeldOut) is not null;

@@ -116,26 +116,22 @@ public static class SimulationRun
             : Baselines.LeftOut(data);
         var summary = Summary(
             job, file, answers, threshold, records, model!, others, privacy);
-        // Worse than chance, beyond doubt.
-        var reversed = summary.Federated.ByHospital.Concat(summary.Alone.ByHospital)
-            .Where(one => one is { N: >= 30, AurocInterval.High: < 0.45 }).Select(one => one.Hospital).Distinct()
+        var reversed = summary.Federated.Contradicting(summary.Alone.ByHospital)
             .Select(hospital => $"{hospital}: the outcomes contradict those of the other hospitals. Check whether this "
-                + "hospital has swapped yes and no in the target.")
-            .Where(_ => summary.Federated.AurocInterval is { Low: > 0.5 }).ToList();
+                + "hospital has swapped yes and no in the target.").ToList();
         reversed.ForEach(observer.Note);
         var examples =
             answers is not null && ReportPlots.HasBoth(answers) ? HeldOutExamples.Of(answers, threshold) : [];
         var images = await comparison.ShowAsync(
             file.Parameters, [.. examples.SelectMany(one => one.Rows).Distinct()], cancel);
+        var tests = Records.All(data.TestRecords);
         var extras = new ReportExtras(
             story.Title, words, [.. data.Hospitals.Select(CountsOf)], CommandOf(options), story.Attribution)
         {
             HeldOut = answers,
             Examples = examples,
-            Images = [.. images.Select(image => image with
-            {
-                Name = job.Cohort.Table.Find("file")!.Text(Records.All(data.TestRecords).Rows[image.Row])!,
-            })],
+            Images = [.. images.Select(image =>
+                image with { Name = tests.Table.Find("file")!.Text(tests.Rows[image.Row])! })],
             Notes = [.. job.Notes, .. reversed],
             Characteristics = Characteristics.Of(
                 job.Cohort, file.Preparation, Capital(words.Case), Capital(story.Plural)),

@@ -230,6 +230,28 @@ public sealed class EncodeCommandTests
         Assert.That(Rows().Select(row => row.Mean), Is.EqualTo(new[] { .50067f, .90133f }).Within(1e-4));
     }
 
+    [TestCase("a.dcm#1", 0f)]
+    [TestCase("a.dcm#2", 1f)]
+    [TestCase("march.zip/a.dcm#2", 1f)]
+    [TestCase("packed#1.png", .2f)]
+    [TestCase("a.dcm#3", null)]
+    [TestCase("../means.onnx", null)]
+    public void A_preview_shows_the_picture_that_a_row_names(string name, float? firstPixel)
+    {
+        Save("a.dcm", TestDicom.Row("MONOCHROME2", 2, 8, [0, 255, 255, 255], (0x0028_0008, "IS", "2")));
+        Save("packed#1.png", 51);
+        using var zip = new MemoryStream();
+        ZipFile.CreateFromDirectory(_images, zip);
+        Save("march.zip", zip.ToArray());
+        File.Delete(Path.Combine(_images, "packed#1.png"));
+
+        using var files = new ImageFiles(_images, except: null);
+        var png = PreviewCommand.PngOf(files, name);
+
+        Assert.That(png is null ? null : ImageReader.Read(png, 2, null, out _)?.Single().Values[0],
+            Is.EqualTo(firstPixel));
+    }
+
     private void Save(string name, int grey) =>
         Save(name, ImageCodecs.Encode([(byte)grey], 1, 1, PixelFormat.Gray8, ImageFormat.Png));
 

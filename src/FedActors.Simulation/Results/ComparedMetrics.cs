@@ -149,6 +149,16 @@ public sealed record FederatedMetrics : ComparedMetrics
     /// out.</summary>
     [JsonPropertyOrder(4)]
     public ImmutableArray<HospitalMetrics> ByHospital { get; init; } = [];
+
+    /// <summary>
+    /// The hospitals that may have swapped yes and no. The federated model is better than chance over all patients. But
+    /// it is clearly worse than chance at these hospitals, or their own models are.
+    /// </summary>
+    /// <param name="alone">Each hospital's own model, on the held-out patients of all.</param>
+    public IEnumerable<string> Contradicting(IEnumerable<HospitalMetrics> alone) => AurocInterval is { Low: > 0.5 }
+        ? ByHospital.Concat(alone).Where(one => one is { N: >= 30, AurocInterval.High: < 0.45 })
+            .Select(one => one.Hospital).Distinct()
+        : [];
 }
 
 /// <summary>The model that one hospital can train without the others.</summary>

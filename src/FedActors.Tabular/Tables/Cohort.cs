@@ -29,6 +29,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     private const double Largest = 1e15;
 
     private const int MostSpellings = 200_000;
+    private const int MostNamed = 10;
 
     // Fewer equal rows can be chance.
     private const int Enough = 20;
@@ -122,13 +123,14 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         if (Enumerable.Range(0, patients).Count(patient => tests[patient] && trains[patient]) is > 0 and var both)
             notes.Add($"{both:#,0} patients have records for training and records for testing. "
                 + "All of their records only test, so that no patient is on both sides.");
-        var shared = only is null ? AtSeveralHospitals(patientOf, patients, HospitalAt) : 0;
+        var isShared = only is null ? AtSeveralHospitals(patientOf, patients, HospitalAt) : [];
+        var shared = isShared.AsSpan().Count(true);
         if (shared > patients / 2)
             notes.Add("Most patients have records at several hospitals. If each hospital counts its own patients, "
                 + "different people share an id. Then write in the query: hospital || '-' || patient AS patient.");
         else if (shared > 0)
             notes.Add($"Patients with records at several hospitals: {shared:#,0}. Each counts once, and either trains "
-                + "or tests everywhere.");
+                + $"or tests everywhere. {string.Join(' ', SharedByHospital().Take(MostNamed))}");
         // A larger table would wait for this.
         if (roles.PatientColumn is { Words.Length: <= MostSpellings } spelled
             && spelled.Words.Length - spelled.Words.Select(id => id.TrimStart('0'))
@@ -171,6 +173,12 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
 
         int HospitalAt(int row) => only is not null ? 0 : roles.HospitalColumn!.Code(row);
 
+        // Names rows instead of patients, because the report repeats the notes.
+        IEnumerable<string> SharedByHospital() => Enumerable.Range(0, table.Rows)
+            .Where(row => isShared[patientOf[row]] && HospitalAt(row) >= 0).GroupBy(HospitalAt)
+            .Select(rows => $"At {hospitals[rows.Key]}: {rows.DistinctBy(row => patientOf[row]).Count():#,0}, "
+                + $"the first in row {rows.First() + 1:#,0} of the query.");
+
         Records Sorted(List<int>? rows)
         {
             int[] order = [.. rows ?? []];
@@ -185,7 +193,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         }
     }
 
-    private static int AtSeveralHospitals(int[] patientOf, int patients, Func<int, int> hospitalAt)
+    private static bool[] AtSeveralHospitals(int[] patientOf, int patients, Func<int, int> hospitalAt)
     {
         var (firstOf, isAtSeveral) = (new int[patients], new bool[patients]);
         for (var row = 0; row < patientOf.Length; row++)
@@ -195,7 +203,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             isAtSeveral[patientOf[row]] |= first != 0 && first != hospital;
             first = hospital;
         }
-        return isAtSeveral.Count(isOne => isOne);
+        return isAtSeveral;
     }
 
     // The patient of each row, the number of patients, and a hash of each row if an id does not already tell the order.

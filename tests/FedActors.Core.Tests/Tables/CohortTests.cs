@@ -114,6 +114,15 @@ public class CohortTests
     }
 
     [Test]
+    public void A_patient_of_two_hospitals_is_named_by_row_and_not_by_id()
+    {
+        var cohort = CohortOf([new("ann", "a", 1, null), new("bob", "a", 2, null), new("eve", "c", 3, null),
+            new("bob", "b", 4, null)], hasId: true, hasHeldOut: true);
+        Assert.That(cohort.Notes.Single(), Does.Contain("At a: 1, the first in row 2")
+            .And.Contain("At b: 1, the first in row 4").And.Not.Contain("At c").And.Not.Contain("bob"));
+    }
+
+    [Test]
     public void Hospitals_keep_their_names_and_get_different_files()
     {
         string[] names = ["Köln", "Koln", "köln", "St. Mary's", "../up", "東京", "?", "h1", new string('ü', 90)];

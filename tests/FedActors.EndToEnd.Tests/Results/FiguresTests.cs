@@ -6,6 +6,20 @@ namespace FedActors.EndToEnd.Tests.Results;
 
 public sealed class FiguresTests
 {
+    [TestCase(.7, 100, .4, true)]
+    [TestCase(.7, 100, .5, false)]
+    [TestCase(.7, 10, .4, false)]
+    [TestCase(.4, 100, .4, false)]
+    public void A_hospital_is_named_if_a_good_model_is_clearly_worse_than_chance_there(
+        double lowOverAll, int tested, double highThere, bool isNamed)
+    {
+        var metrics = new ComparedMetrics(new Metrics { N = tested });
+        var all = new FederatedMetrics(metrics with { AurocInterval = new Interval(lowOverAll, 1) });
+        var berlin = new HospitalMetrics("berlin", metrics with { AurocInterval = new Interval(0, highThere) });
+        Assert.That((all with { ByHospital = [berlin] }).Contradicting([]).Contains("berlin"), Is.EqualTo(isNamed));
+        Assert.That(all.Contradicting([berlin]).Contains("berlin"), Is.EqualTo(isNamed));
+    }
+
     [Test]
     public void The_mean_of_figures_is_the_mean_of_each()
     {

@@ -1,0 +1,69 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Text.Json;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Simulation;
+
+/// <summary>The programs that read images. They are not part of <c>fedactors</c>, because they need 500 MB.</summary>
+internal static class ImagePrograms
+{
+    /// <summary><c>fedactors-torch</c>, which trains networks.</summary>
+    /// <param name="job">The job file, for the error.</param>
+    /// <exception cref="FaultException">FA-4050: the program is not there.</exception>
+    public static TrainerProgram Torch(string job) => Find("Torch", $"{job}: job.model.kind")
+        ?? throw new FaultException(new Fault(FaultNumber.TrainerMissing,
+            "This model needs the program fedactors-torch, which is not there.", $"{job}: job.model.kind",
+            "Build it: dotnet build -c Release src/FedActors.Torch. Or name it in job.data.trainer."));
+
+    /// <summary><c>fedactors-images</c>, which encodes images. Null if it is not there.</summary>
+    public static TrainerProgram? Images() => Find("Images", "");
+
+    /// <summary>Gives a list of files to a command, and reads one answer for each. Null if the command fails.</summary>
+    public static T[]? Ask<T>(TrainerProgram program, string[] command, string[] files, CancellationToken cancel)
+    {
+        try
+        {
+            using var process = Process.Start(
+                new ProcessStartInfo(program.Command[0], [.. program.Command[1..], .. command])
+                {
+                    WorkingDirectory = program.Folder,
+                    RedirectStandardInput = true,
+                    RedirectStandardOutput = true,
+                })!;
+            using var cancelled = cancel.Register(() => process.Kill(entireProcessTree: true));
+            process.StandardInput.Write(JsonSerializer.Serialize(files));
+            process.StandardInput.Close();
+            return JsonSerializer.Deserialize<T[]>(process.StandardOutput.BaseStream);
+        }
+        catch (Exception e) when (e is Win32Exception or IOException or JsonException)
+        {
+            cancel.ThrowIfCancellationRequested();
+            return null;
+        }
+    }
+
+    // Looks in this program's own folder, then in the folder of the project. All programs are built and installed in
+    // folders such as FedActors.Cli and FedActors.Torch.
+    private static TrainerProgram? Find(string project, string where)
+    {
+        var (own, name) = (AppContext.BaseDirectory, project.ToLowerInvariant());
+        var ownProject = own.Split(Path.DirectorySeparatorChar)
+            .LastOrDefault(part => part.StartsWith("FedActors.", StringComparison.Ordinal));
+        string[] folders =
+            [own, ownProject is null ? own : own.Replace(ownProject, $"FedActors.{project}", StringComparison.Ordinal)];
+        var file = $"fedactors-{name}.dll";
+        if (folders.FirstOrDefault(one => File.Exists(Path.Combine(one, file))) is not { } folder)
+            return null;
+        // .NET's own folder has the program dotnet and the libraries.
+        var runtime = Path.GetFullPath(
+            Path.Combine(Path.GetDirectoryName(typeof(object).Assembly.Location)!, "..", "..", ".."));
+        var dotnet = Path.Combine(runtime, OperatingSystem.IsWindows() ? "dotnet.exe" : "dotnet");
+        return new TrainerProgram(name, [dotnet, Path.Combine(folder, file)], where)
+        {
+            Folder = folder,
+            Reads = [folder, runtime],
+        };
+    }
+}
