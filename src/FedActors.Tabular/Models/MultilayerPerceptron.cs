@@ -361,12 +361,10 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
             foreach (var layer in layers)
                 (widths, widest) = (widths + layer.Stride, Math.Max(widest, layer.Out));
             var scratch = MatrixProduct.ScratchLength(Math.Max(widest, Math.Max(Chunk, layers[0].In)));
-            var packed = MatrixProduct.PackedLength(widest, ExactSums.MostRows);
             Weights = MlpArena.OfThisThread.Reserve(
-                2L * places + packed + scratch + (long)Chunk * (2 * widths + layers[0].In));
+                2L * places + scratch + (long)Chunk * (2 * widths + layers[0].In));
             Gradient = Weights + places;
-            Packed = Gradient + places;
-            Scratch = Packed + packed;
+            Scratch = Gradient + places;
             _answers = Scratch + scratch;
             _gathered = _answers + 2 * (nint)Chunk * widths;
         }
@@ -374,10 +372,6 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
         public float* Weights { get; }
 
         public float* Gradient { get; }
-
-        /// <summary>A buffer for a layer's deltas of an exact sum, in the order of <see cref="MatrixProduct.Pack"/>.
-        /// </summary>
-        public float* Packed { get; }
 
         public float* Scratch { get; }
 

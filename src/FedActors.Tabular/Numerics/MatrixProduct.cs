@@ -46,20 +46,6 @@ internal static unsafe class MatrixProduct
     /// <summary>The length of the scratch memory in floats.</summary>
     public static int ScratchLength(int k) => (TileRows + TileColumns) * k + TileRows * TileColumns;
 
-    /// <summary>The length of the output of <see cref="Pack"/> in floats.</summary>
-    public static int PackedLength(int n, int k) => (n + TileColumns - 1) / TileColumns * TileColumns * k;
-
-    /// <summary>Copies all of B in the order in which products read it. Useful if C is computed in several
-    /// parts.</summary>
-    /// <param name="b">k × n.</param>
-    /// <param name="packed"><see cref="PackedLength"/> floats, at a multiple of 64 bytes.</param>
-    public static void Pack(int n, int k, MatrixView b, float* packed, SimdForm form)
-    {
-        var width = WidthOf(form);
-        for (var j = 0; j < n; j += width)
-            PackPanel(k, b, j, Math.Min(width, n - j), packed + (nint)j * k, width);
-    }
-
     /// <param name="a">m × k.</param>
     /// <param name="b">k × n.</param>
     /// <param name="c">m × n, row-major; overwritten.</param>
@@ -67,10 +53,9 @@ internal static unsafe class MatrixProduct
     /// <param name="beta">If 0, C is not read.</param>
     /// <param name="scratch"><see cref="ScratchLength"/> floats, at a multiple of 64 bytes.</param>
     /// <param name="start">The start value of every sum. It is subtracted at the end: see Privacy/ExactSums.md.</param>
-    /// <param name="packed">The output of <see cref="Pack"/> for B; null to pack B here.</param>
     public static void Run(
         int m, int n, int k, MatrixView a, MatrixView b, float* c, int cRow, float beta, float* scratch, SimdForm form,
-        float start = 0, float* packed = null)
+        float start = 0)
     {
         var tile = scratch;
         var panel = tile + TileRows * TileColumns;
@@ -79,10 +64,7 @@ internal static unsafe class MatrixProduct
         for (var j = 0; j < n; j += width)
         {
             var columns = Math.Min(width, n - j);
-            if (packed != null)
-                panel = packed + (nint)j * k;
-            else
-                PackPanel(k, b, j, columns, panel, width);
+            PackPanel(k, b, j, columns, panel, width);
             var height = form == SimdForm.Vector512 ? TileRows : TileRows / 2;
             for (var i = 0; i < m; i += height)
             {

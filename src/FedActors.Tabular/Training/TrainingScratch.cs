@@ -12,7 +12,6 @@ public sealed class TrainingScratch
     private double[] _gradient = [];
     private double[] _start = [];
     private double[] _moved = [];
-    private double[] _drift = [];
     private int[] _order = [];
     private int[] _rows = [];
     private double[] _sum = [];
@@ -26,8 +25,6 @@ public sealed class TrainingScratch
     internal Span<double> Start(int length) => Grown(ref _start, length);
 
     internal Span<double> Moved(int length) => Grown(ref _moved, length);
-
-    internal Span<double> Drift(int length) => Grown(ref _drift, length);
 
     internal Span<int> Order(int length) => Grown(ref _order, length);
 

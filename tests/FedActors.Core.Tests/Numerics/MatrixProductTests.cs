@@ -46,16 +46,6 @@ public unsafe class MatrixProductTests
     }
 
     [Test]
-    public void A_product_that_is_made_some_rows_at_a_time_from_a_packed_factor_has_the_same_bits(
-        [ValueSource(nameof(Shapes))] (int M, int N, int K) shape, [Values] bool transposed)
-    {
-        var (a, b, c) = (Made(shape.M * shape.K, 4), Made(shape.K * shape.N, 5), new float[shape.M * shape.N]);
-        foreach (var form in Forms)
-            Assert.That(Bits(Product(shape, a, b, c, transposed, 0, form, rowsAtOnce: 16)),
-                Is.EqualTo(Bits(Product(shape, a, b, c, transposed, 0, form))), $"{form}");
-    }
-
-    [Test]
     public void Beta_of_zero_does_not_read_what_was_there()
     {
         var poisoned = Enumerable.Repeat(float.NaN, 20).ToArray();
@@ -95,30 +85,18 @@ public unsafe class MatrixProductTests
         Assert.That(ActivationKernels.Tanh(Vector512.Create(float.PositiveInfinity))[0], Is.EqualTo(1).Within(1e-6));
     }
 
-    /// <param name="rowsAtOnce">With a packed B; left out: all, without.</param>
     private static float[] Product(
-        (int M, int N, int K) shape, float[] a, float[] b, float[] c, bool transposed, float beta, SimdForm form,
-        int? rowsAtOnce = null)
+        (int M, int N, int K) shape, float[] a, float[] b, float[] c, bool transposed, float beta, SimdForm form)
     {
         var (m, n, k) = shape;
         var result = c.ToArray();
-        var packedLength = MatrixProduct.PackedLength(n, k);
-        var scratch = GC.AllocateUninitializedArray<float>(
-            packedLength + MatrixProduct.ScratchLength(k) + 16, pinned: true);
+        var scratch = GC.AllocateUninitializedArray<float>(MatrixProduct.ScratchLength(k) + 16, pinned: true);
         fixed (float* pa = a, pb = b, pc = result, ps = scratch)
         {
             var (left, right) = transposed
                 ? (new MatrixView(pa, m, 1).Transposed, new MatrixView(pb, k, 1).Transposed)
                 : (new MatrixView(pa, k, 1), new MatrixView(pb, n, 1));
-            var packed = (float*)(((nuint)ps + 63) & ~(nuint)63);
-            if (rowsAtOnce is not null)
-                MatrixProduct.Pack(n, k, right, packed, form);
-            for (int first = 0, count; first < m; first += count)
-            {
-                count = Math.Min(rowsAtOnce ?? m, m - first);
-                MatrixProduct.Run(count, n, k, left.From(first), right, pc + first * n, n, beta, packed + packedLength,
-                    form, packed: rowsAtOnce is null ? null : packed);
-            }
+            MatrixProduct.Run(m, n, k, left, right, pc, n, beta, (float*)(((nuint)ps + 63) & ~(nuint)63), form);
         }
         return result;
     }
