@@ -67,8 +67,8 @@ internal static class DicomCodecs
 
     public static StoredFrame Jpeg2000(ReadOnlyMemory<byte> codestream, bool isHighThroughput)
     {
-        // The decoder reads only numbers without a sign. T.800, A.5.1 and G.1.2: if the sign's bit is cleared in the header,
-        // all numbers come out larger by half of their range.
+        // The decoder reads only numbers without a sign. T.800, A.5.1 and G.1.2: if the sign's bit is cleared in the
+        // header, all numbers come out larger by half of their range.
         const int bits = 42;
         // Some files have the stream in a JP2 file, which DICOM does not allow.
         var start = codestream.Span.IndexOf((ReadOnlySpan<byte>)[0xff, 0x4f, 0xff, 0x51]);

@@ -44,8 +44,8 @@ internal sealed class DicomFile
     private const uint UnknownLength = uint.MaxValue;
     private const int Start = 132, DeepestSequence = 32;
 
-    // Files with many frames may keep the window and the scale in sequences: those for all frames and for each frame, and
-    // in them those of the window and of the scale.
+    // Files with many frames may keep the window and the scale in sequences: those for all frames and for each frame,
+    // and in them those of the window and of the scale.
     private static readonly uint[] OpenedSequences = [0x5200_9229, 0x5200_9230, 0x0028_9132, 0x0028_9145];
 
     private static readonly string[] LongKinds =

@@ -19,7 +19,8 @@ internal sealed class DicomImage
     private readonly bool _isSigned;
 
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
-    /// <exception cref="NotSupportedException">The file has no image, or one of a kind that the message names.</exception>
+    /// <exception cref="NotSupportedException">The file has no image, or one of a kind that the message
+    /// names.</exception>
     public DicomImage(DicomFile file)
     {
         _file = file;
@@ -30,7 +31,8 @@ internal sealed class DicomImage
         (_width, _height) = (file.Whole(DicomTag.Columns, 0), file.Whole(DicomTag.Rows, 0));
         _samples = file.Whole(DicomTag.SamplesPerPixel, 1);
         var allocated = file.Whole(DicomTag.BitsAllocated, 0);
-        (_bytes, _bits) = (allocated / 8, _coding == PixelCoding.Video ? 8 : file.Whole(DicomTag.BitsStored, allocated));
+        (_bytes, _bits) =
+            (allocated / 8, _coding == PixelCoding.Video ? 8 : file.Whole(DicomTag.BitsStored, allocated));
         _isSigned = file.Whole(DicomTag.PixelRepresentation, 0) == 1;
         if (allocated is not (8 or 16))
             throw new NotSupportedException($"DICOM with {allocated}-bit numbers");
@@ -111,7 +113,8 @@ internal sealed class DicomImage
     private GreyWindow? OwnWindow()
     {
         var shape = _file.Text(DicomTag.VoiLutFunction);
-        return _file.Number(DicomTag.WindowCenter) is { } centre && _file.Number(DicomTag.WindowWidth) is > 0 and var width
+        return _file.Number(DicomTag.WindowCenter) is { } centre
+            && _file.Number(DicomTag.WindowWidth) is > 0 and var width
             ? new GreyWindow(centre, width, shape.Length > 0 ? shape : "LINEAR")
             : null;
     }

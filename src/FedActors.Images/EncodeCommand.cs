@@ -99,8 +99,8 @@ internal static class EncodeCommand
             {
                 Tell(terminal.ProgressText, result);
                 throw new FaultException(new Fault(FaultNumber.NoImageEncoded,
-                    $"None of the {files.Names.Length:#,0} files is an image that can be read.", parsed.GetValue(images)!,
-                    "Give a folder or zip with JPEG, PNG, TIFF or DICOM files."));
+                    $"None of the {files.Names.Length:#,0} files is an image that can be read.",
+                    parsed.GetValue(images)!, "Give a folder or zip with JPEG, PNG, TIFF or DICOM files."));
             }
             var check = labelled is null ? null : LabelCheck.Of(LabelCheck.FilesIn(path), labelled);
             if (isJson)

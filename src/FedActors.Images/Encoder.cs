@@ -28,7 +28,9 @@ internal sealed record PixelScale(float[] Mean, float[] Deviation, bool IsBlueFi
         numbers.Length == 1 ? numbers[0] : channels == 1 ? numbers.Average() : numbers[channel];
 }
 
-/// <summary>Turns pictures into lists of numbers with an ONNX file. Several threads may use it at the same time.</summary>
+/// <summary>
+/// Turns pictures into lists of numbers with an ONNX file. Several threads may use it at the same time.
+/// </summary>
 internal sealed class Encoder : IDisposable
 {
     private const int UsualSize = 224;
@@ -46,7 +48,8 @@ internal sealed class Encoder : IDisposable
     private readonly PixelScale _scale;
 
     /// <param name="path">The ONNX file. Null: the ResNet-18 beside the program.</param>
-    /// <param name="check">Throws if no encoder with this SHA-256 may run. Called before ONNX Runtime sees the file.</param>
+    /// <param name="check">Throws if no encoder with this SHA-256 may run. Called before ONNX Runtime sees the
+    /// file.</param>
     /// <param name="scale">Null: that of the default encoder for it, else <see cref="PixelScale.Usual"/>.</param>
     /// <param name="size">Width and height, for an encoder that takes any size. Null: 224.</param>
     /// <exception cref="FaultException">FA-2001, FA-2061: the file is missing, or is no encoder of images.</exception>
@@ -55,7 +58,8 @@ internal sealed class Encoder : IDisposable
         _path = path ?? Path.Combine(AppContext.BaseDirectory, "ResNet18.onnx");
         if (!File.Exists(_path))
             throw new FaultException(new Fault(FaultNumber.DataFileMissing, $"There is no encoder '{_path}'.",
-                _path, "Give the path of an ONNX file with --model, or leave --model out to use the program's ResNet-18."));
+                _path, "Give the path of an ONNX file with --model, or leave --model out to use the program's "
+                    + "ResNet-18."));
         var model = File.ReadAllBytes(_path);
         Sha256 = Digest.Of(model);
         check(Sha256);
@@ -88,7 +92,8 @@ internal sealed class Encoder : IDisposable
 
     /// <summary>Everything besides the image that the numbers depend on.</summary>
     public string Settings =>
-        $"{Sha256} {Width}x{Height} mean {string.Join(',', _scale.Mean)} deviation {string.Join(',', _scale.Deviation)}";
+        $"{Sha256} {Width}x{Height} mean {string.Join(',', _scale.Mean)} deviation "
+            + $"{string.Join(',', _scale.Deviation)}";
 
     /// <returns>Length <see cref="Numbers"/>.</returns>
     /// <exception cref="InvalidDataException">The encoder's answer is not a list of finite numbers.</exception>
@@ -107,7 +112,8 @@ internal sealed class Encoder : IDisposable
         _run.Dispose();
     }
 
-    // Each image runs on one thread, and several images at the same time. So the numbers do not depend on the processors.
+    // Each image runs on one thread, and several images at the same time. So the numbers do not depend on the
+    // processors.
     private InferenceSession Load(byte[] model)
     {
         using var options = new SessionOptions
@@ -146,7 +152,8 @@ internal sealed class Encoder : IDisposable
         if (input.ElementType != typeof(float) || !isImage || shape[0] is not (-1 or 1))
             throw Unfit($"The encoder's input '{name}' has the shape {string.Join(" x ", shape)} and the type "
                 + $"{input.ElementType?.Name}. An image has the shape 1 x 3 x height x width and the type Single.");
-        var (channels, height, width) = isChannelsLast ? (shape[3], shape[1], shape[2]) : (shape[1], shape[2], shape[3]);
+        var (channels, height, width) =
+            isChannelsLast ? (shape[3], shape[1], shape[2]) : (shape[1], shape[2], shape[3]);
         if (size is { } wanted && ((height > 0 && height != wanted) || (width > 0 && width != wanted)))
             throw Unfit($"The encoder takes images of {width} x {height} pixels only, not of {wanted} x {wanted}.");
         var free = size ?? UsualSize;

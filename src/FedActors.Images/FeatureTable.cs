@@ -24,7 +24,8 @@ internal sealed class FeatureTable : IDisposable
 
     /// <param name="path">The Parquet file.</param>
     /// <param name="settings">What the numbers depend on. What was made with other settings is dropped.</param>
-    /// <exception cref="FaultException">FA-3001, FA-3002: the file cannot be written, or another command writes it.</exception>
+    /// <exception cref="FaultException">FA-3001, FA-3002: the file cannot be written, or another command writes
+    /// it.</exception>
     public FeatureTable(string path, Encoder encoder, string settings)
     {
         (_path, _partial, _encoder) = (path, path + ".partial", encoder);

@@ -3,8 +3,8 @@ using System.Numerics.Tensors;
 namespace FedActors.Images;
 
 /// <summary>
-/// The part of a scale of greys that is shown: DICOM's window (PS3.3, C.11.2.1.2). CT needs one, because its scale reaches
-/// from air to metal.
+/// The part of a scale of greys that is shown: DICOM's window (PS3.3, C.11.2.1.2). CT needs one, because its scale
+/// reaches from air to metal.
 /// </summary>
 /// <param name="Centre">In the image's unit, for example Hounsfield units.</param>
 /// <param name="Width">More than 0.</param>

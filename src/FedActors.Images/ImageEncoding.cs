@@ -23,7 +23,8 @@ internal static class ImageEncoding
 
     /// <param name="window">For greys with more than 8 bits; null: each image's own.</param>
     /// <param name="progressed">Called with the number of files that are done, encoded or skipped.</param>
-    /// <exception cref="FaultException">FA-2060: no file is an image. FA-3001, FA-3002: the table cannot be written.</exception>
+    /// <exception cref="FaultException">FA-2060: no file is an image. FA-3001, FA-3002: the table cannot be
+    /// written.</exception>
     /// <exception cref="OperationCanceledException">The images in work are done and kept.</exception>
     public static EncodingResult Run(
         ImageFiles files, Encoder encoder, GreyWindow? window, string output, Action<int> progressed,

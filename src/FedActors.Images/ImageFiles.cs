@@ -5,8 +5,8 @@ using FedActors.Core.Faults;
 namespace FedActors.Images;
 
 /// <summary>
-/// The files of a folder or a zip, in the order of their names. The files of a zip within the folder are named after the
-/// zip: <c>march.zip/scan-1.png</c>.
+/// The files of a folder or a zip, in the order of their names. The files of a zip within the folder are named after
+/// the zip: <c>march.zip/scan-1.png</c>.
 /// </summary>
 internal sealed class ImageFiles : IDisposable
 {

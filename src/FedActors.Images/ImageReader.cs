@@ -13,11 +13,11 @@ internal static class ImageReader
     public const string TooLarge = "an image with more than 256 megapixels";
 
     /// <summary>One picture, or one for each frame or page. Null if the file is not an image.</summary>
-    /// <param name="size">The size that the pictures are used in. Much larger ones may come out smaller, but never below
-    /// twice this size.</param>
+    /// <param name="size">The size that the pictures are used in. Much larger ones may come out smaller, but never
+    /// below twice this size.</param>
     /// <param name="window">For greys with more than 8 bits; null: the image's own.</param>
-    /// <exception cref="NotSupportedException">An image of a kind that the message names. Also thrown while the pictures
-    /// are read.</exception>
+    /// <exception cref="NotSupportedException">An image of a kind that the message names. Also thrown while the
+    /// pictures are read.</exception>
     /// <exception cref="InvalidDataException">The file is damaged. Also thrown while the pictures are read.</exception>
     public static IEnumerable<Picture>? Read(
         ReadOnlyMemory<byte> file, int size, GreyWindow? window, out ImageFacts facts)
@@ -41,7 +41,8 @@ internal static class ImageReader
     }
 
     /// <summary>Whether the exception is one of those that the libraries throw for damaged images.</summary>
-    public static bool IsDamage(Exception e) => e is InvalidDataException or ArgumentException or IndexOutOfRangeException
+    public static bool IsDamage(Exception e) =>
+        e is InvalidDataException or ArgumentException or IndexOutOfRangeException
         or OverflowException or InvalidOperationException or OutOfMemoryException;
 
     // The decoder invents the rest of a JPEG that is cut off. Skip the headers first: a preview has its own end marker.

@@ -1,6 +1,6 @@
 //  Resizing
-//      Each new pixel is the weighted mean of the old pixels near its centre. The weights form a triangle, as wide as two
-//      new pixels where the picture shrinks, and as two old ones where it grows.
+//      Each new pixel is the weighted mean of the old pixels near its centre. The weights form a triangle, as wide as
+//      two new pixels where the picture shrinks, and as two old ones where it grows.
 //  Source:   the bilinear filter of Pillow and of torchvision's antialias = True, which encoders are trained with.
 //  Size:     rows are resized first, because a whole row is added at once.
 
@@ -66,7 +66,8 @@ internal sealed record Picture(int Width, int Height, int Channels, float[] Valu
             var centre = (i + .5) * step - .5;
             var first = Math.Max(0, (int)Math.Floor(centre - reach) + 1);
             var last = Math.Min(from - 1, (int)Math.Ceiling(centre + reach) - 1);
-            var weights = Enumerable.Range(first, last - first + 1).Select(j => 1 - Math.Abs(j - centre) / reach).ToList();
+            var weights =
+                Enumerable.Range(first, last - first + 1).Select(j => 1 - Math.Abs(j - centre) / reach).ToList();
             return (first, weights.Select(weight => (float)(weight / weights.Sum())).ToArray());
         })];
     }

@@ -10,8 +10,8 @@ internal static class Augmentation
     private const double Shift = .1, Zoom = .1, Light = .2;
 
     /// <param name="changes">As <see cref="Core.Jobs.NetworkPlan.Augmentation"/>.</param>
-    /// <returns>Changed images. mirror: left and right. turn: any angle. shift: by up to a tenth of the image, and up to a tenth
-    /// larger or smaller. light: brightness and contrast.</returns>
+    /// <returns>Changed images. mirror: left and right. turn: any angle. shift: by up to a tenth of the image, and up
+    /// to a tenth larger or smaller. light: brightness and contrast.</returns>
     public static Tensor Change(Tensor images, ImmutableArray<string> changes, Generator random)
     {
         if (changes.IsEmpty)
@@ -19,7 +19,8 @@ internal static class Augmentation
         var count = images.shape[0];
         if (changes.Any(change => change != "light"))
         {
-            var mirror = changes.Contains("mirror") ? (Uniform() > 0).to(ScalarType.Float32) * 2 - 1 : ones(count, device: images.device);
+            var mirror = changes.Contains("mirror") ? (Uniform() > 0).to(ScalarType.Float32) * 2 - 1
+                : ones(count, device: images.device);
             var angle = changes.Contains("turn") ? Math.PI * Uniform() : zeros(count, device: images.device);
             var zoom = changes.Contains("shift") ? 1 + Zoom * Uniform() : ones(count, device: images.device);
             var (right, down) = changes.Contains("shift")

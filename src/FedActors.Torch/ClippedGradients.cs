@@ -1,13 +1,14 @@
 //  The sum of clipped gradients
 //      Some images -> the gradient of each, all at once -> add those of one patient -> clip -> round to a grid -> add.
-//  Gradients: a convolution's gradient for one image is the product of the gradient of its output and the unfolded input.
+//  Gradients: a convolution's gradient for one image is the product of the gradient of its output and the unfolded
+//             input.
 //            So no layer runs twice.
-//  Exact:    each coordinate of a clipped gradient is rounded to a multiple of a power of two. Doubles add such numbers without
-//            an error. So the sum does not depend on the order, and one patient changes it by at most the clip.
-//  Alone:    a patient's gradient must not depend on the other images in the batch, not even in the last bit. All batches have
-//            the same size, because libraries choose their method by size. The order of additions within a method does not
-//            depend on values. So if an image in another place and with other neighbours gives the same bits once, it always
-//            does. This is tried before the first sum. If it fails, each image is computed alone.
+//  Exact:    each coordinate of a clipped gradient is rounded to a multiple of a power of two. Doubles add such numbers
+//            without an error. So the sum does not depend on the order, and one patient changes it by at most the clip.
+//  Alone:    a patient's gradient must not depend on the other images in the batch, not even in the last bit. All
+//            batches have the same size, because libraries choose their method by size. The order of additions within a
+//            method does not depend on values. So if an image in another place and with other neighbours gives the same
+//            bits once, it always does. This is tried before the first sum. If it fails, each image is computed alone.
 //  Source:   Goodfellow, "Efficient per-example gradient computations", 2015; Rochette et al. 2019 for convolutions.
 //            src/FedActors.Core/Privacy/NormClipping.md for the clip.
 
@@ -49,7 +50,8 @@ internal sealed class ClippedGradients
     /// <param name="patients">For each patient, the numbers of the images.</param>
     /// <param name="load">Returns the images with these numbers, and their labels.</param>
     /// <param name="onStep">Hears how many patients are done.</param>
-    public double[] Sum(int[][] patients, double clip, Func<int[], (Tensor Images, Tensor Labels)> load, Action<int> onStep)
+    public double[] Sum(
+        int[][] patients, double clip, Func<int[], (Tensor Images, Tensor Labels)> load, Action<int> onStep)
     {
         var (sum, own, done) = (new double[_length], new double[_length], 0);
         // Rounding moves a coordinate by at most half a unit.
@@ -115,7 +117,8 @@ internal sealed class ClippedGradients
         if (step.Kind == Network.StepKind.Linear)
             return (slope.unsqueeze(2) * step.Input.unsqueeze(1), slope);
         if (step.Kind == Network.StepKind.Norm)
-            return ((slope * F.group_norm(step.Input, Network.GroupsOf(step.Input))).sum([2L, 3L]), slope.sum([2L, 3L]));
+            return ((slope * F.group_norm(step.Input, Network.GroupsOf(step.Input))).sum([2L, 3L]),
+                slope.sum([2L, 3L]));
         // A view of the input: image, channel, row and column in the filter, row and column in the output.
         var border = step.Size / 2;
         var windows = F.pad(step.Input, [border, border, border, border])

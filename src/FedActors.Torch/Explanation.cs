@@ -1,6 +1,6 @@
 //  Which part of an image matters
-//      The last layer adds up what the network found in each part of the image. So the score is the mean of one number for each
-//      part. Orange parts speak for the outcome, blue parts against it.
+//      The last layer adds up what the network found in each part of the image. So the score is the mean of one number
+//      for each part. Orange parts speak for the outcome, blue parts against it.
 //  Source:   Zhou et al., "Learning deep features for discriminative localization", CVPR 2016.
 //  Colours:  Okabe and Ito 2008. Colour-blind readers can tell them apart.
 
@@ -25,10 +25,14 @@ internal sealed record Explanation(byte[] Image, byte[] Marked)
         using var scope = NewDisposeScope();
         using var quiet = no_grad();
         var size = network.Plan.ImageSize;
-        var parts = (network.Maps(images.Load(rows).Images) * network["fc.weight"].view(1, -1, 1, 1)).sum([1L], keepdim: true);
-        var large = F.interpolate(parts + network["fc.bias"], [size, size], mode: InterpolationMode.Bilinear, align_corners: false);
-        var speaks = (large / large.abs().amax([1L, 2L, 3L], keepdim: true).clamp_min(1e-6)).cpu().data<float>().ToArray();
-        return [.. rows.Select((row, i) => Of(images.PixelsOf(row), speaks.AsSpan(i * size * size, size * size), size))];
+        var parts =
+            (network.Maps(images.Load(rows).Images) * network["fc.weight"].view(1, -1, 1, 1)).sum([1L], keepdim: true);
+        var large = F.interpolate(
+            parts + network["fc.bias"], [size, size], mode: InterpolationMode.Bilinear, align_corners: false);
+        var speaks =
+            (large / large.abs().amax([1L, 2L, 3L], keepdim: true).clamp_min(1e-6)).cpu().data<float>().ToArray();
+        return [.. rows.Select(
+            (row, i) => Of(images.PixelsOf(row), speaks.AsSpan(i * size * size, size * size), size))];
     }
 
     private static Explanation Of(byte[] channels, ReadOnlySpan<float> speaks, int size)

@@ -14,7 +14,8 @@ internal sealed class ImageTable : IDisposable
     // The mean and the deviation of photographs (ImageNet). Pretrained weights expect them.
     internal static readonly float[] Mean = [.485f, .456f, .406f], Deviation = [.229f, .224f, .225f];
 
-    private readonly Tensor _pixels;                                            // bytes: images, channels, rows, columns
+    // bytes: images, channels, rows, columns
+    private readonly Tensor _pixels;
     private readonly Tensor _labels;
     private readonly Tensor _mean;
     private readonly Tensor _deviation;
@@ -29,12 +30,15 @@ internal sealed class ImageTable : IDisposable
         Action<string> say)
     {
         var (files, labels, heldOut) = (new List<string>(), new List<float>(), new List<int>());
-        using (var csv = new TextFieldParser(Path.Combine(folder, "patients.csv")) { Delimiters = [","], TrimWhiteSpace = false })
+        using (var csv =
+            new TextFieldParser(Path.Combine(folder, "patients.csv")) { Delimiters = [","], TrimWhiteSpace = false })
         {
             var header = csv.ReadFields()!;
-            var (file, label, side) = (Array.IndexOf(header, "file"), Array.IndexOf(header, target), Array.IndexOf(header, "held_out"));
+            var (file, label, side) =
+                (Array.IndexOf(header, "file"), Array.IndexOf(header, target), Array.IndexOf(header, "held_out"));
             if (file < 0)
-                throw new InvalidDataException("The patients have no column 'file'. Let the query return the names of the images as 'file'.");
+                throw new InvalidDataException(
+                    "The patients have no column 'file'. Let the query return the names of the images as 'file'.");
             while (csv.ReadFields() is { } row)
             {
                 if (row[side] == "1")
@@ -64,9 +68,11 @@ internal sealed class ImageTable : IDisposable
         for (var i = 0; i < files.Count; i++)
             known[keys[i]]?.CopyTo(pixels, (long)i * length);
         using var scope = NewDisposeScope();
-        _pixels = tensor(pixels, [files.Count, plan.Channels, plan.ImageSize, plan.ImageSize], device: device).DetachFromDisposeScope();
+        _pixels = tensor(pixels, [files.Count, plan.Channels, plan.ImageSize, plan.ImageSize], device: device)
+            .DetachFromDisposeScope();
         _labels = tensor(labels.ToArray(), device: device).DetachFromDisposeScope();
-        float[] mean = plan.Colours ? Mean : [Mean.Average()], deviation = plan.Colours ? Deviation : [Deviation.Average()];
+        float[] mean = plan.Colours ? Mean : [Mean.Average()];
+        float[] deviation = plan.Colours ? Deviation : [Deviation.Average()];
         _mean = (255 * tensor(mean, device: device)).view(1, -1, 1, 1).DetachFromDisposeScope();
         _deviation = (255 * tensor(deviation, device: device)).view(1, -1, 1, 1).DetachFromDisposeScope();
         HeldOut = [.. heldOut.Where(row => _isThere[row])];
@@ -120,7 +126,8 @@ internal sealed class ImageTable : IDisposable
     // Null if there is no image.
     private static byte[]? Read(string path, NetworkPlan plan, out ImageFacts facts)
     {
-        var window = plan.WindowWidth is { } width ? new GreyWindow((float)(plan.WindowCentre ?? 0), (float)width) : null;
+        var window =
+            plan.WindowWidth is { } width ? new GreyWindow((float)(plan.WindowCentre ?? 0), (float)width) : null;
         try
         {
             var picture = ImageReader.Read(File.ReadAllBytes(path), plan.ImageSize, window, out facts)?.First();

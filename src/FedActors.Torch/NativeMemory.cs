@@ -7,8 +7,9 @@ internal static partial class NativeMemory
 {
     private const int TrimThreshold = -1, MmapThreshold = -3, MostArenas = -8;  // of malloc.h
 
-    /// <summary>Keeps freed memory for the next step, which needs as much. Else the C library gives it back to the kernel and fetches it
-    /// anew, and training takes up to four times as long. Call this before the first tensor.</summary>
+    /// <summary>Keeps freed memory for the next step, which needs as much. Else the C library gives it back to the
+    /// kernel and fetches it anew, and training takes up to four times as long. Call this before the first
+    /// tensor.</summary>
     public static void Keep()
     {
         if (!OperatingSystem.IsLinux())

@@ -55,7 +55,8 @@ internal sealed class Network : IDisposable
     public byte[] ToBytes()
     {
         using var scope = NewDisposeScope();
-        return All.to(Layout.Element == ElementType.Float64 ? ScalarType.Float64 : ScalarType.Float32).cpu().bytes.ToArray();
+        return All.to(Layout.Element == ElementType.Float64 ? ScalarType.Float64 : ScalarType.Float32).cpu()
+            .bytes.ToArray();
     }
 
     /// <summary>The score of each image. Its sigmoid is the probability.</summary>
@@ -101,8 +102,8 @@ internal sealed class Network : IDisposable
             var bias = Plan.Norm == NetworkNorm.None ? filters + ".bias" : "";
             var (weight, shift) = (_weights[filters + ".weight"], bias.Length > 0 ? _weights[bias] : null);
             var y = _isMixed
-                ? F.conv2d(x.to(ScalarType.BFloat16), weight.to(ScalarType.BFloat16), shift?.to(ScalarType.BFloat16), [stride, stride],
-                    [size / 2, size / 2]).to(ScalarType.Float32)
+                ? F.conv2d(x.to(ScalarType.BFloat16), weight.to(ScalarType.BFloat16), shift?.to(ScalarType.BFloat16),
+                    [stride, stride], [size / 2, size / 2]).to(ScalarType.Float32)
                 : F.conv2d(x, weight, shift, [stride, stride], [size / 2, size / 2]);
             tape?.Add(new Step(StepKind.Convolution, filters + ".weight", bias, x, y) { Size = size, Stride = stride });
             if (Plan.Norm == NetworkNorm.None)

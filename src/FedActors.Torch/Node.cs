@@ -1,6 +1,6 @@
 //  The hospital's node, as this program sees it
-//      A thread keeps the line while another one trains. Files carry tasks and results. So nothing is lost when the line breaks:
-//      after the next hello, the node looks for the result's file.
+//      A thread keeps the line while another one trains. Files carry tasks and results. So nothing is lost when the
+//      line breaks: after the next hello, the node looks for the result's file.
 //  Format:   docs/trainers.md. python/fedactors/_node.py is the same for scripts.
 
 using System.Net.Sockets;
@@ -15,12 +15,14 @@ namespace FedActors.Torch;
 /// <param name="Clip">The largest norm of one patient's gradient, if the task is a sum of gradients; else null.</param>
 /// <param name="Shows">Whether people want to see what the network sees.</param>
 internal sealed record NodeTask(
-    string Id, int Round, ulong Seed, string Folder, string Result, StepPlan Plan, double? Clip = null, bool Shows = false);
+    string Id, int Round, ulong Seed, string Folder, string Result, StepPlan Plan, double? Clip = null,
+    bool Shows = false);
 
 /// <summary>Gets tasks from the node and returns results.</summary>
 internal sealed class Node : IDisposable
 {
-    private static readonly TimeSpan Beat = TimeSpan.FromSeconds(10), Turn = TimeSpan.FromSeconds(1), Patience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Beat = TimeSpan.FromSeconds(10), Turn = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
     private readonly string _folder;
     private readonly FileLine _files;
@@ -70,7 +72,8 @@ internal sealed class Node : IDisposable
     /// <param name="patients">On how many patients the program trained.</param>
     public void Finish(NodeTask task, long patients, double? loss)
     {
-        var message = new JsonObject { ["type"] = "result", ["task"] = task.Id, ["patients"] = patients, ["loss"] = loss };
+        var message =
+            new JsonObject { ["type"] = "result", ["task"] = task.Id, ["patients"] = patients, ["loss"] = loss };
         NodeFiles.Write(task.Result + ".json", JsonSerializer.SerializeToUtf8Bytes(message));
         lock (_changed)
             _isOpen = false;
@@ -130,8 +133,8 @@ internal sealed class Node : IDisposable
         }
         _line.Dispose();
 
-        // Changes to the node's socket if there is one. Files do not tell a side that the other has restarted, so there the
-        // hello is repeated.
+        // Changes to the node's socket if there is one. Files do not tell a side that the other has restarted, so there
+        // the hello is repeated.
         void Greet()
         {
             try
@@ -214,8 +217,10 @@ internal sealed class Node : IDisposable
         StepPlanOf(message["plan"]), (double?)message["clip"], (bool?)message["show"] ?? false);
 
     private static StepPlan StepPlanOf(JsonNode? plan) => plan is null
-        ? throw new InvalidDataException("The job declares no network. Write model { kind = cnn } or resnet-18 into the job.")
-        : new StepPlan(Core.Jobs.NetworkPlan.Parse(plan["network"]!.ToJsonString()), (string)plan["target"]!, (int)plan["rounds"]!,
+        ? throw new InvalidDataException(
+            "The job declares no network. Write model { kind = cnn } or resnet-18 into the job.")
+        : new StepPlan(
+            Core.Jobs.NetworkPlan.Parse(plan["network"]!.ToJsonString()), (string)plan["target"]!, (int)plan["rounds"]!,
             (int)plan["steps"]!, (int?)plan["batch"], (double)plan["rate"]!, (double)plan["decay"]!);
 
     private void Say(JsonObject message)

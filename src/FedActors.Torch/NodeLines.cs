@@ -25,7 +25,8 @@ internal interface INodeLine : IDisposable
 /// <summary>The node's Unix socket: one JSON object a line.</summary>
 internal sealed class SocketLine : INodeLine
 {
-    private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { ReceiveTimeout = 1000 };
+    private readonly Socket _socket =
+        new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { ReceiveTimeout = 1000 };
     private readonly List<byte> _begun = [];
 
     /// <exception cref="SocketException">Nobody listens there.</exception>
@@ -43,7 +44,8 @@ internal sealed class SocketLine : INodeLine
         }
     }
 
-    public bool IsRead => true;                                                 // a node that does not read closes the line
+    // a node that does not read closes the line
+    public bool IsRead => true;
 
     public void Send(JsonObject message)
     {

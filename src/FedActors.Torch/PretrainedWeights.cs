@@ -2,10 +2,10 @@
 //      The encoder of FedActors.Images is an ONNX file. This class turns its weights into a safetensors file for
 //      model { kind = resnet-18, norm = none }.
 //  Size:     the encoder has one block more than a ResNet-18, at its end. This block is left out.
-//  Norms:    the encoder's batch norms multiply and shift each filter by fixed numbers. So they become part of the filters, and
-//            each image is computed alone, as noise for patients needs it.
-//  Input:    the encoder expects blue, green, red from 0 to 255, less its own mean. The first filters are changed so that they
-//            take what all networks here take.
+//  Norms:    the encoder's batch norms multiply and shift each filter by fixed numbers. So they become part of the
+//            filters, and each image is computed alone, as noise for patients needs it.
+//  Input:    the encoder expects blue, green, red from 0 to 255, less its own mean. The first filters are changed so
+//            that they take what all networks here take.
 //  Source:   onnx.proto3 of github.com/onnx/onnx for the numbers of the fields.
 
 using System.Runtime.InteropServices;
@@ -22,16 +22,20 @@ internal static class PretrainedWeights
     private static readonly double[] Mean = [123.1516, 115.9029, 103.0626];     // red, green, blue
 
     /// <param name="onnx">The encoder.</param>
-    /// <returns>The network, and all of its weights in its order. The last layer is new: it starts with zeros.</returns>
+    /// <returns>The network, and all of its weights in its order. The last layer is new: it starts with
+    /// zeros.</returns>
     public static (NetworkPlan Plan, float[] Weights) Read(byte[] onnx)
     {
         var plan = new NetworkPlan(Norm: NetworkNorm.None) { Kind = NetworkKind.ResNet18 };
         var layout = ModelLayout.Of(plan.Tensors, OutcomeKind.Binary, 1);
         var weights = new float[layout.Length];
-        // The encoder's filters have no names. They stand in the order of the layers, but the shortcut of a block comes first.
-        var names = layout.Tensors.Where(tensor => tensor.Shape.Length == 4).Select(tensor => tensor.Name[..^".weight".Length])
+        // The encoder's filters have no names. They stand in the order of the layers, but the shortcut of a block comes
+        // first.
+        var names = layout.Tensors.Where(tensor => tensor.Shape.Length == 4)
+            .Select(tensor => tensor.Name[..^".weight".Length])
             .GroupBy(name => name.StartsWith("layer", StringComparison.Ordinal) ? name[.."layer1.0".Length] : name)
-            .SelectMany(block => block.OrderByDescending(name => name.Contains("downsample", StringComparison.Ordinal)));
+            .SelectMany(
+                block => block.OrderByDescending(name => name.Contains("downsample", StringComparison.Ordinal)));
         foreach (var (name, (filters, shifts)) in names.Zip(LayersOf(onnx)))
         {
             filters.CopyTo(weights, layout.Tensors.First(tensor => tensor.Name == name + ".weight").Offset);
@@ -45,10 +49,12 @@ internal static class PretrainedWeights
     {
         var graph = Fields(Fields(onnx)[7][0]);
         var tensors = graph[5].Select(Fields).ToDictionary(
-            tensor => tensor[8][0].ToStringUtf8(), tensor => MemoryMarshal.Cast<byte, float>(tensor[4][0].Span).ToArray());
+            tensor => tensor[8][0].ToStringUtf8(),
+            tensor => MemoryMarshal.Cast<byte, float>(tensor[4][0].Span).ToArray());
         var nodes = graph[1].Select(Fields).Select(node => (Kind: node[4][0].ToStringUtf8(), Inputs: node[1])).ToList();
         var isFirst = true;
-        foreach (var (layer, norm) in nodes.Where(node => node.Kind == "Conv").Zip(nodes.Where(node => node.Kind == "BatchNormalization")))
+        foreach (var (layer, norm) in nodes.Where(node => node.Kind == "Conv")
+            .Zip(nodes.Where(node => node.Kind == "BatchNormalization")))
         {
             float[] filters = [.. Numbers(layer, 1)], shifts = [.. Numbers(norm, 2)];
             var (scale, mean, variance) = (Numbers(norm, 1), Numbers(norm, 3), Numbers(norm, 4));
@@ -66,7 +72,8 @@ internal static class PretrainedWeights
             yield return (filters, shifts);
         }
 
-        float[] Numbers((string Kind, List<ByteString> Inputs) node, int input) => tensors[node.Inputs[input].ToStringUtf8()];
+        float[] Numbers((string Kind, List<ByteString> Inputs) node, int input) =>
+            tensors[node.Inputs[input].ToStringUtf8()];
     }
 
     // Changes a filter for blue, green, red into one for red, green, blue in the scale of ImageTable.

@@ -1,6 +1,7 @@
 //  One round of training
 //      Shuffled passes over the images -> random changes -> gradient -> AdamW -> weights.
-//  Source:   AdamW: Loshchilov, Hutter, ICLR 2019. It starts anew in each round, so a hospital keeps nothing between rounds.
+//  Source:   AdamW: Loshchilov, Hutter, ICLR 2019. It starts anew in each round, so a hospital keeps nothing between
+//            rounds.
 //  Repeats:  the same seed, machine and number of threads give the same bits.
 
 using FedActors.Core.Jobs;
@@ -27,7 +28,8 @@ internal static class Training
 
     /// <returns>The mean loss.</returns>
     /// <param name="onStep">Hears how many steps are done.</param>
-    public static double Run(Network network, ImageTable images, StepPlan plan, int round, ulong seed, Action<int> onStep)
+    public static double Run(
+        Network network, ImageTable images, StepPlan plan, int round, ulong seed, Action<int> onStep)
     {
         var (order, shuffle, taken) = (new int[images.Trained.Length], new SplitMix64(seed), images.Trained.Length);
         var size = Math.Min(plan.Batch ?? order.Length, order.Length);
@@ -48,7 +50,8 @@ internal static class Training
             taken += size;
             gradient.zero_();
             foreach (var part in rows.Chunk(MostAtOnce))
-                losses += AddGradient(network, images, part, plan.Network, random, gradient, (double)part.Length / size);
+                losses += AddGradient(
+                    network, images, part, plan.Network, random, gradient, (double)part.Length / size);
             Step(network, gradient, mean, square, step, rate, plan.Decay);
             onStep(step);
         }
@@ -62,7 +65,8 @@ internal static class Training
         return [.. rows.Chunk(MostAtOnce).SelectMany(part =>
         {
             using var scope = NewDisposeScope();
-            return network.Score(images.Load(part).Images).to(ScalarType.Float64).sigmoid().cpu().data<double>().ToArray();
+            return network.Score(images.Load(part).Images).to(ScalarType.Float64).sigmoid().cpu().data<double>()
+                .ToArray();
         })];
     }
 
@@ -85,7 +89,8 @@ internal static class Training
         return loss.item<float>();
     }
 
-    private static void Step(Network network, Tensor gradient, Tensor mean, Tensor square, int step, double rate, double decay)
+    private static void Step(
+        Network network, Tensor gradient, Tensor mean, Tensor square, int step, double rate, double decay)
     {
         const double first = .9, second = .999, least = 1e-8;
         using var scope = NewDisposeScope();

@@ -25,8 +25,8 @@ public sealed class WeakVersion : Microsoft.Build.Utilities.Task
         var library = System.IO.File.ReadAllBytes(File);
         if (!Mark(library, Version))
             return true;
-        // The file can be a second name of the one in NuGet's cache. So it is replaced, not changed. With the same time, the
-        // next build does not copy it again.
+        // The file can be a second name of the one in NuGet's cache. So it is replaced, not changed. With the same
+        // time, the next build does not copy it again.
         var time = System.IO.File.GetLastWriteTimeUtc(File);
         System.IO.File.Delete(File);
         System.IO.File.WriteAllBytes(File, library);
@@ -38,7 +38,8 @@ public sealed class WeakVersion : Microsoft.Build.Utilities.Task
     public static bool Mark(byte[] library, string version)
     {
         var (sections, size, count) = (
-            (int)BitConverter.ToUInt64(library, 40), BitConverter.ToUInt16(library, 58), BitConverter.ToUInt16(library, 60));
+            (int)BitConverter.ToUInt64(library, 40), BitConverter.ToUInt16(library, 58),
+            BitConverter.ToUInt16(library, 60));
         var hasChanged = false;
         for (var i = 0; i < count; i++)
         {

@@ -39,7 +39,8 @@ internal static class WeightsCommand
         command.SetAction(parsed =>
         {
             var path = parsed.GetValue(output)!;
-            var (plan, weights) = PretrainedWeights.Read(File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "ResNet18.onnx")));
+            var (plan, weights) =
+                PretrainedWeights.Read(File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "ResNet18.onnx")));
             var layout = ModelLayout.Of(plan.Tensors, OutcomeKind.Binary, 1) with { Element = ElementType.Float32 };
             try
             {
@@ -48,13 +49,16 @@ internal static class WeightsCommand
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
-                    $"The file cannot be written: {e.Message.TrimEnd('.')}.", path, "Give a file in a folder that you may write to."));
+                    $"The file cannot be written: {e.Message.TrimEnd('.')}.", path,
+                    "Give a file in a folder that you may write to."));
             }
             if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(JsonSerializer.Serialize(new { Out = path, Weights = weights.Length }, ResultJson.Indented));
+                terminal.OutputText.WriteLine(
+                    JsonSerializer.Serialize(new { Out = path, Weights = weights.Length }, ResultJson.Indented));
             else
                 terminal.OutputText.WriteLine(
-                    $"{path} has {weights.Length:#,0} weights. Use them with: model {{ kind = resnet-18, norm = none, start = {Path.GetFileName(path)} }}");
+                    $"{path} has {weights.Length:#,0} weights. "
+                        + $"Use them with: model {{ kind = resnet-18, norm = none, start = {Path.GetFileName(path)} }}");
         });
         return command;
     }

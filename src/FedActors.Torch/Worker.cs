@@ -26,7 +26,8 @@ internal sealed class Worker(Device device, Action<string> say)
                 var (patients, loss) = Do(task, done => node.Progress(done, Math.Max(done, task.Plan.Steps)));
                 node.Finish(task, patients, loss);
             }
-            catch (Exception e) when (e is DirectoryNotFoundException or FileNotFoundException && !Directory.Exists(task.Folder))
+            catch (Exception e)
+                when (e is DirectoryNotFoundException or FileNotFoundException && !Directory.Exists(task.Folder))
             {
                 say($"Round {task.Round} ended before this program was ready. Nobody needs the result.");
                 node.Forget();
@@ -46,7 +47,8 @@ internal sealed class Worker(Device device, Action<string> say)
         if (wanted != _knownFor)
             _known.Clear();
         _knownFor = wanted;
-        using var images = new ImageTable(Path.Combine(task.Folder, "data"), plan.Network, plan.Target, _known, device, say);
+        using var images =
+            new ImageTable(Path.Combine(task.Folder, "data"), plan.Network, plan.Target, _known, device, say);
         if (task.Clip is { } clip)
             Add(task, network, images, clip, onStep);
         else if (task.Shows)
@@ -63,17 +65,20 @@ internal sealed class Worker(Device device, Action<string> say)
         if (count > 0)
             Write(task.Result + ".predictions.safetensors",
                 ModelLayout.Of([$"predictions {count}", $"outcomes {count}"], OutcomeKind.Binary, 1),
-                MemoryMarshal.AsBytes<double>([.. predictions, .. images.HeldOut.Select(row => (double)images.Labels[row])]));
+                MemoryMarshal.AsBytes<double>(
+                    [.. predictions, .. images.HeldOut.Select(row => (double)images.Labels[row])]));
         return (images.Trained.Length, loss is { } known && double.IsFinite(known) ? known : null);
     }
 
     private static void Add(NodeTask task, Network network, ImageTable images, double clip, Action<int> onStep)
     {
-        var patients = RowsOf(task).Select(rows => rows.Where(images.Has).ToArray()).Where(rows => rows.Length > 0).ToArray();
+        var patients =
+            RowsOf(task).Select(rows => rows.Where(images.Has).ToArray()).Where(rows => rows.Length > 0).ToArray();
         var plan = network.Plan;
         var gradients = new ClippedGradients(network, [plan.Channels, plan.ImageSize, plan.ImageSize]);
         var sum = gradients.Sum(patients, clip, images.Load, onStep);
-        Write(task.Result + ".safetensors", network.Layout with { Element = ElementType.Float64 }, MemoryMarshal.AsBytes<double>(sum));
+        Write(task.Result + ".safetensors", network.Layout with { Element = ElementType.Float64 },
+            MemoryMarshal.AsBytes<double>(sum));
     }
 
     // For each patient of the task, the rows in patients.csv.

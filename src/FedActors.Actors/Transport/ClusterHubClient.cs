@@ -7,7 +7,8 @@ using FedActors.Core.Identity;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// The connection of a hospital that is a member of the hub's cluster. Messages travel through Akka.Remote, files over HTTPS.
+/// The connection of a hospital that is a member of the hub's cluster. Messages travel through Akka.Remote, files over
+/// HTTPS.
 /// </summary>
 /// <param name="gateways">The hospital gateways of the nodes that may lead.</param>
 /// <param name="files">Reaches the hub's port for hospitals.</param>
@@ -15,12 +16,14 @@ public sealed class ClusterHubClient(ImmutableArray<IActorRef> gateways, IHubCli
 {
     private int _asked;
 
-    public async Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+    public async Task<IWireMessage> AskAsync(
+        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
     {
         var gateway = gateways[_asked % gateways.Length];
         try
         {
-            if (await gateway.Ask<IWireMessage>(question, patience, stop) is var answer and not SessionProtocol.NotLeading)
+            if (await gateway.Ask<IWireMessage>(question, patience, stop) is var answer
+                and not SessionProtocol.NotLeading)
                 return answer;
         }
         catch (AskTimeoutException)
@@ -28,7 +31,8 @@ public sealed class ClusterHubClient(ImmutableArray<IActorRef> gateways, IHubCli
             // The node may be gone.
         }
         _asked = (_asked + 1) % gateways.Length;
-        throw new HubException(new Fault(FaultNumber.HubNotReady, "This node does not lead the hub, or does not answer.",
+        throw new HubException(
+            new Fault(FaultNumber.HubNotReady, "This node does not lead the hub, or does not answer.",
             $"{gateway.Path.Address.Host}:{gateway.Path.Address.Port}", "Wait. The hospital asks the other nodes."));
     }
 

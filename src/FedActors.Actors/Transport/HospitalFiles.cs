@@ -9,9 +9,9 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// The files that travel between a hub and its hospitals. The SHA-256 of a file is its name. A hospital can read the models
-/// of the last two rounds that it was offered, and the newest open sum. It can send only the update that the hub has
-/// requested from it. The <see cref="HospitalGateway"/> says what is offered and requested. Thread-safe.
+/// The files that travel between a hub and its hospitals. The SHA-256 of a file is its name. A hospital can read the
+/// models of the last two rounds that it was offered, and the newest open sum. It can send only the update that the hub
+/// has requested from it. The <see cref="HospitalGateway"/> says what is offered and requested. Thread-safe.
 /// </summary>
 public sealed class HospitalFiles
 {
@@ -85,8 +85,8 @@ public sealed class HospitalFiles
     /// </summary>
     /// <param name="from">The first byte that the hospital is about to send.</param>
     /// <param name="body">The bytes from there to the end of the file.</param>
-    /// <returns>Null if the whole file has arrived, or the byte from which the hospital must send instead. −1 if the hub did
-    /// not request this file from this hospital.</returns>
+    /// <returns>Null if the whole file has arrived, or the byte from which the hospital must send instead. −1 if the
+    /// hub did not request this file from this hospital.</returns>
     /// <exception cref="IOException">The connection failed. The hospital can continue from the first missing
     /// byte.</exception>
     public async Task<long?> TakeAsync(
@@ -148,7 +148,9 @@ public sealed class HospitalFiles
             }
         }
 
-        /// <summary>Returns the length of the next piece, when the aggregator wants it. 0 at the end of the file.</summary>
+        /// <summary>
+        /// Returns the length of the next piece, when the aggregator wants it. 0 at the end of the file.
+        /// </summary>
         public async ValueTask<int> WhenWantedAsync(CancellationToken stop)
         {
             while (true)

@@ -9,17 +9,19 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// Exchanges messages with the hospitals on other nodes. Each hospital has a mailbox here. A hospital can send only messages
-/// that <see cref="IFromHospital"/> marks, signed with its own key and in its own name. The gateway passes each answer to the
-/// actor that asked. Parent: the hub. Children: none.
+/// Exchanges messages with the hospitals on other nodes. Each hospital has a mailbox here. A hospital can send only
+/// messages that <see cref="IFromHospital"/> marks, signed with its own key and in its own name. The gateway passes
+/// each answer to the actor that asked. Parent: the hub. Children: none.
 /// </summary>
 public sealed class HospitalGateway : ReceiveActor, IWithTimers
 {
-    /// <summary>A hub's actor → gateway. Sends the message to a hospital. The hospital's answers go to the sender.</summary>
+    /// <summary>
+    /// A hub's actor → gateway. Sends the message to a hospital. The hospital's answers go to the sender.
+    /// </summary>
     public sealed record Say(HospitalId Hospital, IWireMessage Message) : INoSerializationVerificationNeeded;
 
-    /// <summary>Hub → gateway. This node leads the hub from now on. Before, and after <see cref="Close"/>, the gateway answers
-    /// every question with <see cref="SessionProtocol.NotLeading"/>.</summary>
+    /// <summary>Hub → gateway. This node leads the hub from now on. Before, and after <see cref="Close"/>, the gateway
+    /// answers every question with <see cref="SessionProtocol.NotLeading"/>.</summary>
     /// <param name="Nonce">Random, new for each lead.</param>
     /// <param name="Epoch">The number of the lead.</param>
     public sealed record Open(RemoteHospitals Hospitals, ModelCache Models, Digest Nonce, long Epoch)
@@ -89,13 +91,15 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         Receive<Look>(_ => LookForSilent());
         Receive<Say>(say => Tell(say.Hospital, ConversationOf(Sender), say.Message));
         Receive<Terminated>(ended => End(ended.ActorRef));
-        Receive<SessionProtocol.IQuestion>(_ => _open is null, _ => Sender.Tell(new SessionProtocol.NotLeading(leader())));
+        Receive<SessionProtocol.IQuestion>(
+            _ => _open is null, _ => Sender.Tell(new SessionProtocol.NotLeading(leader())));
         Receive<SessionProtocol.Hello>(Answer);
         Receive<SessionProtocol.Posted>(Take);
         Receive<SessionProtocol.MailWanted>(HandOut);
     }
 
-    public static Props Props(HubIdentity identity, TimeProvider clock, HospitalFiles files, Func<string>? leader = null) =>
+    public static Props Props(
+        HubIdentity identity, TimeProvider clock, HospitalFiles files, Func<string>? leader = null) =>
         Akka.Actor.Props.Create<HospitalGateway>(identity, clock, files, leader ?? (() => ""));
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -144,7 +148,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
                     Hear(posted.Hospital, box);
                     break;
                 case SessionStep.Refused refused:
-                    _log.Warning("A message in the name of {Hospital} is refused: {Reason}", posted.Hospital, refused.Reason);
+                    _log.Warning(
+                        "A message in the name of {Hospital} is refused: {Reason}", posted.Hospital, refused.Reason);
                     return;
                 case SessionStep.Broken broken:
                     _log.Info("{Hospital} must start a new session: {Reason}", posted.Hospital, broken.Reason);
@@ -191,7 +196,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         }
         if (!key.Verifies(wanted.Statement(), wanted.Signature))
         {
-            _log.Warning("A question in the name of {Hospital} is refused, because its signature is wrong", wanted.Hospital);
+            _log.Warning(
+                "A question in the name of {Hospital} is refused, because its signature is wrong", wanted.Hospital);
             return;
         }
         Hear(wanted.Hospital, box);
@@ -297,7 +303,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             _open?.Hospitals.Forget(hospital);
             if (!_boxes.Remove(hospital, out var box))
                 continue;
-            _log.Warning("{Hospital} is not a member any more, or has another key. The hub ends its connections", hospital);
+            _log.Warning(
+                "{Hospital} is not a member any more, or has another key. The hub ends its connections", hospital);
             box.Reply(new SessionProtocol.NotLeading(""));
             HubCluster.PutOut(box.Address, Context.System);
             _files.Forget(hospital);

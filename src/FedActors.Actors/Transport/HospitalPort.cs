@@ -70,7 +70,8 @@ public sealed class HospitalPort : IAsyncDisposable
     private long _refusalLogged;
 
     private HospitalPort(
-        IPEndPoint listen, Kit kit, ECDsa key, IActorRef gateway, HospitalFiles files, TimeProvider clock, ILoggingAdapter log)
+        IPEndPoint listen, Kit kit, ECDsa key, IActorRef gateway, HospitalFiles files, TimeProvider clock,
+        ILoggingAdapter log)
     {
         (_kit, _own, _gateway, _files, _log) = (kit, new OwnCertificate(kit, key), gateway, files, log);
         _admission = new Admission(kit, IsHubWelcome: false, () => kit.Roster.Hospitals, clock);
@@ -116,7 +117,8 @@ public sealed class HospitalPort : IAsyncDisposable
 
     /// <param name="host">An address of this machine, or its name.</param>
     /// <param name="port">0: the system chooses a port.</param>
-    /// <exception cref="IOException">Another program uses the port, or the address does not belong to this machine.</exception>
+    /// <exception cref="IOException">Another program uses the port, or the address does not belong to this
+    /// machine.</exception>
     public static async Task<HospitalPort> OpenAsync(
         string host, int port, Kit kit, ECDsa key, IActorRef gateway, HospitalFiles files, TimeProvider clock,
         ILoggingAdapter log)
@@ -249,7 +251,8 @@ public sealed class HospitalPort : IAsyncDisposable
         SessionProtocol.IQuestion? question;
         try
         {
-            question = WireSerializer.Read($"{context.Request.Headers[KindHeader]}", bytes.ToArray()) as SessionProtocol.IQuestion;
+            question = WireSerializer.Read(
+                $"{context.Request.Headers[KindHeader]}", bytes.ToArray()) as SessionProtocol.IQuestion;
         }
         catch (SerializationException)
         {
@@ -321,8 +324,8 @@ public sealed class HospitalPort : IAsyncDisposable
         }
     }
 
-    /// <summary>Makes Kestrel read and write up to 32 KB at once instead of 4 KB. Large files travel faster. Connections without
-    /// data hold no block.</summary>
+    /// <summary>Makes Kestrel read and write up to 32 KB at once instead of 4 KB. Large files travel faster.
+    /// Connections without data hold no block.</summary>
     private sealed class LargeBlocks : IMemoryPoolFactory<byte>
     {
         public MemoryPool<byte> Create(MemoryPoolOptions? options) => new Pool();

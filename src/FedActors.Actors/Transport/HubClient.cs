@@ -14,8 +14,8 @@ using FedActors.Core.Identity;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// A hospital's HTTPS requests to its hub, through a proxy if there is one. <see cref="HospitalPort"/> answers them. If the
-/// hub has several nodes, the client finds the one that leads. Thread-safe.
+/// A hospital's HTTPS requests to its hub, through a proxy if there is one. <see cref="HospitalPort"/> answers them. If
+/// the hub has several nodes, the client finds the one that leads. Thread-safe.
 /// </summary>
 public sealed class HubClient : IHubClient
 {
@@ -68,7 +68,8 @@ public sealed class HubClient : IHubClient
 
     public void Dispose() => _http.Dispose();
 
-    public async Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+    public async Task<IWireMessage> AskAsync(
+        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
     {
         for (var asked = 0; ; asked++)
         {
@@ -113,7 +114,8 @@ public sealed class HubClient : IHubClient
     }
 
     public Task SendAsync(
-        Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt, CancellationToken stop)
+        Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
+        CancellationToken stop)
     {
         var next = from;
         return RepeatAsync(() => next, async () =>
@@ -147,7 +149,8 @@ public sealed class HubClient : IHubClient
             {
                 patience.CancelAfter(Patience);
                 var wanted = piece.AsMemory(0, (int)Math.Min(PieceBytes, left));
-                var count = await body.ReadAtLeastAsync(wanted, wanted.Length, throwOnEndOfStream: false, patience.Token);
+                var count =
+                    await body.ReadAtLeastAsync(wanted, wanted.Length, throwOnEndOfStream: false, patience.Token);
                 if (count == 0)
                     throw new EndOfStreamException("The connection ended early.");
                 await keeping;
@@ -237,7 +240,8 @@ public sealed class HubClient : IHubClient
                 "The hub does not accept this hospital's certificate any more.", $"{_hub}",
                 "Ask the federation's office for the newest kit."), isFinal: true),
             HttpStatusCode.MisdirectedRequest => NotLeading(_hub),
-            HttpStatusCode.NotFound or HttpStatusCode.RequestedRangeNotSatisfiable => new HubException(new Fault(FaultNumber.FileNotOffered,
+            HttpStatusCode.NotFound or HttpStatusCode.RequestedRangeNotSatisfiable =>
+                new HubException(new Fault(FaultNumber.FileNotOffered,
                 "The hub does not offer or expect this file.", $"{_hub}",
                 "Nothing, if this happens once: the round may be over."), isFinal: true),
             var status => Unreadable($"The answer has the status {(int)status}."),
@@ -265,7 +269,8 @@ public sealed class HubClient : IHubClient
     }
 
     private HubException Unreadable(string what) => new(new Fault(FaultNumber.HubUnreachable,
-        $"The hub's answer cannot be used: {what}", $"{_hub}", "Check that hub and hospital have neighbouring versions."));
+        $"The hub's answer cannot be used: {what}", $"{_hub}",
+        "Check that hub and hospital have neighbouring versions."));
 
     /// <summary>Explains a failed request. Null if the exception has another cause.</summary>
     private HubException? TroubleOf(Exception failure)
@@ -283,18 +288,20 @@ public sealed class HubClient : IHubClient
             HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } http =>
                 Trouble(FaultNumber.HubUnreachable, $"The proxy {_proxy} does not connect to the hub: {Cause(http)}.",
                     "Ask the proxy's administrator to allow connections to this address."),
-            HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } when _stranger is { } stranger =>
+            HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
+                when _stranger is { } stranger =>
                 Trouble(FaultNumber.HubNotGenuine, $"Another server answers in place of the hub: {stranger}.",
-                    "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. The connection needs "
-                        + "certificates on both sides, so it cannot pass such a device."),
-            HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } http when _proxy.Address is not null =>
+                    "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
+                        + "The connection needs certificates on both sides, so it cannot pass such a device."),
+            HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } http
+                when _proxy.Address is not null =>
                 Trouble(FaultNumber.HubUnreachable, $"The proxy {_proxy} does not answer: {Cause(http)}.",
                     "Check node.hospital.proxy.address, and that the proxy runs."),
             // With TLS 1.3, a client hears of a refused certificate only in this way.
             HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
                 Trouble(FaultNumber.HubUnreachable, "The hub ended the connection without an answer.",
-                    "If this does not end soon, the hub refuses this hospital's certificate, for example because it is revoked. Ask the "
-                        + "federation's office for the newest kit."),
+                    "If this does not end soon, the hub refuses this hospital's certificate, for example because it "
+                        + "is revoked. Ask the federation's office for the newest kit."),
             HttpRequestException http => Trouble(FaultNumber.HubUnreachable, $"The hub does not answer: {Cause(http)}.",
                 $"Check that the hub runs, and that {firewall}."),
             OperationCanceledException => Trouble(FaultNumber.HubUnreachable, "The hub does not answer in time.",
@@ -314,7 +321,8 @@ public sealed class HubClient : IHubClient
 
     /// <summary>The rest of a file, read piece by piece while it is sent.</summary>
     private sealed class Pieces(
-        long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt, CancellationTokenSource patience)
+        long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
+        CancellationTokenSource patience)
         : HttpContent
     {
         protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)

@@ -15,9 +15,9 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// A hospital's connection to its hub. It always asks, because the hub cannot connect to a hospital. It passes the hub's
-/// messages to the agent, and the agent's answers to the hub. It fetches a model before it passes on the offer that needs it.
-/// Parent: the site. Children: a relay for each of the hub's actors that asked something.
+/// A hospital's connection to its hub. It always asks, because the hub cannot connect to a hospital. It passes the
+/// hub's messages to the agent, and the agent's answers to the hub. It fetches a model before it passes on the offer
+/// that needs it. Parent: the site. Children: a relay for each of the hub's actors that asked something.
 /// </summary>
 public sealed class HubConnection : ReceiveActor, IWithTimers
 {
@@ -124,7 +124,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         _settings.Random.Fill(nonce);
         (_end, _posted, _wanted) = (null, null, null);
         _unsent.Clear();
-        Ask(_hello = new SessionProtocol.Hello(_settings.Hospital, new Digest(nonce)) { Version = SoftwareVersion.Text });
+        Ask(_hello =
+            new SessionProtocol.Hello(_settings.Hospital, new Digest(nonce)) { Version = SoftwareVersion.Text });
     }
 
     private void Ask(SessionProtocol.IQuestion question)
@@ -200,7 +201,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     private void LogTrouble(Exception failure) => Log(failure is HubException trouble
         ? trouble.Fault
-        : new Fault(FaultNumber.HubUnreachable, $"The hub does not answer: {failure.Message.TrimEnd('.')}.", "", "Wait."));
+        : new Fault(
+            FaultNumber.HubUnreachable, $"The hub does not answer: {failure.Message.TrimEnd('.')}.", "", "Wait."));
 
     // The hospital keeps trying. The log has one line until the trouble changes.
     private void Log(Fault fault)
@@ -219,11 +221,12 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 "Check that hub and hospital have kits of the same federation.");
         if (challenge.Epoch < _epoch)
             return new Fault(FaultNumber.HubNotReady,
-                $"The node that answers led the hub before another node did: epoch {challenge.Epoch}, now {_epoch}.", "",
-                "Wait. This node will notice that another one leads.");
+                $"The node that answers led the hub before another node did: epoch {challenge.Epoch}, now {_epoch}.",
+                "", "Wait. This node will notice that another one leads.");
         // Two sites may differ by this much on whether a certificate is valid.
         return challenge.At is { } hub && (hub - now).Duration() > Certificates.Slack
-            ? new Fault(FaultNumber.ClockOff, $"This machine's clock says {now:u}, and the hub's clock says {hub:u}.", "",
+            ? new Fault(
+                FaultNumber.ClockOff, $"This machine's clock says {now:u}, and the hub's clock says {hub:u}.", "",
                 "Set the wrong clock. The hospital then takes part again.")
             : null;
     }
@@ -294,8 +297,10 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             return;
         var own = _settings.Roster();
         if (roster != own.Hash && _kitLogged != version)
-            _log.Warning("{Number}: {Hospital} takes part in no secure sum. It has the kit of version {Own} and the hub "
-                + "that of version {Version}: replace the kit of {Older}. No restart is needed", FaultNumber.KitsDiffer.Code(),
+            _log.Warning(
+                "{Number}: {Hospital} takes part in no secure sum. It has the kit of version {Own} and the hub "
+                + "that of version {Version}: replace the kit of {Older}. No restart is needed",
+                FaultNumber.KitsDiffer.Code(),
                 _settings.Hospital, own.Version, version, own.Version < version ? $"{_settings.Hospital}" : "the hub");
         _kitLogged = roster == own.Hash ? null : version;
     }
@@ -334,7 +339,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 _log.Warning("A message in the name of the hub is refused: {Reason}", refused.Reason);
                 return false;
             case SessionStep.Broken broken:
-                _log.Warning("{Hospital} starts a new session with its hub: {Reason}", _settings.Hospital, broken.Reason);
+                _log.Warning(
+                    "{Hospital} starts a new session with its hub: {Reason}", _settings.Hospital, broken.Reason);
                 return false;
             default:
                 return true;
@@ -442,12 +448,14 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 {
                     MaskedChunk masked => masked.Bytes,
                     RoundProtocol.UpdateChunk plain => plain.Bytes,
-                    var other => throw new InvalidOperationException($"{other.GetType().Name} is not a piece of an update."),
+                    var other =>
+                        throw new InvalidOperationException($"{other.GetType().Name} is not a piece of an update."),
                 };
             }
             catch (AskTimeoutException)
             {
-                throw new HubException(new Fault(FaultNumber.FileNotOffered, "The hospital does not have this update any more.",
+                throw new HubException(
+                    new Fault(FaultNumber.FileNotOffered, "The hospital does not have this update any more.",
                     $"{request.Id}", "Nothing. The hospital takes part in the next attempt."), isFinal: true);
             }
         }

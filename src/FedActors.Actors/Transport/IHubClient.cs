@@ -18,17 +18,19 @@ public interface IHubClient : IDisposable
     /// <returns>The complete file. The caller disposes it.</returns>
     Task<ModelArrival> FetchAsync(Digest name, long kept, Func<long, ModelArrival> open, CancellationToken stop);
 
-    /// <summary>Sends a file to the hub, which has requested it. After an interruption, continues with the first byte that
-    /// the hub misses.</summary>
+    /// <summary>Sends a file to the hub, which has requested it. After an interruption, continues with the first byte
+    /// that the hub misses.</summary>
     /// <param name="from">The first byte that the hub wants.</param>
     /// <param name="pieceAt">Returns the bytes from an offset on, at least one.</param>
     Task SendAsync(
-        Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt, CancellationToken stop);
+        Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
+        CancellationToken stop);
 }
 
 /// <summary>Why the hub cannot be reached, or refuses a request.</summary>
 /// <param name="isFinal">Whether it is useless to try the same again.</param>
-public sealed class HubException(Fault fault, bool isFinal = false, Exception? cause = null) : Exception(fault.What, cause)
+public sealed class HubException(Fault fault, bool isFinal = false, Exception? cause = null)
+    : Exception(fault.What, cause)
 {
     public Fault Fault => fault;
 

@@ -16,7 +16,8 @@ public readonly record struct HospitalId : IComparable<HospitalId>
     /// <exception cref="ArgumentException">Not a hospital name.</exception>
     public HospitalId(string name) => _name = IsValid(name)
         ? name
-        : throw new ArgumentException($"A hospital name must have 1 to {Longest} characters on one line.", nameof(name));
+        : throw new ArgumentException(
+            $"A hospital name must have 1 to {Longest} characters on one line.", nameof(name));
 
     /// <summary>Names the hospital's files and actors. A name that is not plain is replaced by its hash.</summary>
     public string FileName => IsPlain(_name) ? _name! : $"_{Digest.Of(Encoding.UTF8.GetBytes(ToString()))}"[..17];

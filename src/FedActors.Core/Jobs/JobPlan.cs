@@ -40,8 +40,8 @@ public sealed record JobPlan(
     /// </summary>
     public Digest? Start { get; init; }
 
-    /// <summary>The plan with the inputs and the target that this preparation makes. Chooses the metric if the job leaves
-    /// it open.</summary>
+    /// <summary>The plan with the inputs and the target that this preparation makes. Chooses the metric if the job
+    /// leaves it open.</summary>
     public JobPlan With(Preparation preparation)
     {
         var model = preparation.In(Model);
@@ -164,7 +164,9 @@ public sealed record ModelPlan(
         Example = "[\"weight 16x3\", \"bias 16\"]", Of = ModelKind.External)]
     public ImmutableArray<string> Tensors { get; init; } = [];
 
-    /// <summary>A network that the job declares, as text of <see cref="NetworkPlan"/>. Empty for all other models.</summary>
+    /// <summary>
+    /// A network that the job declares, as text of <see cref="NetworkPlan"/>. Empty for all other models.
+    /// </summary>
     public string Network { get; init; } = "";
 
     /// <summary>Whether a program of the hospitals trains the model, and nobody else knows what it does.</summary>
@@ -263,12 +265,13 @@ public sealed record TrainingPlan(
     public ServerPlan Server { get; init; } = ServerPlan.Plain;
 
     /// <summary>The plan with a learning rate that suits the model, unless the job gives one.</summary>
-    // A step longer than 2/c diverges, where c is the largest curvature of the loss. With n scaled inputs, c is at most n for
-    // a squared loss and n/4 for a log loss, and only if all inputs are equal. In the tables that were tried, steps twice as
-    // long converged.
+    // A step longer than 2/c diverges, where c is the largest curvature of the loss. With n scaled inputs, c is at most
+    // n for a squared loss and n/4 for a log loss, and only if all inputs are equal. In the tables that were tried,
+    // steps twice as long converged.
     public TrainingPlan For(ModelPlan model) => LearningRate > 0 ? this : this with
     {
-        LearningRate = Math.Min(0.5, (model.Outcome == OutcomeKind.Real ? 4.0 : 16.0) / Math.Max(1, model.Features.Length)),
+        LearningRate =
+            Math.Min(0.5, (model.Outcome == OutcomeKind.Real ? 4.0 : 16.0) / Math.Max(1, model.Features.Length)),
     };
 
     [Setting("fedprox: weight of (mu/2)|w - w0|^2, added to a hospital's loss. w0 is the round's model.",

@@ -1,6 +1,6 @@
 //  A network for images
-//      A job declares it, and no code travels. The federation needs only the names and sizes of its tensors, and the weights
-//      that training starts from. The program FedActors.Torch knows the rest.
+//      A job declares it, and no code travels. The federation needs only the names and sizes of its tensors, and the
+//      weights that training starts from. The program FedActors.Torch knows the rest.
 //  Names:    those of PyTorch's torchvision.
 //  Start:    normal numbers of variance 2 / inputs (He et al. 2015), drawn from SplitMix64 with the job's seed.
 
@@ -31,8 +31,8 @@ public sealed record NetworkPlan(
     [Setting("cnn, resnet-18: constant, or cosine: the learning rate falls slowly to almost 0 in the last round.")]
     RateSchedule Schedule = RateSchedule.Cosine)
 {
-    /// <summary>The steps that suit most networks without noise: how many a hospital takes in a round, with how many images, and
-    /// how long they are.</summary>
+    /// <summary>The steps that suit most networks without noise: how many a hospital takes in a round, with how many
+    /// images, and how long they are.</summary>
     public const int UsualSteps = 40, UsualBatch = 32;
 
     /// <inheritdoc cref="UsualSteps"/>
@@ -135,7 +135,8 @@ public sealed record NetworkPlan(
         [
             .. layout.Tensors.Select(tensor => tensor.Shape.Length > 1
                 ? tensor with { StartSpread = Math.Sqrt(2.0 * tensor.Shape[0] / tensor.Length) }
-                : tensor.Name.EndsWith(".weight", StringComparison.Ordinal) || tensor.Name.EndsWith(".running_var", StringComparison.Ordinal)
+                : tensor.Name.EndsWith(".weight", StringComparison.Ordinal)
+                    || tensor.Name.EndsWith(".running_var", StringComparison.Ordinal)
                 ? tensor with { StartMean = 1 }
                 : tensor),
         ],

@@ -74,8 +74,8 @@ public sealed record PrivacyPlan(
         + "charged for sampling-rate, noise-multiplier and training.local-steps as they are written here.")]
     public bool Declared { get; init; }
 
-    /// <summary>The most that one protected unit changes a hospital's sum, in model units. With groups, a patient can turn
-    /// the result of a group from the clip into its opposite.</summary>
+    /// <summary>The most that one protected unit changes a hospital's sum, in model units. With groups, a patient can
+    /// turn the result of a group from the clip into its opposite.</summary>
     public double Sensitivity => Groups is null ? Clip : 2 * Clip;
 
     /// <summary>Minimum number of hospitals in a sum with shared noise, if <paramref name="cohort"/> hospitals were

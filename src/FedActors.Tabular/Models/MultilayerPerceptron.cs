@@ -13,7 +13,6 @@ using System.Numerics.Tensors;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
 using FedActors.Tabular.Numerics;
 using FedActors.Tabular.Tables;
 

@@ -311,7 +311,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         if (!column.Words.All(HospitalId.IsValid))
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                 $"A name in the column hospital has a line break, a tab, or more than {HospitalId.Longest} characters.",
-                where, "Check that the column holds the names of hospitals. Correct the name in the file or the query."));
+                where,
+                "Check that the column holds the names of hospitals. Correct the name in the file or the query."));
         if (ColumnChecks.CaseAdvice(column.Name, column.Words) is { } advice)
             notes.Add($"Hospitals: {advice}");
         return [.. column.Words.Select(word => new HospitalId(word))];

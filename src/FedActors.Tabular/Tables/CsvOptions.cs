@@ -138,7 +138,8 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
     {
         if (files.Length < 2 || Gives("union_by_name"))
             return false;
-        var headers = files.DistinctBy(file => string.Join(file.Mark, file.Header)).Select(file => file.Header).ToList();
+        var headers =
+            files.DistinctBy(file => string.Join(file.Mark, file.Header)).Select(file => file.Header).ToList();
         return headers.Count > 1 && headers.TrueForAll(header =>
             !headers[0].Select(Lower).Except(header.Select(Lower)).Any());
 

@@ -53,7 +53,8 @@ internal sealed class NumberForms(byte mark)
                 quoted ^= uint.MaxValue << BitOperations.TrailingZeroCount(quotes);
             // After a quote inside a cell, as in 5'10", this method cannot tell the cells apart.
             var starts = Is(before, mark) | Is(before, '\n') | Is(before, '\r') | Is(before, '"')
-                | Is(before, 0) | Is(before, 0xbf);                             // the file's start, or its byte order mark
+                // the file's start, or its byte order mark
+                | Is(before, 0) | Is(before, 0xbf);
             if ((Is(here, '"') & quoted & ~starts) != 0)
                 return true;
             var marks = Is(here, mark) & ~quoted;
@@ -88,5 +89,6 @@ internal sealed class NumberForms(byte mark)
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static uint Digits(Vector256<byte> bytes) =>
-        Vector256.LessThan(bytes - Vector256.Create((byte)'0'), Vector256.Create((byte)10)).ExtractMostSignificantBits();
+        Vector256.LessThan(bytes - Vector256.Create((byte)'0'), Vector256.Create((byte)10))
+            .ExtractMostSignificantBits();
 }

@@ -178,8 +178,8 @@ internal static partial class QueryFiles
         return [];
     }
 
-    // * and ? may stand in each part of a path. ** stands for any number of folders. Patterns skip hidden files, such as
-    // the companion files that macOS writes.
+    // * and ? may stand in each part of a path. ** stands for any number of folders. Patterns skip hidden files, such
+    // as the companion files that macOS writes.
     private static IEnumerable<string> Matching(string folder, string[] parts) => parts switch
     {
         _ when !Directory.Exists(folder) => [],
