@@ -173,8 +173,8 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
     }
 
     // The hub restarted with another kit, but hospitals masked their updates for the old list of members.
-    private void EndForNewMembers() => Abort(
-        FaultNumber.MembersChanged, "The list of members changed while the hub was restarted. The round begins again.");
+    private void EndForNewMembers() => Abort(FaultNumber.MembersChanged,
+        "The hub restarted with other members or with new keys. The round begins again.");
 
     // A hospital that returns before the attempt ends still counts.
     private void LookForGone()

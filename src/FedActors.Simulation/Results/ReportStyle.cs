@@ -140,6 +140,7 @@ internal static class ReportStyle
           .drawn svg { width: 150px; }
           section { margin-top: 2.2rem; padding-top: 1.6rem; }
           th, td { padding: .45rem .55rem; }
+          table:not(.patients) tbody th { min-width: 7rem; overflow-wrap: anywhere; }
         }
         @media print {
           html { font-size: 11px; }

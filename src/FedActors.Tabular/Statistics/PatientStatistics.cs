@@ -24,6 +24,7 @@ public sealed record WordCount(string Word, long Records, ImmutableArray<long> B
 /// <param name="Known">Records with a value.</param>
 /// <param name="Missing">Records without one.</param>
 /// <param name="Mean">NaN for words.</param>
+/// <param name="Deviation">The standard deviation of a sample, with n - 1 as in journals. NaN for words.</param>
 /// <param name="Quantiles">The 5th, 25th, 50th, 75th and 95th percentile; empty for words, and for numbers that are all
 /// 0 or 1.</param>
 /// <param name="MediansByTarget">The median of records whose target is 0, then 1; for numbers that are all 0 or 1,
@@ -299,7 +300,7 @@ public sealed record PatientStatistics(
         var isText = axis.Edges.IsDefaultOrEmpty;
         return new ColumnDescription(
             input.Column, input.Unit, summary.Known, records - summary.Known, isText ? double.NaN : summary.Mean,
-            isText ? double.NaN : summary.Deviation,
+            isText ? double.NaN : summary.Deviation * Math.Sqrt(summary.Known / Math.Max(1.0, summary.Known - 1)),
             isText || summary.IsBinary ? [] : QuantilesOf(axis, all),
             isText ? [] : [.. byTarget.Select(one =>
                 summary.IsBinary ? one[1] / (double)(one[0] + one[1]) : Quantile(axis, one, .5))],

@@ -75,7 +75,8 @@ public static partial class ColumnChecks
                     column = column.Without(table.Rows, rows, value => value == placeholder, ref count);
                     var of = hospital.Length > 0 ? $" of {hospital}" : "";
                     found.Add($"{(count == 1 ? $"1 record{of} has" : $"{count} records{of} share")} a value of "
-                        + $"'{column.Name}' that lies far from all others, such as 999 or -1. It counts as missing.");
+                        + $"'{column.Name}' that lies far from all others, such as 999 or -1. It counts as missing. "
+                        + "To keep it, write keep-placeholders = on beside the query.");
                 }
             }
             return (column, found);
@@ -291,9 +292,9 @@ public static partial class ColumnChecks
             // Some databases write yes and no as -1 and 0, or as 1 and -1.
             if (candidate == -1 && deviation == 0)
                 continue;
-            // A negative number among numbers that are never negative need not be far away. But -1 can be a small
-            // change.
-            var isAlone = candidate < 0 && nearest >= -candidate && (candidate < -1 || mean - deviation > 0);
+            // A negative number among numbers that are never negative need not be far away. But -1 and -3 can be
+            // small changes.
+            var isAlone = candidate < 0 && nearest >= -candidate && (candidate < -3 || mean - deviation > 0);
             if (Math.Abs(candidate - mean) > Far * deviation && nearest > deviation || isAlone)
                 return candidate;
         }

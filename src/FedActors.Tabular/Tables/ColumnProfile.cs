@@ -13,6 +13,9 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
 {
     private const int Shown = 4;
 
+    // From here on, a double cannot hold every whole number.
+    private const double Rounded = 1L << 53;
+
     // Appointments can lie a year ahead.
     private static readonly string InAYear =
         DateTime.UtcNow.AddYears(1).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
@@ -56,7 +59,10 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             return new ColumnProfile(column.Name, "number", missing, "", "It has no value.");
         var (least, most, isWhole) = (numbers.Min(), numbers.Max(), numbers.TrueForAll(n => n == Math.Floor(n)));
         var isBinary = numbers.TrueForAll(number => number is 0 or 1);
-        var remark = least == most ? "It has a single value."
+        var remark = most >= Rounded
+                ? "Such long numbers are rounded. If they are ids, read them as text: "
+                    + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}})."
+            : least == most ? "It has a single value."
             : ColumnChecks.PlaceholderIn(column, rows) is { } placeholder
                 ? $"{NumberText.Of(placeholder)} lies far from all other values. It probably means a missing value."
             : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)

@@ -13,8 +13,12 @@ public static class PatientQuery
 
     /// <param name="isName">Whether a column holds names or numbers of persons or places.</param>
     /// <exception cref="FaultException">FA-20nn: the query or one of its files cannot be used.</exception>
-    public static Table Read(
-        PatientSource source, Func<string, bool> isName, CancellationToken stop = default)
+    public static Table Read(PatientSource source, Func<string, bool> isName, CancellationToken stop = default) =>
+        Read(source, isName, isCopied: null, (_, query) => query, stop);
+
+    private static Table Read(
+        PatientSource source, Func<string, bool> isName, Func<string, bool>? isCopied,
+        Func<DbConnection, string, string> wrap, CancellationToken stop)
     {
         if (source.KeepsPatientsApart)
             QueryRules.Check(source);
@@ -23,10 +27,10 @@ public static class PatientQuery
         try
         {
             using var connection = source.Database == PatientSource.Files
-                ? QueryFiles.Open(source, out var query)
+                ? QueryFiles.Open(source, isCopied, out var query)
                 : Connect(source, out query);
             using var command = connection.CreateCommand();
-            command.CommandText = query;
+            command.CommandText = wrap(connection, query);
             if (command is DuckDBCommand files)
                 files.UseStreamingMode = true;
             // Servers stop after 30 s, unless they are told otherwise. The driver for files knows only Cancel().
@@ -60,33 +64,23 @@ public static class PatientQuery
     /// <param name="isCopied">Whether a column is only repeated. Then it comes as text, so that no number is rounded.
     /// Null: none is.</param>
     /// <returns>The table, and the type of each column that became text.</returns>
-    /// <inheritdoc cref="Read"/>
+    /// <inheritdoc cref="Read(PatientSource, Func{string, bool}, CancellationToken)"/>
     public static (Table Table, IReadOnlyDictionary<string, string> Others) ReadAny(
         PatientSource source, Func<string, bool>? isCopied = null, CancellationToken stop = default)
     {
         var others = new Dictionary<string, string>();
-        try
+        return (Read(source, _ => false, isCopied, WithCasts, stop), others);
+
+        string WithCasts(DbConnection connection, string query)
         {
-            using var connection = QueryFiles.Open(source, out var query);
-            using var command = connection.CreateCommand();
-            command.CommandText = $"DESCRIBE SELECT * FROM (\n{query}\n)";
-            using var types = command.ExecuteReader();
-            while (types.Read())
+            foreach (var (name, type) in Sql.TypesOf(connection, query))
             {
-                var (name, type) = (types.GetString(0), types.GetString(1));
                 if (!IsPlain(type) || isCopied is not null && isCopied(name))
                     others[name] = type;
             }
+            var casts = string.Join(", ", others.Keys.Select(Sql.Name).Select(name => $"{name}::VARCHAR AS {name}"));
+            return others.Count == 0 ? query : $"SELECT * REPLACE ({casts}) FROM query({Sql.Text(query)})";
         }
-        catch (DbException e)
-        {
-            throw new FaultException(QueryFaults.Of(e, source));
-        }
-        var casts = string.Join(", ", others.Keys.Select(Sql.Name)
-            .Select(name => $"CAST({name} AS VARCHAR) AS {name}"));
-        var readable = others.Count == 0 ? source
-            : source with { Query = $"SELECT * REPLACE ({casts}) FROM (\n{source.Query}\n)" };
-        return (Read(readable, _ => false, stop), others);
     }
 
     /// <summary>Whether a query reads this file with read_csv.</summary>

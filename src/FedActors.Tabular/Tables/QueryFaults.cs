@@ -59,7 +59,7 @@ internal static partial class QueryFaults
                 "Describe the file: read_csv('FILE', delim = ';', quote = '\"', skip = 1, header = true). "
                 + "If files differ, add union_by_name = true.",
             _ when Has("file system operations are disabled", "Permission Error") =>
-                "A query can read only the files that it names in FROM or in read_csv. "
+                "A query can read only the files that it names in FROM or in read_csv, in single quotes. "
                 + "It cannot write, and it has no network.",
             _ when Has("Out of Memory") => "Select fewer columns or rows, or raise memory beside the query.",
             _ when Has("not found in FROM clause", "does not exist") =>

@@ -55,9 +55,10 @@ internal static partial class QueryFiles
             : $"{Function}({Arguments}{option})";
     }
 
+    /// <param name="isCopied">Whether a column should keep its spelling, if the query allows this.</param>
     /// <param name="query">The query with the full paths of its files.</param>
     /// <exception cref="FaultException">FA-2001, FA-2010, FA-2011: a file is missing or is another one.</exception>
-    public static DbConnection Open(PatientSource source, out string query)
+    public static DbConnection Open(PatientSource source, Func<string, bool>? isCopied, out string query)
     {
         var copies = new Lazy<string>(() => Directory.CreateTempSubdirectory("fedactors-utf8-").FullName);
         var connection = new DuckDBConnection("DataSource=:memory:");
@@ -68,7 +69,7 @@ internal static partial class QueryFiles
         };
         try
         {
-            Open(connection, source, copies, out query);
+            Open(connection, source, isCopied, copies, out query);
             return connection;
         }
         catch
@@ -78,7 +79,9 @@ internal static partial class QueryFiles
         }
     }
 
-    private static void Open(DuckDBConnection connection, PatientSource source, Lazy<string> copies, out string query)
+    private static void Open(
+        DuckDBConnection connection, PatientSource source, Func<string, bool>? isCopied, Lazy<string> copies,
+        out string query)
     {
         // A comment can stand between FROM and a file. Positions stay the same.
         var text = Texts().Replace(source.Query, match =>
@@ -96,9 +99,12 @@ internal static partial class QueryFiles
             SET enable_external_access = false; SET lock_configuration = true
             """);
         var tree = JsonNode.Parse(Sql.TreeOf(connection, Rewrite(_ => "")), documentOptions: Sql.DeepTree)!;
-        var codes = tree["statements"] is JsonArray and [{ } select] ? new CodeColumns(select) : null;
+        var codes = tree["statements"] is JsonArray and [{ } select]
+            ? new CodeColumns(connection, new ColumnUses(select), isCopied, source.Where)
+            : null;
         query = Rewrite(reading => codes is null || reading.Own is null ? ""
-            : codes.OptionFor(connection, reading.Arguments + reading.Own, OptionsIn(reading.Own), source.Where));
+            : codes.OptionFor(reading.Arguments + reading.Own, OptionsIn(reading.Own)));
+        codes?.Check();
         // One SELECT runs as it stands, so that errors name its lines. query() refuses everything else.
         // Text that is not SQL does nothing, so it can run too.
         if (codes is null && $"{tree["error_type"]}" != "parser")

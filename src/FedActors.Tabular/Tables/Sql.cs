@@ -19,6 +19,15 @@ public static class Sql
     internal static string TreeOf(DbConnection connection, string query) =>
         (string)Run(connection, $"SELECT json_serialize_sql({Text(query)})")!;
 
+    /// <summary>The columns that a query would return, with DuckDB's names of their types.</summary>
+    internal static List<(string Name, string Type)> TypesOf(DbConnection connection, string query)
+    {
+        using var command = connection.CreateCommand();
+        command.CommandText = $"DESCRIBE {query}";
+        using var rows = command.ExecuteReader();
+        return [.. rows.Cast<DbDataRecord>().Select(row => (row.GetString(0), row.GetString(1)))];
+    }
+
     /// <summary>Runs a statement and returns its first value.</summary>
     public static object? Run(DbConnection connection, string statement)
     {

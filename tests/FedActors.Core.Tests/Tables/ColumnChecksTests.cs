@@ -45,6 +45,10 @@ public class ColumnChecksTests
     }
 
     [Test]
+    public void A_small_loss_beside_values_near_0_is_a_measurement() =>
+        Assert.That(Checked([-3, -3, -1, -1, .. Enumerable.Range(0, Rows - 4).Select(i => i % 3 / 2 * i)]).Item2, Is.Empty);
+
+    [Test]
     public void Minus_one_beside_one_other_value_is_an_answer([Values(0, 1)] int other) =>
         Assert.That(Checked([.. Ill.Select(ill => ill == 1 ? -1.0 : other)]).Item2, Is.Empty);
 

@@ -139,6 +139,7 @@ public sealed class QueryFilesTests
     [TestCase("SELECT code::text FROM read_csv('icd.csv', header = true, names = ['code', 'years'])")]
     [TestCase("SELECT t.icd::text AS types, age AS columns FROM 'icd.csv' t WHERE icd IS NOT NULL -- header")]
     [TestCase("SELECT icd::text FROM 'icd.csv' WHERE icd <> '250'")]
+    [TestCase("WITH t AS (SELECT icd FROM 'icd.csv') SELECT icd::text FROM t")]
     public void Codes_that_are_equal_as_numbers_stay_different_as_text(string query)
     {
         _files.Write("icd.csv", "icd,age\n250.0,1\n250.00,2\n428.10,3\n");
@@ -151,6 +152,17 @@ public sealed class QueryFilesTests
     [TestCase("SELECT icd IN ('250.00') FROM 'icd.csv'")]
     [TestCase("SELECT a.age FROM 'icd.csv' a JOIN 'icd.csv' b USING (icd)")]
     [TestCase("SELECT icd::text FROM read_csv('icd.csv', types = {'age': 'INT'})")]
+    [TestCase("SELECT a.age FROM 'icd.csv' a JOIN 'icd.csv' b ON a.icd = b.icd")]
+    [TestCase("FROM 'icd.csv' a NATURAL JOIN 'icd.csv' b")]
+    [TestCase("SELECT a.age FROM read_csv('icd.csv', all_varchar = true) a JOIN 'icd.csv' b USING (icd)")]
+    [TestCase("FROM 'icd.csv' WHERE icd IN (SELECT icd FROM 'icd.csv')")]
+    [TestCase("SELECT max(age) FROM 'icd.csv' GROUP BY icd")]
+    [TestCase("SELECT icd, max(age) FROM 'icd.csv' GROUP BY ALL")]
+    [TestCase("SELECT c::text FROM (SELECT * RENAME (icd AS c) FROM 'icd.csv')")]
+    [TestCase("SELECT c::text FROM 'icd.csv' t(c, years)")]
+    [TestCase("SELECT any_value(icd)::text FROM 'icd.csv' GROUP BY age")]
+    [TestCase("SELECT coalesce(if(age > 0, icd, NULL), 0)::text FROM 'icd.csv'")]
+    [TestCase("SELECT COLUMNS('ic.')::text FROM 'icd.csv'")]
     public void A_query_is_refused_only_if_it_would_merge_codes(string query)
     {
         _files.Write("icd.csv", "icd,age\n250.0,1\n250.1,2\n");
@@ -158,6 +170,37 @@ public sealed class QueryFilesTests
 
         _files.Write("icd.csv", "icd,age\n250.0,1\n250.00,2\n");
         Assert.That(FaultOf(query).Fix, Does.Contain("types = {'icd': 'VARCHAR'}"));
+    }
+
+    [TestCase("SELECT crp FROM 'lab.csv' WHERE crp::text <> 'NA'")]
+    [TestCase("SELECT replace(crp::text, '<', '')::DOUBLE FROM read_csv('lab.csv', types = {'id': 'INT'})")]
+    [TestCase("SELECT max(crp) FROM 'lab.csv' GROUP BY id")]
+    [TestCase("SELECT crp::DOUBLE FROM 'lab.csv' GROUP BY ALL; -- the advice of a refusal")]
+    public void Measurements_with_two_spellings_are_numbers(string query)
+    {
+        _files.Write("lab.csv", "id,crp\n1,1.30\n2,1.3\n");
+        Assert.That(_files.Read(query).Columns[0].Text(0), Is.EqualTo("1.3"));
+        Assert.That(PatientQuery.ReadAny(_files.Query(query), _ => true).Table.Columns[0].Number(0), Is.EqualTo(1.3));
+    }
+
+    [TestCase("007", "7", true)]
+    [TestCase("7.0", "7", true)]
+    [TestCase("1.10", "1.1", false)]
+    [TestCase("007\n7", "7", false)]
+    public void Ids_of_two_files_match_only_if_they_can_mean_the_same(string left, string right, bool match)
+    {
+        const string query = "SELECT nr::text FROM 'a.csv' JOIN 'b.csv' ON id = nr";
+        _files.Write("a.csv", $"id\n{left}\n");
+        _files.Write("b.csv", $"nr\n{right}\n");
+        Assert.That(() => _files.Read(query), match ? Throws.Nothing : Throws.Exception.Message.Contain("as a code"));
+    }
+
+    [Test]
+    public void A_copied_column_keeps_its_spelling([Values("*", "id, x")] string columns)
+    {
+        _files.Write("new.csv", "id,x\n1.10,2.50\n");
+        var (table, _) = PatientQuery.ReadAny(_files.Query($"SELECT {columns} FROM 'new.csv' WHERE x > 1"), _ => true);
+        Assert.That(table.Columns[0].Text(0), Is.EqualTo("1.10"));
     }
 
     [Test]

@@ -1,0 +1,178 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace FedActors.Tabular.Tables;
+
+/// <summary>
+/// Finds out from a query's syntax tree which columns hold codes. Columns are known by their names only, so columns
+/// with the same name in different tables count as one.
+/// </summary>
+internal sealed class ColumnUses
+{
+    // Stands for columns whose names the tree does not show, as in COLUMNS('icd.*').
+    private const string Any = "*";
+
+    private readonly List<(string Column, Use Use)> _uses = [];
+    private readonly List<(string Column, string Alias)> _aliases = [];
+    private readonly List<List<string>> _compared = [];
+    private readonly JsonNode _outermost;
+
+    private enum Use
+    {
+        /// <summary>Means the same for text and for numbers.</summary>
+        Neutral,
+        Number,
+
+        /// <summary>Stands in the result as it is.</summary>
+        Returned,
+
+        /// <summary>The column itself is cast to text.</summary>
+        Cast,
+
+        /// <summary>The value becomes text, so its spelling matters.</summary>
+        Text,
+
+        /// <summary>The value tells groups or rows apart.</summary>
+        Key,
+
+        /// <summary>In the list of a SELECT with groups. A column outside an aggregate is a key there.</summary>
+        Selected,
+    }
+
+    /// <param name="statement">One statement of DuckDB's json_serialize_sql.</param>
+    public ColumnUses(JsonNode statement) => Visit(_outermost = statement["node"]!, Use.Number, endsAsNumber: false);
+
+    /// <summary>Whether the query joins tables by all columns that they have in common.</summary>
+    public bool HasNaturalJoin { get; private set; }
+
+    /// <summary>Whether any column may hold codes.</summary>
+    public bool HasCodes =>
+        HasNaturalJoin || _compared.Count > 0 || _uses.Exists(one => one.Use is Use.Cast or Use.Text or Use.Key);
+
+    /// <summary>For each comparison of columns with each other: whether a column takes part.</summary>
+    public IEnumerable<Predicate<string>> Comparisons =>
+        _compared.Select(names => (Predicate<string>)(column => NamesOf(column).Overlaps(names)));
+
+    /// <summary>Whether the query casts the column to text, and needs it in no other form.</summary>
+    public bool IsOnlyText(string column) =>
+        Has([column], Use.Cast) && !Has([column], Use.Returned) && MayBeText(column);
+
+    /// <summary>Whether the query at most passes the column on, under its own name.</summary>
+    public bool IsUntouched(string column) =>
+        MayBeText(column) && !IsKey(column) && !Has([Any], Use.Number) && NamesOf(Any).Count == 1;
+
+    /// <summary>Whether the column's values become text, also under an alias.</summary>
+    public bool BecomesText(string column) => Has(NamesOf(column), Use.Text);
+
+    /// <summary>Whether different values of the column must stay different.</summary>
+    public bool IsKey(string column) => NamesOf(column).Concat(NamesOf(Any)).ToList() is var names
+        && (Has(names, Use.Key) || Has(names, Use.Text));
+
+    // As text, the column would mean something else in a calculation, under an alias, or in a join.
+    private bool MayBeText(string column) => !Has([column], Use.Number) && NamesOf(column).Count == 1
+        && !HasNaturalJoin && !Comparisons.Any(has => has(column));
+
+    private static bool Same(string one, string other) => string.Equals(one, other, StringComparison.OrdinalIgnoreCase);
+
+    private bool Has(ICollection<string> names, Use use) =>
+        _uses.Exists(one => one.Use == use && names.Any(name => Same(name, one.Column)));
+
+    // An alias can have another alias.
+    private HashSet<string> NamesOf(string column)
+    {
+        var names = new HashSet<string>([column], StringComparer.OrdinalIgnoreCase);
+        for (var known = 0; known < names.Count;)
+        {
+            known = names.Count;
+            names.UnionWith(_aliases.Where(one => names.Contains(one.Column)).Select(one => one.Alias));
+        }
+        return names;
+    }
+
+    private void Visit(JsonNode? node, Use use, bool endsAsNumber)
+    {
+        foreach (var item in node as JsonArray ?? [])
+            Visit(item, use, endsAsNumber);
+        if (node is not JsonObject part)
+            return;
+        if (use == Use.Cast && part.ContainsKey("column_names"))
+            _uses.Add((ColumnsIn(part).Single(), Use.Cast));
+        var own = use switch
+        {
+            Use.Cast => endsAsNumber ? Use.Neutral : Use.Text,
+            Use.Selected => part.ContainsKey("column_names") ? Use.Key : Use.Neutral,
+            _ => use,
+        };
+        _uses.AddRange(ColumnsIn(part).Select(column => (column, own)));
+        AddNames(part);
+        // The spelling does not matter in x::text <> 'NA'.
+        if (IsComparison(part) && OperandsOf(part) is [var first, .. var others] && others.All(IsWord)
+            && first?["child"]?["column_names"] is not null)
+            return;
+        foreach (var (field, child) in part)
+            Visit(child, UseIn(part, field), endsAsNumber || part.ContainsKey("cast_type") && !IsCastToText(part));
+    }
+
+    private void AddNames(JsonObject part)
+    {
+        if ($"{part["alias"]}" is { Length: > 0 } alias)
+            _aliases.AddRange(ColumnsIn(part).Select(column => (column, alias)));
+        _aliases.AddRange(Items(part, "rename_list").Select(one => ($"{one!["key"]!["column"]}", $"{one["value"]}")));
+        _aliases.AddRange(
+            Items(part, "column_name_alias").Concat(Items(part, "aliases")).Select(one => (Any, $"{one}")));
+        HasNaturalJoin |= $"{part["ref_type"]}" == "NATURAL";
+        _compared.AddRange(Items(part, "using_columns").Select(one => new List<string> { $"{one}" }));
+        var operands = IsComparison(part) ? OperandsOf(part)
+            : $"{part["subquery_type"]}" == "ANY"
+                ? [part["child"], .. Items(part["subquery"]!["node"]!.AsObject(), "select_list")]
+            : [];
+        if (operands.SelectMany(ColumnsIn).ToList() is { Count: > 1 } columns)
+            _compared.Add(columns);
+    }
+
+    // What a part of the tree does with the values in one of its fields.
+    private Use UseIn(JsonObject part, string field) => field switch
+    {
+        "group_expressions" or "partitions" or "distinct_on_targets" => Use.Key,
+        "select_list" when IsGrouped(part) => Use.Selected,
+        "select_list" => part == _outermost ? Use.Returned : Use.Neutral,
+        _ when IsCastToText(part) => Use.Cast,
+        _ when $"{part["type"]}" is "OPERATOR_IS_NULL" or "OPERATOR_IS_NOT_NULL" => Use.Neutral,
+        _ when $"{part["function_name"]}" is "||" or "concat" or "concat_ws" or "hash" => Use.Key,
+        _ when IsComparison(part) && OperandsOf(part).Any(one => TextOf(one) is not null && !IsWord(one)) => Use.Key,
+        _ => Use.Number,
+    };
+
+    // The columns whose values an expression returns unchanged.
+    private static IEnumerable<string> ColumnsIn(JsonNode? node) => node is not JsonObject part ? []
+        : part["column_names"] is JsonArray and [.., var name] ? [$"{name}"]
+        : $"{part["columns"]}" == "true" ? [Any]
+        : $"{part["function_name"] ?? part["type"]}" switch
+        {
+            "OPERATOR_COALESCE" => Items(part, "children").SelectMany(ColumnsIn),
+            "CASE_EXPR" => Items(part, "case_checks").Select(check => check!["then_expr"]).Append(part["else_expr"])
+                .SelectMany(ColumnsIn),
+            "nullif" or "any_value" or "first" or "last" or "min" or "max" or "mode" or "arg_min" or "arg_max" =>
+                ColumnsIn(Items(part, "children").FirstOrDefault()),
+            _ => [],
+        };
+
+    private static bool IsGrouped(JsonObject select) => Items(select, "group_expressions").Count > 0
+        || $"{select["aggregate_handling"]}" == "FORCE_AGGREGATES"
+        || Items(select, "modifiers").Any(one => $"{one!["type"]}" == "DISTINCT_MODIFIER");
+
+    private static bool IsCastToText(JsonObject part) => $"{part["cast_type"]?["id"]}" == "VARCHAR";
+
+    private static bool IsComparison(JsonObject part) => $"{part["type"]}" is "COMPARE_EQUAL" or "COMPARE_NOTEQUAL"
+        or "COMPARE_IN" or "COMPARE_NOT_IN" or "COMPARE_DISTINCT_FROM" or "COMPARE_NOT_DISTINCT_FROM";
+
+    private static JsonNode?[] OperandsOf(JsonObject comparison) =>
+        comparison["left"] is { } left ? [left, comparison["right"]] : [.. Items(comparison, "children")];
+
+    private static bool IsWord(JsonNode? operand) => TextOf(operand) is { } text && double.IsNaN(Column.NumberOf(text));
+
+    private static string? TextOf(JsonNode? operand) =>
+        operand?["value"]?["value"] is { } value && value.GetValueKind() == JsonValueKind.String ? $"{value}" : null;
+
+    private static JsonArray Items(JsonObject part, string field) => part[field] as JsonArray ?? [];
+}
