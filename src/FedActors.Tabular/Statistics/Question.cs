@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using FedActors.Core.Jobs;
@@ -117,6 +118,8 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
 
     internal override IEnumerable<string> Columns => [Input.Column];
 
+    // Code that is compiled ahead has no instruction for a fused multiply-add.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public override void Count(Records records, Span<double> into)
     {
         var column = records.Table.Find(Input.Column)!;

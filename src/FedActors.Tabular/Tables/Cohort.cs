@@ -12,6 +12,7 @@ using System.Security.Cryptography;
 using System.Text;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 
 namespace FedActors.Tabular.Tables;
@@ -30,6 +31,9 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
 
     private const int MostSpellings = 200_000;
     private const int MostNamed = 10;
+
+    // The order of patients is no secret. For more rows than this, SHA-256 would take a noticeable time.
+    private const int MostWithSha256 = 100_000;
 
     // Fewer equal rows can be chance.
     private const int Enough = 20;
@@ -102,13 +106,13 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 ? [("", [.. Enumerable.Range(0, table.Rows)])]
                 : [.. Enumerable.Range(0, table.Rows).ToLookup(HospitalAt).Select(rows =>
                     (rows.Key < 0 ? "" : $"{hospitals[rows.Key]}", rows.ToArray()))], notes);
-        notes.AddRange(table.Columns.Select(column => ColumnChecks.FarValues(column, table.Rows)).OfType<string>());
+        notes.AddRange(table.Columns.AsParallel().AsOrdered()
+            .Select(column => ColumnChecks.FarValues(column, table.Rows)).OfType<string>());
         var (patientOf, patients, rowKeys) = Identify(table, roles);
         if (roles.PatientColumn is null && TellApart(rowKeys!, HospitalAt) is var copies && copies > table.Rows / 50
             && copies > Enough + 10 * CopiesByChance(table))
             notes.Add($"{copies:#,0} rows are exact copies of another row at the same hospital. "
                 + "If these patients were exported twice, write: SELECT DISTINCT.");
-        var patientKeys = roles.PatientColumn is null ? null : KeysOf(roles.PatientColumn.Words);
         var (tests, trains) = (new bool[patients], new bool[patients]);
         var isHeldOut = roles.HeldOutColumn is not null ? []
             : roles.PatientColumn is { } ids ? holdout.HoldsOut(ids.Words)
@@ -151,8 +155,9 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         var sets = new List<int>[hospitals.Length + 1, 2];
         for (var row = 0; row < table.Rows; row++)
             (sets[HospitalAt(row) + 1, tests[patientOf[row]] ? 1 : 0] ??= []).Add(row);
-        var records = hospitals.Select((hospital, h) =>
-            new HospitalRecords(hospital, Sorted(sets[h + 1, 0]), Sorted(sets[h + 1, 1]))).ToList();
+        var sorted = new Records[hospitals.Length, 2];
+        Parallel.For(0, sorted.Length, k => sorted[k / 2, k % 2] = Sorted(sets[k / 2 + 1, k % 2]));
+        var records = hospitals.Select((one, h) => new HospitalRecords(one, sorted[h, 0], sorted[h, 1])).ToList();
         foreach (var empty in records.Where(one => one.Train.Rows.Length == 0))
             notes.Add($"All patients of {empty.Hospital} are held out, so {empty.Hospital} does not train.");
         var training = records.Where(one => one.Train.Rows.Length > 0).OrderBy(one => one.Hospital).ToImmutableArray();
@@ -182,13 +187,16 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         Records Sorted(List<int>? rows)
         {
             int[] order = [.. rows ?? []];
+            var patientKeys = roles.PatientColumn is not { } names ? null
+                : order.Length > MostWithSha256 ? Array.ConvertAll(order, row => QuickKeyOf(names.Text(row)!))
+                : Array.ConvertAll(KeysOf([.. order.Select(row => names.Text(row)!)]), key => (ulong)key);
             // Without row keys, each patient has one row.
             if (rowKeys is null)
-                Array.Sort(Array.ConvertAll(order, row => (ulong)patientKeys![patientOf[row]]), order);
+                Array.Sort(patientKeys!, order);
             else
-                Array.Sort(Array.ConvertAll(order, row => patientKeys is null
+                Array.Sort([.. order.Select((row, i) => patientKeys is null
                     ? rowKeys[row]
-                    : new UInt128((ulong)patientKeys[patientOf[row]], (ulong)(rowKeys[row] >> 64))), order);
+                    : new UInt128(patientKeys[i], (ulong)(rowKeys[row] >> 64)))], order);
             return Records.Of(content, order, patientOf);
         }
     }
@@ -268,6 +276,15 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         return keys;
     }
 
+    // FNV-1a (Fowler, Noll, Vo), and one step of SplitMix64, so that similar ids lie far apart.
+    private static ulong QuickKeyOf(string id)
+    {
+        var key = 0xcbf29ce484222325;
+        foreach (var letter in id)
+            key = unchecked((key ^ letter) * 0x100000001b3);
+        return new SplitMix64(key).NextUInt64();
+    }
+
     // Threads that share the static hash functions wait for one another.
     private static long[] KeysOf(ImmutableArray<string> words)
     {
@@ -291,7 +308,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
 
         Fault? FaultOf(Column column)
         {
-            if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
+            if (PatientRoles.IsRole(column.Name) || column.HoldsWords
+                || column.Range(table.Rows) is ( >= -Largest, <= Largest))
                 return null;
             for (var row = 0; row < table.Rows; row++)
             {

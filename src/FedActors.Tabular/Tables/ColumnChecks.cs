@@ -69,7 +69,7 @@ public static partial class ColumnChecks
             foreach (var (hospital, rows) in rowsOf)
             {
                 // 888 and 999 can have different meanings.
-                while (PlaceholderIn(column, rows) is { } placeholder)
+                while (PlaceholderIn(column, rows, table.Rows) is { } placeholder)
                 {
                     var count = 0;
                     column = column.Without(table.Rows, rows, value => value == placeholder, ref count);
@@ -259,10 +259,13 @@ public static partial class ColumnChecks
         }
     }
 
-    internal static double? PlaceholderIn(Column column, int[] rows)
+    /// <param name="all">The number of rows in the table.</param>
+    internal static double? PlaceholderIn(Column column, int[] rows, int all)
     {
         var (least, most) = (double.PositiveInfinity, double.NegativeInfinity);
-        foreach (var row in rows)
+        if (rows.Length == all)
+            (least, most) = column.Range(all);
+        foreach (var row in rows.Length == all ? [] : rows)
         {
             var value = column.Number(row);
             (least, most) = (value < least ? value : least, value > most ? value : most);

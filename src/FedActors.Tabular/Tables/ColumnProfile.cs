@@ -63,7 +63,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 ? "Such long numbers are rounded. If they are ids, read them as text: "
                     + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}})."
             : least == most ? "It has a single value."
-            : ColumnChecks.PlaceholderIn(column, rows) is { } placeholder
+            : ColumnChecks.PlaceholderIn(column, rows, rows.Length) is { } placeholder
                 ? $"{NumberText.Of(placeholder)} lies far from all other values. It probably means a missing value."
             : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)
                 ? "It differs for every row, so it looks like a number of a person."

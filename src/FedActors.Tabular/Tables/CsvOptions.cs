@@ -30,12 +30,15 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
         // .NET cannot unpack zstd.
         if (paths.Any(path => path.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)))
             return (paths, SampleOf(paths.Length, forms: [null]));
-        (paths, var encoding) = InOneEncoding(paths);
-        ImmutableArray<CsvFile> files = [.. paths.Select(path => new CsvFile(path))];
+        // Both checks read the whole files, so they run at the same time.
+        var sample = Task.Run(() => SampleOf(
+            paths.Length,
+                paths.Select(path => Gives("decimal_separator") ? null : new CsvFile(path).FormsOfNumbers())));
+        var (readable, encoding) = InOneEncoding(paths);
+        ImmutableArray<CsvFile> files = [.. readable.Select(path => new CsvFile(path))];
         CheckLastLines(files);
-        var forms = files.Select(file => Gives("decimal_separator") ? null : file.FormsOfNumbers());
-        return (paths, encoding + LineEndOf(files) + HeaderOf(files) + SampleOf(files.Length, forms)
-            + (HaveOtherOrder(files) ? ", union_by_name = true" : ""));
+        return (readable, encoding + LineEndOf(files) + HeaderOf(files)
+            + (HaveOtherOrder(files) ? ", union_by_name = true" : "") + sample.GetAwaiter().GetResult());
     }
 
     private bool Gives(params string[] options) => given.Overlaps(options);

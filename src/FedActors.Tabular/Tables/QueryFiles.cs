@@ -96,6 +96,7 @@ internal static partial class QueryFiles
             SET autoinstall_known_extensions = false; SET autoload_known_extensions = false;
             SET allow_persistent_secrets = false; SET memory_limit = '{source.MemoryMegabytes}MB';
             SET temp_directory = ''; SET allowed_paths = [{string.Join(", ", files.Select(Sql.Text))}];
+            SET streaming_buffer_size = '32MB';
             SET enable_external_access = false; SET lock_configuration = true
             """);
         var tree = JsonNode.Parse(Sql.TreeOf(connection, Rewrite(_ => "")), documentOptions: Sql.DeepTree)!;

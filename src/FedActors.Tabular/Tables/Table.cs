@@ -36,6 +36,7 @@ public sealed partial class Column
     private readonly int[] _codes = [];
     private double[]? _numbersOfWords;
     private bool _hasDecimalCommas;
+    private Tuple<double, double>? _range;
 
     [GeneratedRegex(@"^[+-]?[1-9]\d{0,2}(,\d{3})+(\.\d+)?$")]
     private static partial Regex EnglishThousands();
@@ -121,6 +122,26 @@ public sealed partial class Column
     {
         for (var i = 0; i < rows.Length; i++)
             into[i] = Number(rows[i]);
+    }
+
+    /// <summary>The smallest and the largest number; NaN if there is none.</summary>
+    /// <param name="all">The number of rows in the table.</param>
+    internal Tuple<double, double> Range(int all)
+    {
+        if (_range is not null)
+            return _range;
+        var (least, most) = (double.NaN, double.NaN);
+        foreach (var (k, block) in (_numbers ?? [[.. NumbersOfWords]]).Index())
+        {
+            var numbers = block.AsSpan(0, Math.Min(block.Length, all - k * RowsInBlock));
+            foreach (var value in numbers)
+            {
+                // False for nearly all values, so that the processor can work ahead.
+                if (!(value >= least && value <= most))
+                    (least, most) = (double.MinNumber(least, value), double.MaxNumber(most, value));
+            }
+        }
+        return _range = Tuple.Create(least, most);
     }
 
     /// <summary>The value of a row as text; null if it is missing.</summary>

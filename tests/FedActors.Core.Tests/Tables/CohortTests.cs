@@ -123,6 +123,13 @@ public class CohortTests
     }
 
     [Test]
+    public void The_order_of_the_rows_decides_nothing_at_a_large_hospital_either()
+    {
+        Visit[] visits = [.. Enumerable.Range(0, 130_000).Select(i => new Visit($"p{i}", "a", i % 90, null))];
+        Assert.That(PlacesOf(visits, hasId: true).SequenceEqual(PlacesOf([.. Enumerable.Reverse(visits)], hasId: true)));
+    }
+
+    [Test]
     public void Hospitals_keep_their_names_and_get_different_files()
     {
         string[] names = ["Köln", "Koln", "köln", "St. Mary's", "../up", "東京", "?", "h1", new string('ü', 90)];
