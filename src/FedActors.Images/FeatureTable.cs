@@ -34,10 +34,13 @@ internal sealed class FeatureTable : IDisposable
         {
             Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
             _database.Open();
+            // Further threads would compete with the encoder, and their order would change the file's bytes.
+            Run("SET threads = 1");
             Run("CREATE TABLE IF NOT EXISTS settings (text VARCHAR)");
             if (!Texts("SELECT text FROM settings").SequenceEqual([settings]))
                 Run($"""
-                    DROP TABLE IF EXISTS images; DELETE FROM settings; INSERT INTO settings VALUES ({Sql.Text(settings)})
+                    DROP TABLE IF EXISTS images; DELETE FROM settings;
+                    INSERT INTO settings VALUES ({Sql.Text(settings)})
                     """);
             var columns = string.Join(", ", Enumerable.Range(1, encoder.Numbers).Select(i => $"f{i} FLOAT"));
             Run($"CREATE TABLE IF NOT EXISTS images (content VARCHAR, frame INTEGER, {columns})");
@@ -89,9 +92,7 @@ internal sealed class FeatureTable : IDisposable
                 foreach (var (name, content) in files)
                     table.CreateRow().AppendValue(name).AppendValue(content.ToString()).EndRow();
             var complete = _partial + ".parquet";
-            // One thread: else the order in which threads end would decide about the file's bytes.
             Run($$"""
-                SET threads = 1;
                 COPY (
                   SELECT file || if(frame = 0, '', '#' || frame) AS file, images.* EXCLUDE (content, frame)
                   FROM files JOIN images USING (content) ORDER BY files.file, frame
