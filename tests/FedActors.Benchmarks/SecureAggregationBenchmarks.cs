@@ -99,9 +99,6 @@ public class FieldBenchmarks
     public UInt128 Multiply() => BinaryField128.Multiply(_a, _b);
 
     [Benchmark]
-    public UInt128 MultiplyPortable() => BinaryField128.MultiplyPortable(_a, _b);
-
-    [Benchmark]
     public UInt128 Inverse() => BinaryField128.Inverse(_a);
 }
 

@@ -1,6 +1,7 @@
 //  Sums over eight lanes
 //      Term i goes to lane i mod 8 with a fused multiply-add. At the end the lanes are added in halves.
 //  Repeats:  the order does not depend on the width of the machine's vectors, so every machine gives the same bits.
+//            TensorPrimitives does not promise this. So these sums exist for their bits, not for their speed.
 //  Error:    a dot product of n terms is off by at most about (n/8 + 4) 2^-53 times the sum of the terms' magnitudes.
 
 using System.Runtime.CompilerServices;

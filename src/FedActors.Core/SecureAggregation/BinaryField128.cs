@@ -1,7 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
-using System.Runtime.Intrinsics;
-using System.Runtime.Intrinsics.X86;
 
 namespace FedActors.Core.SecureAggregation;
 
@@ -9,8 +6,8 @@ namespace FedActors.Core.SecureAggregation;
 //      Polynomials over GF(2) modulo x^128 + x^7 + x^2 + x + 1; bit i of a UInt128 is the coefficient of x^i.
 //  Source:   the polynomial of NIST SP 800-38D, in plain (not reflected) bit order, as PyCryptodome's Shamir has it.
 //  Size:     16 bytes an element, big-endian.
-//  Time:     no branch and no table index depends on an element. PCLMULQDQ where the CPU has it; else integer products
-//            of numbers with holes (Pornin, BearSSL "ghash_ctmul64"), with the same bits.
+//  Time:     no branch and no table index depends on an element. Products are integer products of numbers with holes
+//            (Pornin, BearSSL "ghash_ctmul64").
 
 /// <summary>Arithmetic of GF(2^128). Addition and subtraction are XOR.</summary>
 public static class BinaryField128
@@ -18,20 +15,12 @@ public static class BinaryField128
     /// <summary>Bytes of an element.</summary>
     public const int Size = 16;
 
-    /// <summary>Whether products use PCLMULQDQ on this machine.</summary>
-    public static bool IsAccelerated => Pclmulqdq.IsSupported;
-
     /// <summary>Reads an element, 16 bytes big-endian.</summary>
     public static UInt128 Read(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadUInt128BigEndian(bytes);
 
     /// <summary>Writes an element, 16 bytes big-endian.</summary>
     public static void Write(Span<byte> bytes, UInt128 element) =>
         BinaryPrimitives.WriteUInt128BigEndian(bytes, element);
-
-    /// <summary>The product of two elements.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static UInt128 Multiply(UInt128 a, UInt128 b) =>
-        Pclmulqdq.IsSupported ? MultiplyAccelerated(a, b) : MultiplyPortable(a, b);
 
     /// <summary>The value of a polynomial at <paramref name="x"/> (Horner).</summary>
     /// <param name="coefficients">Highest power first.</param>
@@ -82,30 +71,8 @@ public static class BinaryField128
         }
     }
 
-    /// <summary>The product by PCLMULQDQ.</summary>
-    /// <exception cref="PlatformNotSupportedException">Not <see cref="IsAccelerated"/>.</exception>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static UInt128 MultiplyAccelerated(UInt128 a, UInt128 b)
-    {
-        var x = Vector128.Create((ulong)a, (ulong)(a >> 64));
-        var y = Vector128.Create((ulong)b, (ulong)(b >> 64));
-        var low = Pclmulqdq.CarrylessMultiply(x, y, 0x00);
-        var high = Pclmulqdq.CarrylessMultiply(x, y, 0x11);
-        var middle = Pclmulqdq.CarrylessMultiply(x, y, 0x01) ^ Pclmulqdq.CarrylessMultiply(x, y, 0x10);
-
-        // Fold x^192.. then x^128.. : each 64-bit limb times x^7 + x^2 + x + 1, one limb lower twice.
-        var polynomial = Vector128.Create(0x87UL, 0);
-        high ^= Sse2.ShiftRightLogical128BitLane(middle, 8);
-        low ^= Sse2.ShiftLeftLogical128BitLane(middle, 8);
-        var top = Pclmulqdq.CarrylessMultiply(high, polynomial, 0x01);
-        high ^= Sse2.ShiftRightLogical128BitLane(top, 8);
-        low ^= Sse2.ShiftLeftLogical128BitLane(top, 8);
-        low ^= Pclmulqdq.CarrylessMultiply(high, polynomial, 0x00);
-        return new UInt128(low[1], low[0]);
-    }
-
-    /// <summary>The product with integer arithmetic only.</summary>
-    public static UInt128 MultiplyPortable(UInt128 a, UInt128 b)
+    /// <summary>The product of two elements.</summary>
+    public static UInt128 Multiply(UInt128 a, UInt128 b)
     {
         var (a0, a1) = ((ulong)a, (ulong)(a >> 64));
         var (b0, b1) = ((ulong)b, (ulong)(b >> 64));

@@ -9,13 +9,8 @@ public class BinaryField128Tests
         Gen.ULong, Gen.ULong, (high, low) => new UInt128(high, low));
 
     [Test]
-    public void Products_equal_the_schoolbook_on_every_path() =>
-        Gen.Select(Element, Element).Sample((a, b) =>
-        {
-            var expected = Schoolbook(a, b);
-            return BinaryField128.MultiplyPortable(a, b) == expected
-                && (!BinaryField128.IsAccelerated || BinaryField128.MultiplyAccelerated(a, b) == expected);
-        });
+    public void Products_equal_the_schoolbook() =>
+        Gen.Select(Element, Element).Sample((a, b) => BinaryField128.Multiply(a, b) == Schoolbook(a, b));
 
     [Test]
     public void An_element_times_its_inverse_is_one() =>
@@ -45,7 +40,7 @@ public class BinaryField128Tests
     {
         var top = UInt128.One << 127;
         Assert.That(BinaryField128.Multiply(top, 2), Is.EqualTo((UInt128)0x87), "x^128 = x^7 + x^2 + x + 1");
-        Assert.That(BinaryField128.MultiplyPortable(UInt128.MaxValue, UInt128.MaxValue),
+        Assert.That(BinaryField128.Multiply(UInt128.MaxValue, UInt128.MaxValue),
             Is.EqualTo(Schoolbook(UInt128.MaxValue, UInt128.MaxValue)));
     }
 
