@@ -31,8 +31,10 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         var asText = new List<string>();
         foreach (var (name, type) in TypesOf(arguments))
         {
-            var isText = mayAddTypes && type != "VARCHAR"
-                && (uses.IsOnlyText(name) || isCopied?.Invoke(name) == true && uses.IsUntouched(name));
+            // Whole numbers keep their spelling anyway. Dates become ISO dates.
+            var isText = mayAddTypes && type is "DOUBLE" or "BOOLEAN"
+                && (uses.IsOnlyText(name, type == "DOUBLE")
+                    || isCopied?.Invoke(name) == true && uses.IsUntouched(name));
             if (isText)
                 asText.Add($"{Sql.Text(name)}: 'VARCHAR'");
             _columns.Add(new CsvColumn(
@@ -48,6 +50,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     {
         foreach (var column in _columns.Where(one => one.Type == "DOUBLE" && uses.IsKey(one.Name)))
             Check([column], keepsSpelling: uses.BecomesText(column.Name));
+        foreach (var column in _columns.Where(one => one.Type == "BOOLEAN" && uses.IsCast(one.Name, isNumber: false)))
+            CheckWords(column);
         var namesakes = _columns.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase)
             .Where(same => uses.HasNaturalJoin && same.Count() > 1).Select(same => same.ToList());
         // If one side of a comparison is a number, DuckDB makes numbers of the other side too.
@@ -73,6 +77,17 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         }
     }
 
+    private void CheckWords(CsvColumn column)
+    {
+        var (name, text) = (Sql.Name(column.Name), Sql.Text(column.Name));
+        if (Sql.Run(connection,
+            $"SELECT true FROM {column.Spellings} WHERE lower({name}::VARCHAR) NOT IN ('true', 'false') LIMIT "
+                + $"1") is true)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"The query casts {text} to text, but reads it as true and false. Words such as yes or F would change.",
+                where, $"Leave out the cast, or give the type: read_csv('FILE', types = {{{text}: 'VARCHAR'}})."));
+    }
+
     // One file may write 7 where another one writes 007 or 7.0, because spreadsheets change whole columns in this way.
     private void Check(List<CsvColumn> columns, bool keepsSpelling)
     {
@@ -92,6 +107,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
             $"The query uses '{name}' as a code, but reads it as a number. Codes such as 250.0 and 250.00, or 007 and "
                 + "7, would become one.", where,
             $"Give the type for each file with these codes: read_csv('FILE', types = {{{Sql.Text(name)}: 'VARCHAR'}}). "
-                + $"Where you mean the number, write {Sql.Name(name)}::DOUBLE."));
+                + $"Where you mean the number, write {Sql.Name(name)}::DOUBLE. If the column holds no codes, give the "
+                + "type 'DOUBLE' instead."));
     }
 }

@@ -16,6 +16,7 @@ internal sealed class ColumnUses
     private readonly List<(string Column, string Alias)> _aliases = [];
     private readonly List<List<string>> _compared = [];
     private readonly JsonNode _outermost;
+    private bool _sortsByPosition;
 
     private enum Use
     {
@@ -28,6 +29,9 @@ internal sealed class ColumnUses
 
         /// <summary>The column itself is cast to text.</summary>
         Cast,
+
+        /// <summary>The column is cast to text only to be compared with a word.</summary>
+        ComparedWithWord,
 
         /// <summary>The value becomes text, so its spelling matters.</summary>
         Text,
@@ -47,19 +51,25 @@ internal sealed class ColumnUses
 
     /// <summary>Whether any column may hold codes.</summary>
     public bool HasCodes =>
-        HasNaturalJoin || _compared.Count > 0 || _uses.Exists(one => one.Use is Use.Cast or Use.Text or Use.Key);
+        HasNaturalJoin || _compared.Count > 0
+            || _uses.Exists(one => one.Use is not (Use.Neutral or Use.Number or Use.Returned));
 
     /// <summary>For each comparison of columns with each other: whether a column takes part.</summary>
     public IEnumerable<Predicate<string>> Comparisons =>
         _compared.Select(names => (Predicate<string>)(column => NamesOf(column).Overlaps(names)));
 
+    /// <summary>Whether the query casts the column itself to text.</summary>
+    /// <param name="isNumber">A number's spelling does not matter in <c>x::text &lt;&gt; 'NA'</c>.</param>
+    public bool IsCast(string column, bool isNumber) =>
+        Has([column], Use.Cast) || !isNumber && Has([column], Use.ComparedWithWord);
+
     /// <summary>Whether the query casts the column to text, and needs it in no other form.</summary>
-    public bool IsOnlyText(string column) =>
-        Has([column], Use.Cast) && !Has([column], Use.Returned) && MayBeText(column);
+    public bool IsOnlyText(string column, bool isNumber) =>
+        IsCast(column, isNumber) && !Has([column], Use.Returned) && MayBeText(column);
 
     /// <summary>Whether the query at most passes the column on, under its own name.</summary>
     public bool IsUntouched(string column) =>
-        MayBeText(column) && !IsKey(column) && !Has([Any], Use.Number) && NamesOf(Any).Count == 1;
+        MayBeText(column) && !IsKey(column) && !_sortsByPosition && NamesOf(Any).Count == 1;
 
     /// <summary>Whether the column's values become text, also under an alias.</summary>
     public bool BecomesText(string column) => Has(NamesOf(column), Use.Text);
@@ -69,7 +79,7 @@ internal sealed class ColumnUses
         && (Has(names, Use.Key) || Has(names, Use.Text));
 
     // As text, the column would mean something else in a calculation, under an alias, or in a join.
-    private bool MayBeText(string column) => !Has([column], Use.Number) && NamesOf(column).Count == 1
+    private bool MayBeText(string column) => !Has([column, Any], Use.Number) && NamesOf(column).Count == 1
         && !HasNaturalJoin && !Comparisons.Any(has => has(column));
 
     private static bool Same(string one, string other) => string.Equals(one, other, StringComparison.OrdinalIgnoreCase);
@@ -105,26 +115,50 @@ internal sealed class ColumnUses
         };
         _uses.AddRange(ColumnsIn(part).Select(column => (column, own)));
         AddNames(part);
-        // The spelling does not matter in x::text <> 'NA'.
-        if (IsComparison(part) && OperandsOf(part) is [var first, .. var others] && others.All(IsWord)
-            && first?["child"]?["column_names"] is not null)
+        if (IsComparison(part) && OperandsOf(part) is [JsonObject first, .. var others] && others.All(IsWord)
+            && IsCastToText(first) && first["child"]!["column_names"] is not null)
+        {
+            _uses.Add((ColumnsIn(first["child"]).Single(), Use.ComparedWithWord));
             return;
+        }
+        // These functions tell values apart, and treat text differently from numbers.
+        if ($"{part["distinct"]}" == "true" || $"{part["function_name"]}" is "hash" or "format" or "printf"
+            || Items(part, "children").Any(IsCode))
+            _uses.AddRange(Items(part, "children").SelectMany(ColumnsIn).Select(column => (column, Use.Key)));
         foreach (var (field, child) in part)
+        {
+            var before = _uses.Count;
             Visit(child, UseIn(part, field), endsAsNumber || part.ContainsKey("cast_type") && !IsCastToText(part));
+            // A * beside a cast returns the column too.
+            if (field is "select_list" or "where_clause")
+                _uses.AddRange(_uses[before..]
+                    .Where(one => Selected(part).Any(item => Keeps(item!.AsObject(), one.Column)))
+                    .Select(one => (one.Column, Use.Returned)));
+        }
     }
 
     private void AddNames(JsonObject part)
     {
-        if ($"{part["alias"]}" is { Length: > 0 } alias)
+        if ($"{part["alias"]}" is { Length: > 0 } alias && part.ContainsKey("class"))
             _aliases.AddRange(ColumnsIn(part).Select(column => (column, alias)));
         _aliases.AddRange(Items(part, "rename_list").Select(one => ($"{one!["key"]!["column"]}", $"{one["value"]}")));
-        _aliases.AddRange(
-            Items(part, "column_name_alias").Concat(Items(part, "aliases")).Select(one => (Any, $"{one}")));
+        // These lists name columns by their places. VALUES has no column of a file.
+        if ($"{(part["subquery"] ?? part["query"])?["node"]?["from_table"]?["type"]}" != "EXPRESSION_LIST")
+            _aliases.AddRange(Items(part, "column_name_alias").Concat(Items(part, "aliases"))
+                .Concat(Items(part, "unpivot_names")).Select(one => (Any, $"{one}")));
+        if (part.ContainsKey("setop_type"))
+            _aliases.AddRange(
+                from pair in OperandsOf(part).SelectMany(side => Selected(side).Zip(Selected(part)))
+                from column in ColumnsIn(pair.First)
+                from name in ColumnsIn(pair.Second).Append($"{pair.Second!["alias"]}")
+                where name.Length > 0
+                select (column, name));
+        _sortsByPosition |= Items(part, "orders").Any(one => $"{one!["expression"]!["class"]}" == "CONSTANT");
         HasNaturalJoin |= $"{part["ref_type"]}" == "NATURAL";
         _compared.AddRange(Items(part, "using_columns").Select(one => new List<string> { $"{one}" }));
         var operands = IsComparison(part) ? OperandsOf(part)
             : $"{part["subquery_type"]}" == "ANY"
-                ? [part["child"], .. Items(part["subquery"]!["node"]!.AsObject(), "select_list")]
+                ? [part["child"], .. Selected(part["subquery"]!["node"])]
             : [];
         if (operands.SelectMany(ColumnsIn).ToList() is { Count: > 1 } columns)
             _compared.Add(columns);
@@ -133,41 +167,59 @@ internal sealed class ColumnUses
     // What a part of the tree does with the values in one of its fields.
     private Use UseIn(JsonObject part, string field) => field switch
     {
-        "group_expressions" or "partitions" or "distinct_on_targets" => Use.Key,
+        "group_expressions" or "partitions" or "distinct_on_targets" or "pivot_expressions" => Use.Key,
         "select_list" when IsGrouped(part) => Use.Selected,
         "select_list" => part == _outermost ? Use.Returned : Use.Neutral,
         _ when IsCastToText(part) => Use.Cast,
         _ when $"{part["type"]}" is "OPERATOR_IS_NULL" or "OPERATOR_IS_NOT_NULL" => Use.Neutral,
-        _ when $"{part["function_name"]}" is "||" or "concat" or "concat_ws" or "hash" => Use.Key,
-        _ when IsComparison(part) && OperandsOf(part).Any(one => TextOf(one) is not null && !IsWord(one)) => Use.Key,
+        _ when $"{part["function_name"]}" is "||" or "concat" or "concat_ws" => Use.Key,
+        _ when IsComparison(part) && OperandsOf(part).Any(IsCode) => Use.Key,
         _ => Use.Number,
     };
 
     // The columns whose values an expression returns unchanged.
     private static IEnumerable<string> ColumnsIn(JsonNode? node) => node is not JsonObject part ? []
         : part["column_names"] is JsonArray and [.., var name] ? [$"{name}"]
-        : $"{part["columns"]}" == "true" ? [Any]
+        : $"{part["columns"]}" == "true" || $"{part["type"]}" == "POSITIONAL_REFERENCE" ? [Any]
         : $"{part["function_name"] ?? part["type"]}" switch
         {
-            "OPERATOR_COALESCE" => Items(part, "children").SelectMany(ColumnsIn),
+            "OPERATOR_COALESCE" or "row" or "list_value" => Items(part, "children").SelectMany(ColumnsIn),
             "CASE_EXPR" => Items(part, "case_checks").Select(check => check!["then_expr"]).Append(part["else_expr"])
                 .SelectMany(ColumnsIn),
-            "nullif" or "any_value" or "first" or "last" or "min" or "max" or "mode" or "arg_min" or "arg_max" =>
+            "nullif" or "any_value" or "first" or "last" or "min" or "max" or "mode" or "arg_min" or "arg_max"
+                or "min_by" or "max_by" or "first_value" or "last_value" or "lag" or "lead" or "list" or "unnest" =>
                 ColumnsIn(Items(part, "children").FirstOrDefault()),
+            "SUBQUERY" when $"{part["subquery_type"]}" == "SCALAR" =>
+                Selected(part["subquery"]!["node"]).SelectMany(ColumnsIn),
             _ => [],
         };
 
+    // The first SELECT of a union gives the names.
+    private static JsonArray Selected(JsonNode? query) =>
+        query?["select_list"] as JsonArray ?? (query is null ? []
+            : Selected(OperandsOf(query.AsObject()).FirstOrDefault()));
+
+    // Whether an item is a * that neither excludes nor replaces the column.
+    private static bool Keeps(JsonObject item, string column) => $"{item["type"]}" == "STAR"
+        && !Items(item, "exclude_list").Concat(Items(item, "replace_list").Select(one => one!["key"]))
+            .Concat(Items(item, "qualified_exclude_list").Select(one => one!["column"]))
+            .Any(name => Same($"{name}", column));
+
     private static bool IsGrouped(JsonObject select) => Items(select, "group_expressions").Count > 0
         || $"{select["aggregate_handling"]}" == "FORCE_AGGREGATES"
-        || Items(select, "modifiers").Any(one => $"{one!["type"]}" == "DISTINCT_MODIFIER");
+        || Items(select, "modifiers").Any(one => one!["distinct_on_targets"] is JsonArray { Count: 0 });
 
-    private static bool IsCastToText(JsonObject part) => $"{part["cast_type"]?["id"]}" == "VARCHAR";
+    private static bool IsCastToText(JsonObject part) =>
+        part["cast_type"]?.ToJsonString().Contains("\"VARCHAR\"", StringComparison.Ordinal) == true;
 
     private static bool IsComparison(JsonObject part) => $"{part["type"]}" is "COMPARE_EQUAL" or "COMPARE_NOTEQUAL"
         or "COMPARE_IN" or "COMPARE_NOT_IN" or "COMPARE_DISTINCT_FROM" or "COMPARE_NOT_DISTINCT_FROM";
 
-    private static JsonNode?[] OperandsOf(JsonObject comparison) =>
-        comparison["left"] is { } left ? [left, comparison["right"]] : [.. Items(comparison, "children")];
+    private static JsonNode?[] OperandsOf(JsonObject part) =>
+        part["left"] is { } left ? [left, part["right"]] : [.. Items(part, "children")];
+
+    // A number in quotes.
+    private static bool IsCode(JsonNode? operand) => TextOf(operand) is not null && !IsWord(operand);
 
     private static bool IsWord(JsonNode? operand) => TextOf(operand) is { } text && double.IsNaN(Column.NumberOf(text));
 

@@ -30,8 +30,13 @@ internal static partial class QueryFiles
 
     // A text is a table after JOIN, after FROM, and in the list after FROM. Other texts with a point are codes:
     // 'E11.5'.
-    [GeneratedRegex("""\b(JOIN|FROM((\s*'[^']*'|\s+[\w."]+)(\s+(AS\s+)?\w+)?\s*,)*)\s*$""", RegexOptions.IgnoreCase)]
+    [GeneratedRegex("""\b(JOIN|(UN)?PIVOT|FROM((\s*'[^']*'|\s+[\w."]+)(\s+(AS\s+)?\w+)?\s*,)*)\s*$""", RegexOptions.IgnoreCase)]
     private static partial Regex TableBefore();
+
+    // No alias follows a table.
+    [GeneratedRegex(@"(?i)\G\s*($|[,;)]|(JOIN|LEFT|RIGHT|FULL|INNER|CROSS|NATURAL|SEMI|ANTI|ASOF|ON|USING|SELECT|WHERE"
+        + @"|GROUP|HAVING|QUALIFY|ORDER|LIMIT|UNION|EXCEPT|INTERSECT)\b)")]
+    private static partial Regex NoAlias();
 
     // The files are the first argument: one name, or a list of names.
     [GeneratedRegex(@"\b(read_\w+|parquet_\w+|sniff_csv)\s*\(\s*(\[(\s*'[^']*'\s*,)*\s*)?$", RegexOptions.IgnoreCase)]
@@ -50,9 +55,12 @@ internal static partial class QueryFiles
     /// <param name="Own">The query's further arguments of read_csv. Null if the call takes no options for CSV.</param>
     private sealed record Reading(ImmutableArray<string> Paths, string Function, string Arguments, string? Own)
     {
+        /// <summary>DuckDB calls the table of labs.csv "labs". The result of a function has no such name.</summary>
+        public string Alias { get; init; } = "";
+
         public string With(string option) => Function.Length == 0 ? Arguments + option
             : Arguments + option == Sql.Text(Paths[0]) && IsKnown(Paths[0]) ? Arguments
-            : $"{Function}({Arguments}{option})";
+            : $"{Function}({Arguments}{option}){Alias}";
     }
 
     /// <param name="isCopied">Whether a column should keep its spelling, if the query allows this.</param>
@@ -100,6 +108,9 @@ internal static partial class QueryFiles
             SET enable_external_access = false; SET lock_configuration = true
             """);
         var tree = JsonNode.Parse(Sql.TreeOf(connection, Rewrite(_ => "")), documentOptions: Sql.DeepTree)!;
+        if (tree["statements"] is JsonArray and [{ } first] && first["named_param_map"] is JsonArray { Count: > 0 })
+            throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query has a parameter, such as $1 or ?.",
+                source.Where, "Write its value into the query."));
         var codes = tree["statements"] is JsonArray and [{ } select]
             ? new CodeColumns(connection, new ColumnUses(select), isCopied, source.Where)
             : null;
@@ -127,7 +138,13 @@ internal static partial class QueryFiles
         var own = !found.All(IsCsv) ? null : isArgument ? CsvArgumentsAfter(match, query) : "";
         (found, var options) = own is null ? (found, "") : new CsvOptions(source, OptionsIn(own), copies).For(found);
         var list = found.Length == 1 ? Sql.Text(found[0]) : $"[{string.Join(", ", found.Select(Sql.Text))}]";
-        return new Reading(found, isArgument ? "" : FunctionFor(names[0].Value), list + options, own);
+        var table = Path.GetFileName(names[0].Value).Split('.')[0];
+        var isNamed = NoAlias().IsMatch(query, match.Index + match.Length) && table.Length > 0
+            && Regex.IsMatch(WithoutTexts(query), $@"(?i)\b{Regex.Escape(table)}""?\.");
+        return new Reading(found, isArgument ? "" : FunctionFor(names[0].Value), list + options, own)
+        {
+            Alias = isNamed ? $" AS {Sql.Name(table)}" : "",
+        };
     }
 
     // Null unless the files are the whole first argument of a function for CSV.

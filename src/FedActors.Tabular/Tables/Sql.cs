@@ -17,7 +17,9 @@ public static class Sql
 
     /// <summary>DuckDB's syntax tree of a query, as JSON. Read it with <see cref="DeepTree"/>.</summary>
     internal static string TreeOf(DbConnection connection, string query) =>
-        (string)Run(connection, $"SELECT json_serialize_sql({Text(query)})")!;
+        ((string)Run(connection, $"SELECT json_serialize_sql({Text(query)})")!)
+        // DuckDB writes 1e999 as Infinity, which is not JSON.
+        .Replace(":Infinity", ":0", StringComparison.Ordinal).Replace(":-Infinity", ":0", StringComparison.Ordinal);
 
     /// <summary>The columns that a query would return, with DuckDB's names of their types.</summary>
     internal static List<(string Name, string Type)> TypesOf(DbConnection connection, string query)

@@ -140,6 +140,8 @@ public sealed class QueryFilesTests
     [TestCase("SELECT t.icd::text AS types, age AS columns FROM 'icd.csv' t WHERE icd IS NOT NULL -- header")]
     [TestCase("SELECT icd::text FROM 'icd.csv' WHERE icd <> '250'")]
     [TestCase("WITH t AS (SELECT icd FROM 'icd.csv') SELECT icd::text FROM t")]
+    [TestCase("SELECT icd.icd::text FROM 'icd.csv' WHERE icd.age < 1e999")]
+    [TestCase("SELECT icd::text AS code, * EXCLUDE (icd) FROM 'icd.csv'")]
     public void Codes_that_are_equal_as_numbers_stay_different_as_text(string query)
     {
         _files.Write("icd.csv", "icd,age\n250.0,1\n250.00,2\n428.10,3\n");
@@ -163,6 +165,15 @@ public sealed class QueryFilesTests
     [TestCase("SELECT any_value(icd)::text FROM 'icd.csv' GROUP BY age")]
     [TestCase("SELECT coalesce(if(age > 0, icd, NULL), 0)::text FROM 'icd.csv'")]
     [TestCase("SELECT COLUMNS('ic.')::text FROM 'icd.csv'")]
+    [TestCase("SELECT *, icd::text AS code FROM 'icd.csv'")]
+    [TestCase("SELECT age, count(DISTINCT icd) FROM 'icd.csv' GROUP BY age")]
+    [TestCase("SELECT nullif(icd, '250.00') FROM 'icd.csv'")]
+    [TestCase("SELECT (lag(icd) OVER ())::text FROM 'icd.csv'")]
+    [TestCase("SELECT #1::text FROM 'icd.csv'")]
+    [TestCase("SELECT unnest([icd]::text[]) FROM 'icd.csv'")]
+    [TestCase("FROM 'icd.csv' PIVOT (count(*) FOR icd IN ('250.0', '250.00') GROUP BY age)")]
+    [TestCase("SELECT v::text FROM 'icd.csv' UNPIVOT (v FOR n IN (icd))")]
+    [TestCase("SELECT y::text FROM (SELECT 1 AS y WHERE false UNION ALL SELECT icd FROM 'icd.csv')")]
     public void A_query_is_refused_only_if_it_would_merge_codes(string query)
     {
         _files.Write("icd.csv", "icd,age\n250.0,1\n250.1,2\n");
@@ -176,6 +187,8 @@ public sealed class QueryFilesTests
     [TestCase("SELECT replace(crp::text, '<', '')::DOUBLE FROM read_csv('lab.csv', types = {'id': 'INT'})")]
     [TestCase("SELECT max(crp) FROM 'lab.csv' GROUP BY id")]
     [TestCase("SELECT crp::DOUBLE FROM 'lab.csv' GROUP BY ALL; -- the advice of a refusal")]
+    [TestCase("SELECT DISTINCT ON (id) crp FROM 'lab.csv'")]
+    [TestCase("SELECT max(crp) FROM 'lab.csv' JOIN (VALUES (1, 'A')) v(id, g) USING (id) GROUP BY g")]
     public void Measurements_with_two_spellings_are_numbers(string query)
     {
         _files.Write("lab.csv", "id,crp\n1,1.30\n2,1.3\n");
@@ -202,6 +215,18 @@ public sealed class QueryFilesTests
         var (table, _) = PatientQuery.ReadAny(_files.Query($"SELECT {columns} FROM 'new.csv' WHERE x > 1"), _ => true);
         Assert.That(table.Columns[0].Text(0), Is.EqualTo("1.10"));
     }
+
+    [Test]
+    public void A_cast_to_text_changes_no_other_part_of_the_query()
+    {
+        _files.Write("p.csv", "age,ok\n9,yes\n80,no\n");
+        Assert.That(_files.Read("SELECT *, age::text AS years FROM 'p.csv'").Columns[0].IsText, Is.False);
+        Assert.That(_files.Read("SELECT age FROM 'p.csv' WHERE ok::text <> 'no'").Rows, Is.EqualTo(1));
+        Assert.That(FaultOf("SELECT * FROM 'p.csv' WHERE ok::text <> 'no'").Fix, Does.Contain("'ok': 'VARCHAR'"));
+    }
+
+    [Test]
+    public void A_query_with_a_parameter_is_refused() => Assert.That(FaultOf("SELECT $1").What, Does.Contain("parameter"));
 
     [Test]
     public void An_option_counts_only_for_its_own_file()
