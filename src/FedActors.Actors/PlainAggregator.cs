@@ -45,6 +45,7 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
     private readonly IActorRef _supervisor = Context.Parent;
     private readonly Queue<(HospitalId Hospital, Digest Update)> _waiting = new();
     private readonly Dictionary<HospitalId, long> _granted = [];
+    private readonly HashSet<HospitalId> _inFiles = [];
 
     // Simulated hospitals share the memory of one process. So the next hospital gets its offer only when another
     // hospital's update is complete.
@@ -175,6 +176,7 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
 
     private void Release(HospitalId hospital)
     {
+        _inFiles.Remove(hospital);
         if (_granted.Remove(hospital))
             GrantWaiting();
         if (!_isWindowed)
@@ -193,7 +195,7 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
         {
             if (!_uploads!.Expects(next.Hospital) || _granted.ContainsKey(next.Hospital))
                 continue;
-            if (_granted.Count >= window)
+            if (_granted.Count - _inFiles.Count >= window && _inFiles.Add(next.Hospital))
                 _uploads.SpoolTo(next.Hospital, NamelessFile.Create(_hub.Folder));
             Grant(next.Hospital, next.Update, RoundProtocol.ChunkBytes);
         }
