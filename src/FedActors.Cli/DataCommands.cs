@@ -129,8 +129,9 @@ internal static class DataCommands
         }
         terminal.ProgressText.WriteLine(
             $"{path} is written. Its model predicts {predicts}. If this is right, run: fedactors simulate {path}"
-            // The files of a query are named from the current folder.
-            + (files.Length > 0 || folder == Environment.CurrentDirectory ? "" : " --data ."));
+            + (table.Find("file") is { IsText: true } ? " --data FOLDER_OF_THE_IMAGES"
+                // The files of a query are named from the current folder.
+                : files.Length > 0 || folder == Environment.CurrentDirectory ? "" : " --data ."));
     }
 
     private static List<string> NamesWithPoints(PatientSource source)
@@ -151,7 +152,8 @@ internal static class DataCommands
         };
         var data = new Option<string[]>("--data")
         {
-            Description = "The new patients: CSV, Parquet or JSON. They need the model's columns, not the target.",
+            Description = "The new patients: CSV, Parquet or JSON. They need the model's columns, not the target. "
+                + "For a network, a second --data names the folder of the images.",
             HelpName = "FILE",
         };
         var query = Query();
@@ -168,7 +170,9 @@ internal static class DataCommands
         command.SetAction(async (parsed, cancel) =>
         {
             var model = TrainedModel.Read(parsed.GetValue(result)!);
-            var (files, preparation) = (parsed.GetValue(data) ?? [], model.Preparation);
+            var (given, preparation) = (parsed.GetValue(data) ?? [], model.Preparation);
+            var images = model.Model.Network.Length > 0 ? Array.FindAll(given, Directory.Exists) : [];
+            var files = Array.FindAll(given, name => !images.Contains(name));
             var table = Read(SourceOf(files, parsed.GetValue(query)));
             // A column with F alone looks like false, and one with 1 alone like a number.
             string[] words = [.. preparation.Inputs.Where(input => input.Kind == ColumnKind.Category)
@@ -183,7 +187,8 @@ internal static class DataCommands
             var notes = new List<string>();
             table = model.Known(table);
             var answers = AnswersOf(model, model.Model.Network.Length > 0
-                ? await NetworkPrediction.PredictAsync(model, table, FoldersOf(files), notes, cancel)
+                ? await NetworkPrediction.PredictAsync(
+                    model, table, [.. images.Select(Path.GetFullPath), .. FoldersOf(files)], notes, cancel)
                 : model.Predict(ColumnChecks.WithoutPlaceholders(table, preparation, notes)), table.Rows);
             int[] rows = [.. Enumerable.Range(0, table.Rows)];
             var records = new Records(table, rows, rows);

@@ -24,7 +24,10 @@ internal static class ImageCheck
         var paths = names.Words.Select(name => PatientFolder.Find(source, name)).ToArray();
         string[] existing = [.. paths.OfType<string>().Distinct()];
         var factsOf = existing.Zip(FactsOf(existing, program, source.Where, cancel)).ToDictionary();
-        var facts = Array.ConvertAll(paths, path => path is null ? ImageFacts.Faulty("does not exist") : factsOf[path]);
+        var facts = paths.Zip(names.Words, (path, name) => path is not null ? factsOf[path] : ImageFacts.Faulty(
+            name.Contains(".zip/", StringComparison.OrdinalIgnoreCase) ? "in a zip; unpack it first"
+                : "does not exist"))
+            .ToArray();
         var unreadable = Enumerable.Range(0, table.Rows).Where(row => FaultAt(row).Length > 0).ToArray();
         var sentences = unreadable.GroupBy(FaultAt, row => names.Text(row) ?? $"row {row + 1}").Select(files =>
             $"Rows left out because of their file ({files.Key}): {ImageFacts.Counted([.. files])}.").ToList();
@@ -32,7 +35,7 @@ internal static class ImageCheck
             throw new FaultException(new Fault(FaultNumber.DataFileMissing,
                 $"No image can be read. {string.Join(' ', sentences)}", source.Where,
                 $"Names in the column 'file' start at {string.Join(" or ", source.Folders)}. "
-                    + "Give the folder of the images: simulate --data DIR. Unpack zips first."));
+                    + "Give the folder of the images: --data DIR. Unpack zips first."));
         var readable = names.Words.Zip(facts, (name, found) => (name, found))
             .Where(file => file.found.Fault.Length == 0).ToList();
         foreach (var sentence in sentences.Concat(ImageFacts.Notes(readable, ImageFacts.FirstFrameOnly)))

@@ -96,7 +96,7 @@ public sealed record SimulatedJob(
         {
             Start = earlier,
             Program = program,
-            LeftOut = leftOut == 0 ? "" : $"{leftOut:#,0} patients are left out: "
+            LeftOut = leftOut == 0 ? "" : $"{leftOut:#,0} {(leftOut == 1 ? "patient is" : "patients are")} left out: "
                 + $"{string.Join("; ", data.LeftOut.Select(one => one.Reason).Distinct())}.",
         };
     }

@@ -138,6 +138,11 @@ internal sealed partial class Report(
 
     private Html Warning() => RunOutcome.WarningOf(rounds) is { } warning
         ? Html.Of($"""<p class="note"><strong>{warning.Code}: {warning.What}</strong> {warning.Fix}</p>""")
+        : (summary.Federated.AurocInterval ?? summary.Federated.CIndexInterval) is { Low: <= 0.5 }
+            ? Html.Of($"""
+                <p class="note"><strong>This test does not show that the model is better than a coin toss.</strong>
+                The 95 % interval of its {MetricInfo.Of(_main).Name} reaches down to 0.5 or below.</p>
+                """)
         : Html.Empty;
 
     private Html Comparison()

@@ -16,6 +16,16 @@ public sealed partial class ReportTests
     private const char UnbreakableSpace = '\u00a0';
 
     [Test]
+    public void The_page_warns_of_a_model_that_may_be_chance()
+    {
+        var weak = MadeUpRun.Summary.Federated with { AurocInterval = new Interval(.28, .83) };
+        Assert.That(
+            Report.Of(MadeUpRun.Summary with { Federated = weak }, MadeUpRun.Rounds, MadeUpRun.Model, MadeUpRun.Extras),
+            Does.Contain("This test does not show"));
+        Assert.That(Page, Does.Not.Contain("This test does not show"));
+    }
+
+    [Test]
     public void The_page_needs_no_network_and_runs_no_script()
     {
         Assert.That((string[])["<script", "<link", "<img", "@import"], Has.None.Matches<string>(Page.Contains));
