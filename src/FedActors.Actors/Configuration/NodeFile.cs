@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Actors.Configuration;
@@ -106,6 +107,9 @@ public static class NodeFile
                 nodes, self ?? new HostPort("", 0), ReadListen(reader),
                 reader.Duration("stable-after", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1)),
                 isHub ? ReadRoles(reader) : [ClusterRole.Hospital], isHub ? reader.Hospitals("hospitals") : []);
+            foreach (var member in plan.Hospitals.Where(member => !HospitalId.IsPlain(member.ToString())))
+                reader.Report(FaultNumber.ValueOutOfRange, $"'{member}' is not a valid name for a site.",
+                    "hospitals", "Write the name in the hospital's kit: 1 to 64 letters, digits, '-', '_' or '.'.");
             reader.Done();
             if (nodes.IsEmpty && self is null)
                 return null;
