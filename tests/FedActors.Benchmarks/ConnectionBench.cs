@@ -46,9 +46,10 @@ internal static class ConnectionBench
         Console.WriteLine($"SHA-256 alone: {hashing:F0} MB/s");
         await CompareAsync("model to the hospital", async _ =>
         {
-            var spool = new ModelSpool(Path.Combine(federation.Folder, "models"));
-            using (await client.FetchAsync(model.Hash, 0, total => spool.Open(model.Hash, total, bytes / 8), default))
-                spool.Remove(model.Hash);
+            var file = new Download(Path.Combine(federation.Folder, "models"), model.Hash, TimeProvider.System);
+            await client.FetchAsync(file, default);
+            if (file.End() is null)
+                throw new InvalidDataException("The model arrived damaged.");
         });
         foreach (var isMasked in (bool[])[true, false])
             await CompareAsync($"{(isMasked ? "masked" : "plain")} update to the hub", async run =>
@@ -170,7 +171,7 @@ internal static class ConnectionBench
             sites.ActorOf(HubConnection.Props(
                 new HubConnection.Settings(id, key, () => roster, federation.ClientOf($"{id}"), SecureRandomSource.Instance,
                     TimeProvider.System),
-                agent, cache, new ModelSpool(Path.Combine(federation.Folder, "models", $"{id}"))));
+                agent, cache, Path.Combine(federation.Folder, "models", $"{id}")));
         }
         await Task.Delay(Timeout.Infinite);
     }

@@ -287,8 +287,8 @@ public sealed class Node : IAsyncDisposable
         {
             Mark = Path.Combine(plan.Data, HubConnection.HeardMark),
         };
-        var spool = new ModelSpool(Path.Combine(plan.Data, "models"));
-        var connection = edge.ActorOf(HubConnection.Props(settings, agent, models, spool), "connection");
+        var downloads = Path.Combine(plan.Data, "models");
+        var connection = edge.ActorOf(HubConnection.Props(settings, agent, models, downloads), "connection");
         edge.ActorOf(KitWatch.Props(kit, connection), "kit");
     }
 

@@ -36,9 +36,7 @@ public sealed class ClusterHubClient(ImmutableArray<IActorRef> gateways, IHubCli
             $"{gateway.Path.Address.Host}:{gateway.Path.Address.Port}", "Wait. The hospital asks the other nodes."));
     }
 
-    public Task<ModelArrival> FetchAsync(
-        Digest name, long kept, Func<long, ModelArrival> open, CancellationToken stop) =>
-        files.FetchAsync(name, kept, open, stop);
+    public Task FetchAsync(Download file, CancellationToken stop) => files.FetchAsync(file, stop);
 
     public Task SendAsync(
         Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,

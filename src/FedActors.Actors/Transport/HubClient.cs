@@ -85,33 +85,18 @@ public sealed class HubClient : IHubClient
         }
     }
 
-    public async Task<ModelArrival> FetchAsync(
-        Digest name, long kept, Func<long, ModelArrival> open, CancellationToken stop)
+    public Task FetchAsync(Download file, CancellationToken stop) => RepeatAsync(() => file.Received, async () =>
     {
-        ModelArrival? arrival = null;
-        try
-        {
-            await RepeatAsync(() => arrival?.Received ?? kept, async () =>
-            {
-                using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-                patience.CancelAfter(Patience);
-                using var request = RequestTo(HttpMethod.Get, $"files/{name}");
-                request.Headers.Range = new RangeHeaderValue(arrival?.Received ?? kept, null);
-                using var response = await SendAsync(request, patience.Token);
-                var total = response.Content.Headers.ContentRange?.Length
-                    ?? throw Unreadable("The hub does not say how long the file is.");
-                arrival ??= Kept(() => open(total));
-                await using var body = await response.Content.ReadAsStreamAsync(patience.Token);
-                await ReceiveAsync(body, arrival, patience);
-            }, stop);
-            return arrival!;
-        }
-        catch
-        {
-            arrival?.Dispose();
-            throw;
-        }
-    }
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        patience.CancelAfter(Patience);
+        using var request = RequestTo(HttpMethod.Get, $"files/{file.Name}");
+        request.Headers.Range = new RangeHeaderValue(file.Received, null);
+        using var response = await SendAsync(request, patience.Token);
+        var total = response.Content.Headers.ContentRange?.Length
+            ?? throw Unreadable("The hub does not say how long the file is.");
+        await using var body = await response.Content.ReadAsStreamAsync(patience.Token);
+        await file.ReadAsync(body, total, () => patience.CancelAfter(Patience), patience.Token);
+    }, stop);
 
     public Task SendAsync(
         Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
@@ -137,51 +122,6 @@ public sealed class HubClient : IHubClient
                         : throw Unreadable("The hub does not say which byte it expects.");
             }
         }, stop);
-    }
-
-    // Both at once: while one piece is read, the last one is hashed and written.
-    private static async Task ReceiveAsync(Stream body, ModelArrival arrival, CancellationTokenSource patience)
-    {
-        var (piece, other, keeping) = (new byte[PieceBytes], new byte[PieceBytes], Task.CompletedTask);
-        try
-        {
-            for (var left = arrival.Total - arrival.Received; left > 0;)
-            {
-                patience.CancelAfter(Patience);
-                var wanted = piece.AsMemory(0, (int)Math.Min(PieceBytes, left));
-                var count =
-                    await body.ReadAtLeastAsync(wanted, wanted.Length, throwOnEndOfStream: false, patience.Token);
-                if (count == 0)
-                    throw new EndOfStreamException("The connection ended early.");
-                await keeping;
-                var bytes = wanted[..count];
-                keeping = Task.Run(() => Kept(() =>
-                {
-                    arrival.Append(bytes.Span);
-                    return arrival;
-                }), CancellationToken.None);
-                (piece, other, left) = (other, piece, left - count);
-            }
-        }
-        finally
-        {
-            await keeping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-        await keeping;
-    }
-
-    // A full disk does not become free because the hub sends the file again.
-    private static ModelArrival Kept(Func<ModelArrival> keep)
-    {
-        try
-        {
-            return keep();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new HubException(new Fault(FaultNumber.JournalFailed, $"A file could not be written: {e.Message}", "",
-                "Free space on this disk."), isFinal: true, e);
-        }
     }
 
     // Tries again until the transfer is complete, or until the hub refuses it.

@@ -1,13 +1,13 @@
-using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
@@ -57,16 +57,15 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     private sealed record Answer(long Conversation, IWireMessage Message) : INoSerializationVerificationNeeded;
 
-    /// <param name="File">A <see cref="Core.Aggregation.GlobalModel"/> or the bytes of a sum; null if it did not
-    /// arrive.</param>
-    private sealed record Fetched(CancellationTokenSource Fetch, object? File, Exception? Failure)
+    /// <param name="Result">A model, or a message with its sum. Null if the file did not arrive.</param>
+    private sealed record Fetched(CancellationTokenSource Fetch, object? Result, Exception? Failure)
         : INoSerializationVerificationNeeded;
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Settings _settings;
     private readonly IActorRef _agent;
     private readonly ModelCache _models;
-    private readonly ModelSpool _spool;
+    private readonly string _downloads;
     private readonly CancellationTokenSource _stopped = new();
     private readonly Outbox _outbox = new(keepsLast: false, OutboxLimit);
     private readonly Queue<SessionProtocol.Envelope> _unsent = new();
@@ -85,9 +84,10 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private CancellationTokenSource? _fetch;
     private CancellationTokenSource? _upload;
 
-    public HubConnection(Settings settings, IActorRef agent, ModelCache models, ModelSpool spool)
+    /// <param name="downloads">The folder for an unfinished <see cref="Download"/>.</param>
+    public HubConnection(Settings settings, IActorRef agent, ModelCache models, string downloads)
     {
-        (_settings, _agent, _models, _spool) = (settings, agent, models, spool);
+        (_settings, _agent, _models, _downloads) = (settings, agent, models, downloads);
         Receive<Answered>(OnAnswered);
         Receive<AskAgain>(again =>
         {
@@ -111,8 +111,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(Settings settings, IActorRef agent, ModelCache models, ModelSpool spool) =>
-        Akka.Actor.Props.Create<HubConnection>(settings, agent, models, spool);
+    public static Props Props(Settings settings, IActorRef agent, ModelCache models, string downloads) =>
+        Akka.Actor.Props.Create<HubConnection>(settings, agent, models, downloads);
 
     protected override void PreStart() => Connect();
 
@@ -355,10 +355,13 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             switch (next.Message)
             {
                 case RoundProtocol.RoundOffered offer when !_models.TryGet(offer.Model, out _):
-                    BeginFetch(offer.Model, offer.Plan.Model.Layout);
+                    var layout = offer.Plan.Model.Layout;
+                    BeginFetch(offer.Model, bytes =>
+                        GlobalModel.Own(bytes, offer.Model, layout.Length, layout.Element));
                     return;
-                case RoundProtocol.SumPublished { Fetched: { } sum }:
-                    BeginFetch(sum, layout: null);
+                case RoundProtocol.SumPublished { Fetched: { } name } sum:
+                    BeginFetch(name, bytes =>
+                        sum with { Residues = ImmutableCollectionsMarshal.AsImmutableArray(bytes), Fetched = null });
                     return;
                 case RoundProtocol.UploadRequested { File: { } file, Total: { } total } request:
                     BeginUpload(request, file, total);
@@ -371,30 +374,24 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         }
     }
 
-    private void BeginFetch(Digest file, ModelLayout? layout)
+    private void BeginFetch(Digest name, Func<byte[], object> complete)
     {
         var fetch = _fetch = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token);
-        Task.Run(() => FetchAsync(file, layout, fetch.Token)).PipeTo(Self,
-            success: whole => new Fetched(fetch, whole, null), failure: e => new Fetched(fetch, null, e));
-    }
-
-    private async Task<object?> FetchAsync(Digest file, ModelLayout? layout, CancellationToken stop)
-    {
-        try
+        Task.Run(async () =>
         {
-            object? whole;
-            using (var arrival = await _settings.Hub.FetchAsync(file, _spool.LengthOf(file), total => layout is null
-                ? _spool.OpenSum(file, total)
-                : _spool.Open(file, total, layout.Length, layout.Element), stop))
-                whole = layout is null ? arrival.EndSum() : arrival.End();
-            _spool.Remove(file);
-            return whole;
-        }
-        catch (HubException refused) when (refused.IsFinal)
-        {
-            _spool.Remove(file);
-            throw;
-        }
+            var file = new Download(_downloads, name, _settings.Clock);
+            try
+            {
+                await _settings.Hub.FetchAsync(file, fetch.Token);
+            }
+            catch (Exception e) when (e is HubException { IsFinal: true } or InvalidDataException)
+            {
+                file.End();
+                throw;
+            }
+            return complete(file.End() ?? throw new InvalidDataException("The file arrived damaged."));
+        }).PipeTo(Self,
+            success: result => new Fetched(fetch, result, null), failure: e => new Fetched(fetch, null, e));
     }
 
     // Without its model, the agent declines the offer. Without a sum, it later asks other hospitals for the next model.
@@ -405,15 +402,11 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         _fetch = null;
         if (fetched.Failure is not null)
             _log.Error("A file of the hub cannot be fetched: {Reason}", fetched.Failure.Message);
-        else if (fetched.File is null)
-            _log.Warning("A file of the hub arrived damaged");
-        var (conversation, message) = _waiting.Dequeue();
-        if (fetched.File is Core.Aggregation.GlobalModel model)
+        var (conversation, waiting) = _waiting.Dequeue();
+        if (fetched.Result is GlobalModel model)
             _models.Add(model);
-        if (message is not RoundProtocol.SumPublished sum)
+        if ((waiting is RoundProtocol.RoundOffered ? waiting : fetched.Result) is { } message)
             _agent.Tell(message, RelayOf(conversation));
-        else if (fetched.File is ImmutableArray<byte> residues)
-            _agent.Tell(sum with { Residues = residues, Fetched = null }, RelayOf(conversation));
         PassOn();
     }
 
@@ -431,7 +424,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             }
             catch (OperationCanceledException) when (upload.IsCancellationRequested)
             {
-                // The hub has requested another file, or this one anew.
+                // The hub has requested another file, or requested this one again.
             }
             catch (HubException trouble)
             {

@@ -12,11 +12,7 @@ public interface IHubClient : IDisposable
     Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop);
 
     /// <summary>Reads a file of the hub. After an interruption, continues with the first missing byte.</summary>
-    /// <param name="name">The SHA-256 of the file.</param>
-    /// <param name="kept">How many of its bytes are already here.</param>
-    /// <param name="open">Called once, with the length of the file.</param>
-    /// <returns>The complete file. The caller disposes it.</returns>
-    Task<ModelArrival> FetchAsync(Digest name, long kept, Func<long, ModelArrival> open, CancellationToken stop);
+    Task FetchAsync(Download file, CancellationToken stop);
 
     /// <summary>Sends a file to the hub, which has requested it. After an interruption, continues with the first byte
     /// that the hub misses.</summary>

@@ -3,12 +3,11 @@ using FedActors.Core.Identity;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// What one end has said and must say again on the next session: everything the other end has not heard,
-/// and on the hub's side the last message of each open conversation besides, since a hospital
-/// that restarted has forgotten the question.
+/// The messages that one end repeats in the next session: those that the other end has not confirmed. The hub also
+/// repeats the last message of each open conversation, because a hospital that restarted has forgotten the question.
 /// </summary>
-/// <param name="keepsLast">Whether this is the hub's side.</param>
-/// <param name="limit">Most messages: of a hospital that stays away, the oldest go.</param>
+/// <param name="keepsLast">Whether this is the hub's end.</param>
+/// <param name="limit">The most messages. Beyond this number, the oldest ones are dropped.</param>
 public sealed class Outbox(bool keepsLast, int limit)
 {
     private readonly List<Entry> _entries = [];
@@ -16,7 +15,7 @@ public sealed class Outbox(bool keepsLast, int limit)
 
     public int Count => _entries.Count;
 
-    /// <param name="number">Of the message's last piece; null where there is no session to send it on.</param>
+    /// <param name="number">The number of the message's last piece. Null if there is no session.</param>
     public void Add(long conversation, IWireMessage message, long? number)
     {
         _entries.Add(new Entry(conversation, message) { Number = number ?? long.MaxValue });
@@ -39,8 +38,7 @@ public sealed class Outbox(bool keepsLast, int limit)
             (entry.Number, entry.IsHeard) = (send(entry.Conversation, entry.Message), false);
     }
 
-    /// <summary>Nobody waits for an answer in this conversation any more:
-    /// what was heard need not be said again.</summary>
+    /// <summary>Ends a conversation. Its confirmed messages are not repeated any more.</summary>
     public void Close(long conversation)
     {
         _closed.Add(conversation);

@@ -79,12 +79,18 @@ public sealed class GlobalModel
     /// <exception cref="ArgumentException">The number of bytes does not fit a model with this many
     /// parameters.</exception>
     public static GlobalModel FromBytes(
-        ReadOnlySpan<byte> bytes, int length, ElementType element = ElementType.Float64)
-    {
-        using var model = new IncomingModel(bytes.Length, length, element);
-        model.Append(bytes);
-        return model.End();
-    }
+        ReadOnlySpan<byte> bytes, int length, ElementType element = ElementType.Float64) =>
+        Own(bytes.ToArray(), Digest.Of(bytes), length, element);
+
+    /// <summary>Uses the bytes without a copy, because a model can take half of the memory.</summary>
+    /// <param name="bytes">The caller must not change them afterwards.</param>
+    /// <param name="hash">Their SHA-256, which the caller has computed.</param>
+    /// <inheritdoc cref="FromBytes"/>
+    public static GlobalModel Own(byte[] bytes, Digest hash, int length, ElementType element) =>
+        bytes.Length % element.Size() == 0 && bytes.Length >= (long)element.Size() * length
+            ? new GlobalModel(hash, bytes, length, element)
+            : throw new ArgumentException(
+                $"A model of {length} parameters cannot have {bytes.Length} bytes.", nameof(bytes));
 
     private ReadOnlySpan<double> Numbers => Element == ElementType.Float64
         ? MemoryMarshal.Cast<byte, double>(_content)

@@ -36,14 +36,12 @@ internal sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalI
         return await CountAsync(() => DisturbedAsync(question, stop));
     }
 
-    public Task<ModelArrival> FetchAsync(
-        Digest name, long kept, Func<long, ModelArrival> open, CancellationToken stop) => CountAsync(() =>
+    public Task FetchAsync(Download file, CancellationToken stop) => CountAsync(async () =>
     {
-        if (files.Find(hospital, name) is not { } file)
+        if (files.Find(hospital, file.Name) is not { } bytes)
             throw new HubException(new Fault(FaultNumber.FileNotOffered, "The hub does not offer this file.", "", ""), true);
-        var arrival = open(file.Length);
-        arrival.Append(file.AsSpan()[(int)arrival.Received..]);
-        return Task.FromResult(arrival);
+        await file.ReadAsync(new MemoryStream([.. bytes[file.Received..]]), bytes.Length, () => { }, stop);
+        return true;
     });
 
     public Task SendAsync(

@@ -61,8 +61,8 @@ public sealed class DisturbedLineTests : VirtualTimeTest
             lines.Add(line);
             var settings = new HubConnection.Settings(
                 site.Hospital, security.Key, () => consortium.Hub.Roster, line, SecureRandomSource.Instance, Clock);
-            var spool = new ModelSpool(Path.Combine(_folder, $"{site.Hospital}"));
-            actors.AddRange([agent, Sys.ActorOf(HubConnection.Props(settings, agent, cache, spool))]);
+            var downloads = Path.Combine(_folder, $"{site.Hospital}");
+            actors.AddRange([agent, Sys.ActorOf(HubConnection.Props(settings, agent, cache, downloads))]);
         }
 
         var told = await FollowAsync(

@@ -40,30 +40,26 @@ public sealed class FileTransferTests : ActorTest
     public async Task A_model_that_is_cut_off_half_way_continues_where_it_stopped([Values] bool isSum)
     {
         var link = await Listen(cutAt: Bytes / 2);
-        var (name, open) = Offer(isSum);
+        var file = DownloadOf(Offer(isSum));
 
-        using var arrival = await ClientOf("berlin").FetchAsync(name, 0, open, CancellationToken.None);
+        await ClientOf("berlin").FetchAsync(file, CancellationToken.None);
 
-        Assert.That(isSum ? arrival.EndSum() is not null : arrival.End() is not null, Is.True);
-        AssertCarried(link, arrival.Total);
+        Assert.That(file.End(), Is.Not.Null);
+        AssertCarried(link, file.Received);
     }
 
     [Test]
     public async Task A_model_that_was_complete_before_a_restart_is_not_sent_again()
     {
         var link = await Listen();
-        var (name, open) = Offer(isSum: false);
-        using (await ClientOf("berlin").FetchAsync(name, 0, open, CancellationToken.None))
-        {
-            // The node stops before it can use the model.
-        }
-        var before = link.Carried;
+        var name = Offer(isSum: false);
+        File.WriteAllBytes(_office.PathOf("berlin", $"{name}.part"), _files.Find(Berlin, name)!.Value.AsSpan());
+        var file = DownloadOf(name);
 
-        using var arrival = await ClientOf("berlin").FetchAsync(
-            name, Spool().LengthOf(name), open, CancellationToken.None);
+        await ClientOf("berlin").FetchAsync(file, CancellationToken.None);
 
-        Assert.That(arrival.End()?.Hash, Is.EqualTo(name));
-        Assert.That(link.Carried - before, Is.LessThan(20_000));
+        Assert.That(file.End(), Is.Not.Null);
+        Assert.That(link.Carried, Is.LessThan(20_000));
     }
 
     [Test]
@@ -118,12 +114,12 @@ public sealed class FileTransferTests : ActorTest
     public async Task A_hospital_can_neither_read_nor_send_what_concerns_another_hospital()
     {
         await Listen();
-        var (name, open) = Offer(isSum: false);
+        var file = DownloadOf(Offer(isSum: false));
         var (request, update) = RequestFor(isMasked: true);
         _files.Request(Berlin, request, TestActor);
         var paris = ClientOf("paris");
 
-        Assert.That(async () => await paris.FetchAsync(name, 0, open, CancellationToken.None), Refuses);
+        Assert.That(async () => await paris.FetchAsync(file, CancellationToken.None), Refuses);
         Assert.That(async () => await paris.SendAsync(
             request.File!.Value, 0, Bytes, PieceOf(update), CancellationToken.None), Refuses);
         Assert.That(async () => await ClientOf("berlin").SendAsync(
@@ -162,19 +158,17 @@ public sealed class FileTransferTests : ActorTest
         return client;
     }
 
-    private ModelSpool Spool() => new(_office.PathOf("berlin", "models"));
+    private Download DownloadOf(Digest name) => new(_office.PathOf("berlin"), name, TimeProvider.System);
 
-    private (Digest Name, Func<long, ModelArrival> Open) Offer(bool isSum)
+    private Digest Offer(bool isSum)
     {
         if (isSum)
-        {
-            var sum = _files.Publish(Berlin, new RoundProtocol.SumPublished(new RoundId("small", 1, 1), [.. Noise()]));
-            return (sum.Fetched!.Value, total => Spool().OpenSum(sum.Fetched.Value, total));
-        }
+            return _files.Publish(Berlin, new RoundProtocol.SumPublished(new RoundId("small", 1, 1), [.. Noise()]))
+                .Fetched!.Value;
         var model = GlobalModel.Of([.. Enumerable.Range(0, Bytes / 8).Select(i => (double)i)]);
         _models.Add(model);
         _files.Offer(Berlin, model.Hash);
-        return (model.Hash, total => Spool().Open(model.Hash, total, model.Parameters.Length));
+        return model.Hash;
     }
 
     private static (RoundProtocol.UploadRequested Request, byte[] Update) RequestFor(bool isMasked)

@@ -71,7 +71,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         var settings = new HubConnection.Settings(
             Berlin, _consortium.SecurityOf(Berlin, new MemorySpool()).Key, () => _consortium.Hub.Roster, _hub,
             SecureRandomSource.Instance, Clock);
-        Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCache(), new ModelSpool("nothing is fetched")));
+        Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCache(), "nothing is fetched"));
     }
 
     private SessionAcceptor LedBy(string node, long epoch) =>
@@ -123,8 +123,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
             return asked!;
         }
 
-        public Task<ModelArrival> FetchAsync(
-            Digest name, long kept, Func<long, ModelArrival> open, CancellationToken stop) =>
+        public Task FetchAsync(Download file, CancellationToken stop) =>
             throw new NotSupportedException();
 
         public Task SendAsync(

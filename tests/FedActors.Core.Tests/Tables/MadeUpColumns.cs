@@ -10,7 +10,8 @@ internal static class MadeUpColumns
     {
         string?[] all = [.. words];
         string[] different = [.. all.OfType<string>().Distinct()];
-        return new Column(name, [.. all.Select(word => Array.IndexOf(different, word))], [.. different]);
+        var codes = different.Index().ToDictionary(one => one.Item, one => one.Index);
+        return new Column(name, [.. all.Select(word => word is null ? -1 : codes[word])], [.. different]);
     }
 
     /// <summary>All rows, each of another patient.</summary>
