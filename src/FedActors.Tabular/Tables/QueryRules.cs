@@ -1,9 +1,10 @@
 //  Which queries keep patients apart
 //      Differential privacy limits what one patient changes. So with a privacy ledger, a patient must decide only about
 //      the patient's own rows.
-//  Refused:  window functions, LIMIT, samples, DISTINCT ON, aggregates without the patient in GROUP BY, and subqueries
-//            that give one value. Each can use the rows of other patients.
-//            Also a column whose meaning a few values decide for all rows.
+//  Refused:  window functions, LIMIT, samples, DISTINCT ON, aggregates without the patient in each group, subqueries
+//            that give one value, and numbers or positions of rows. Each can use the rows of other patients.
+//            A query inside a text is refused, because the check cannot see it.
+//            A column is refused if a few values decide its meaning for all rows.
 //  Not seen: a join of patients with each other. docs/privacy.md says so.
 
 using System.Globalization;
@@ -19,6 +20,9 @@ internal static class QueryRules
 {
     // So many rows can belong to one patient.
     private const int FewRows = 10;
+
+    // Aggregates of PostgreSQL that DuckDB does not have. Those that end in _agg are recognised by this ending.
+    private static readonly string[] ServerAggregates = ["every", "xmlagg", "percentile_cont", "percentile_disc"];
 
     /// <exception cref="FaultException">FA-2040: one patient can change another patient's row.</exception>
     public static void Check(PatientSource source)
@@ -85,9 +89,19 @@ internal static class QueryRules
     private static HashSet<string> AggregatesOf(DuckDBConnection connection)
     {
         using var command = connection.CreateCommand();
-        command.CommandText = "SELECT DISTINCT function_name FROM duckdb_functions() WHERE function_type = 'aggregate'";
+        // Macros, such as geomean, call aggregates. Other macros, such as wavg, call these macros.
+        command.CommandText = """
+            WITH RECURSIVE
+              functions AS MATERIALIZED (SELECT function_name AS name, function_type, macro_definition
+                                         FROM duckdb_functions()),
+              mixing AS (SELECT name FROM functions WHERE function_type = 'aggregate'
+                         UNION SELECT caller.name FROM functions caller JOIN mixing
+                           ON list_contains(regexp_extract_all(macro_definition, '(\w+)"?\(', 1), mixing.name)
+                         WHERE macro_definition IS NOT NULL)
+            FROM mixing
+            """;
         using var rows = command.ExecuteReader();
-        var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var names = new HashSet<string>(ServerAggregates, StringComparer.OrdinalIgnoreCase);
         while (rows.Read())
             names.Add(rows.GetString(0));
         return names;
@@ -138,6 +152,19 @@ internal static class QueryRules
             var (type, kind) = (TextOf(node, "type"), TextOf(node, "class"));
             if (type == "SELECT_NODE")
                 isGrouped = IsGroupedByPatient(node);
+            if (type == "PIVOT")
+                isGrouped = node.GetProperty("groups").EnumerateArray().Any(name => patients.Contains($"{name}"));
+            if (type == "SHOW_REF")
+                return "SUMMARIZE or DESCRIBE";
+            if (TextOf(node, "ref_type") == "POSITIONAL")
+                return "a positional join";
+            if (TextOf(node, "with_ordinality") == "WITH_ORDINALITY" && FunctionOf(node.GetProperty("function")) != "unnest"
+                || LastName(node)?.ToLowerInvariant() is "file_row_number" or "rowid" or "ctid")
+                return "the numbers of rows";
+            if (FunctionOf(node) is "query" or "query_table" or "json_execute_serialized_sql" or "query_to_xml")
+                return "a query inside a text";
+            if (FunctionOf(node) is "read_text" or "read_blob" || FunctionOf(node).EndsWith("metadata", StringComparison.Ordinal))
+                return "a function that makes one row of a whole file";
             if (type is "LIMIT_MODIFIER" or "LIMIT_PERCENT_MODIFIER")
                 return "LIMIT";
             if (type == "DISTINCT_MODIFIER" && node.TryGetProperty("distinct_on_targets", out var on)
@@ -147,8 +174,8 @@ internal static class QueryRules
                 return "a subquery inside an expression";
             if (kind == "WINDOW")
                 return "a window function";
-            if (kind == "FUNCTION" && !isGrouped && aggregates.Contains(TextOf(node, "function_name")))
-                return $"the aggregate {TextOf(node, "function_name")} over several patients";
+            if (kind == "FUNCTION" && !isGrouped && IsAggregate(FunctionOf(node)))
+                return $"the aggregate {FunctionOf(node)} over several patients";
             if (node.TryGetProperty("sample", out var sample) && sample.ValueKind == JsonValueKind.Object)
                 return "a sample";
             return First(node.EnumerateObject().Select(part => part.Value), isGrouped);
@@ -162,10 +189,18 @@ internal static class QueryRules
             var items = select.GetProperty("select_list").EnumerateArray().ToList();
             if (TextOf(select, "aggregate_handling") == "FORCE_AGGREGATES")     // GROUP BY ALL
                 return items.Any(IsPatient);
-            return select.TryGetProperty("group_expressions", out var groups) && groups.EnumerateArray().Any(group =>
+            bool[] isPatient = [.. select.GetProperty("group_expressions").EnumerateArray().Select(group =>
                 IsPatient(group)
-                || PositionOf(group) is { } at && at >= 1 && at <= items.Count && IsPatient(items[at - 1]));
+                || PositionOf(group) is { } at && at >= 1 && at <= items.Count && IsPatient(items[at - 1]))];
+            // ROLLUP, CUBE and GROUPING SETS have several sets of columns. Each set needs the patient.
+            var sets = select.GetProperty("group_sets").EnumerateArray().ToList();
+            return sets.Count > 0 && sets.TrueForAll(set => set.EnumerateArray().Any(at => isPatient[at.GetInt32()]));
         }
+
+        private bool IsAggregate(string function) =>
+            aggregates.Contains(function) || function.EndsWith("_agg", StringComparison.Ordinal);
+
+        private static string FunctionOf(JsonElement node) => TextOf(node, "function_name").ToLowerInvariant();
 
         private bool IsPatient(JsonElement expression) =>
             patients.Contains(TextOf(expression, "alias"))

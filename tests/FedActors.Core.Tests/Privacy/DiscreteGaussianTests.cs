@@ -6,6 +6,7 @@ using FedActors.Core.Privacy;
 
 namespace FedActors.Core.Tests.Privacy;
 
+[Parallelizable(ParallelScope.Self)]
 public sealed class DiscreteGaussianTests
 {
     [Test]

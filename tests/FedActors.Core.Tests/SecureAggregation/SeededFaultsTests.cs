@@ -18,6 +18,7 @@ namespace FedActors.Core.Tests.SecureAggregation;
 /// very assembly runs against it in a load context of its own.
 /// </summary>
 [Category("Slow")]
+[Parallelizable(ParallelScope.Self)]
 public class SeededFaultsTests
 {
     private static readonly CSharpParseOptions Language = new(LanguageVersion.Latest);

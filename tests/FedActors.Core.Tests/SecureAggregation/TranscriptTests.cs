@@ -9,6 +9,7 @@ namespace FedActors.Core.Tests.SecureAggregation;
 /// From everything the hub saw, and the secrets of fewer hospitals than the threshold, no single update comes out.
 /// </summary>
 [Category("MaliciousCoordinator")]
+[Parallelizable(ParallelScope.Self)]
 public class TranscriptTests
 {
     // n = 7: t = 5. Hospital 7 is lost after it shared; its masked vector reaches the hub too late,

@@ -16,6 +16,10 @@ public sealed class QueryRulesTests
     [TestCase("SELECT id AS patient, max(crp) AS crp FROM 'labs.csv' GROUP BY 1")]
     [TestCase("SELECT id AS patient, max(crp) AS crp FROM 'labs.csv' GROUP BY ALL")]
     [TestCase("SELECT id AS patient, ward, avg(crp) FILTER (crp < 500) AS crp FROM 'labs.csv' GROUP BY id, ward HAVING count(*) > 1")]
+    [TestCase("SELECT patient, geomean(crp) AS crp FROM 'labs.csv' GROUP BY patient, ROLLUP (ward)")]
+    [TestCase("PIVOT 'labs.csv' ON test IN ('crp', 'crea') USING max(value) GROUP BY patient")]
+    [TestCase("SELECT patient, list_avg(values), list_aggregate(values, 'max'), array_to_string(codes, ' ') FROM 'p.json'")]
+    [TestCase("SELECT * FROM 'p.json', unnest(codes) WITH ORDINALITY")]
     [TestCase("""
         WITH crp AS (SELECT person_id, max(value_as_number) AS crp FROM measurement WHERE measurement_concept_id = 3020460
                      GROUP BY person_id)
@@ -39,6 +43,20 @@ public sealed class QueryRulesTests
     [TestCase("SELECT * FROM 'p.csv' WHERE age > (SELECT avg(age) FROM 'p.csv')", "a subquery")]
     [TestCase("SELECT *, id IN (SELECT id FROM 'q.csv') AS dead FROM 'p.csv'", "a subquery")]
     [TestCase("WITH a AS (SELECT ward, max(crp) AS most FROM 'p.csv' GROUP BY ward) SELECT * FROM 'p.csv' JOIN a USING (ward)", "max")]
+    [TestCase("SELECT patient, avg(crp) FROM 'p.csv' GROUP BY ROLLUP (patient)", "avg")]
+    [TestCase("SELECT patient, avg(crp) FROM 'p.csv' GROUP BY CUBE (patient, ward)", "avg")]
+    [TestCase("SELECT patient, avg(crp) FROM 'p.csv' GROUP BY GROUPING SETS ((patient), (ward))", "avg")]
+    [TestCase("SELECT * FROM 'p.csv', (SELECT geomean(crp) FROM 'p.csv')", "geomean")]
+    [TestCase("SELECT * FROM 'p.csv', (SELECT wavg(crp, age) FROM 'p.csv')", "wavg")]
+    [TestCase("SELECT * FROM person, (SELECT jsonb_agg(age) FROM person)", "jsonb_agg")]
+    [TestCase("SELECT * FROM 'p.csv', histogram_values('p.csv', age)", "histogram_values")]
+    [TestCase("SELECT patient, max(a) FROM 'p.csv' PIVOT (sum(x) FOR w IN (1 AS a) GROUP BY ward) GROUP BY patient", "sum")]
+    [TestCase("SELECT * FROM 'p.csv', (SUMMARIZE 'p.csv')", "SUMMARIZE")]
+    [TestCase("SELECT * FROM 'p.csv' POSITIONAL JOIN 'q.csv'", "a positional join")]
+    [TestCase("SELECT * FROM read_csv('p.csv') WITH ORDINALITY", "the numbers of rows")]
+    [TestCase("SELECT * FROM read_parquet('p.parquet', file_row_number = true)", "the numbers of rows")]
+    [TestCase("FROM query('FROM person LIMIT 100')", "a query inside a text")]
+    [TestCase("SELECT * FROM 'p.parquet', parquet_metadata('p.parquet')", "a whole file")]
     public void A_query_in_which_one_patient_can_change_anothers_row_is_refused(string query, string why)
     {
         var fault = Assert.Throws<FaultException>(() => QueryRules.Check(SourceOf(query)))!.Faults.Single();
