@@ -19,6 +19,12 @@ public sealed class QueryRulesTests
     [TestCase("SELECT patient, geomean(crp) AS crp FROM 'labs.csv' GROUP BY patient, ROLLUP (ward)")]
     [TestCase("PIVOT 'labs.csv' ON test IN ('crp', 'crea') USING max(value) GROUP BY patient")]
     [TestCase("SELECT patient, list_avg(values), list_aggregate(values, 'max'), array_to_string(codes, ' ') FROM 'p.json'")]
+    [TestCase("SELECT site || id AS patient, max(crp) FROM 'labs.csv' GROUP BY patient")]
+    [TestCase("SELECT * RENAME (id AS patient) FROM (SELECT id, max(crp) FROM 'labs.csv' GROUP BY id)")]
+    [TestCase("SELECT p.id::text AS patient, m FROM p JOIN (SELECT who, max(crp) m FROM labs GROUP BY who) l ON l.who = p.id")]
+    [TestCase("SELECT a.id AS patient, max(b.day - a.day) FROM visits a JOIN visits b USING (id) GROUP BY a.id")]
+    [TestCase("SELECT id AS patient FROM person JOIN concept a ON a.code = sex JOIN concept b ON b.code = race")]
+    [TestCase("SELECT id AS patient FROM 'p.csv' EXCEPT SELECT id FROM 'objections.csv'")]
     [TestCase("SELECT * FROM 'p.json', unnest(codes) WITH ORDINALITY")]
     [TestCase("""
         WITH crp AS (SELECT person_id, max(value_as_number) AS crp FROM measurement WHERE measurement_concept_id = 3020460
@@ -57,6 +63,11 @@ public sealed class QueryRulesTests
     [TestCase("SELECT * FROM read_parquet('p.parquet', file_row_number = true)", "the numbers of rows")]
     [TestCase("FROM query('FROM person LIMIT 100')", "a query inside a text")]
     [TestCase("SELECT * FROM 'p.parquet', parquet_metadata('p.parquet')", "a whole file")]
+    [TestCase("SELECT * FROM 'p.csv' WHERE random() < 0.5", "a sample")]
+    [TestCase("SELECT age FROM 'p.csv' EXCEPT SELECT age + 1 FROM 'p.csv'", "EXCEPT")]
+    [TestCase("SELECT a.id AS patient, count(*) FROM 'p.csv' a, 'p.csv' b WHERE b.age <= a.age GROUP BY a.id", "with itself")]
+    [TestCase("SELECT a.id AS patient, b.age FROM 'p.csv' a ASOF JOIN read_csv('p.csv') b ON a.days > b.days", "with itself")]
+    [TestCase("SELECT id AS patient, m FROM p JOIN (SELECT sex AS patient, avg(age) m FROM q GROUP BY patient) g ON g.patient = sex", "avg")]
     public void A_query_in_which_one_patient_can_change_anothers_row_is_refused(string query, string why)
     {
         var fault = Assert.Throws<FaultException>(() => QueryRules.Check(SourceOf(query)))!.Faults.Single();
