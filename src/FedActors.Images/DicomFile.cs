@@ -52,6 +52,7 @@ internal sealed class DicomFile
         ["OB", "OD", "OF", "OL", "OV", "OW", "SQ", "SV", "UC", "UN", "UR", "UT", "UV"];
 
     private readonly Dictionary<DicomTag, ReadOnlyMemory<byte>> _values = [];
+    private readonly List<(DicomTag Tag, ReadOnlyMemory<byte> Value)> _nested = [];
     private readonly ReadOnlyMemory<byte> _data;
     private int _at = Start;
     private bool _hasKinds = true;
@@ -82,12 +83,16 @@ internal sealed class DicomFile
         file.Length > Start && file[128..Start].SequenceEqual("DICM"u8);
 
     /// <summary>The value as text; empty if the file does not have it.</summary>
-    public string Text(DicomTag tag) =>
-        Encoding.ASCII.GetString(_values.GetValueOrDefault(tag).Span).Split('\\')[0].Trim(' ', '\0');
+    public string Text(DicomTag tag) => TextOf(_values.GetValueOrDefault(tag));
 
     /// <summary>A number that is stored as text; the first one of several.</summary>
-    public float? Number(DicomTag tag) =>
-        float.TryParse(Text(tag), CultureInfo.InvariantCulture, out var number) ? number : null;
+    public float? Number(DicomTag tag) => NumberOf(_values.GetValueOrDefault(tag));
+
+    /// <summary>The number for each frame. PET often has another scale in each frame.</summary>
+    public Func<int, float?> Numbers(DicomTag tag, int frames) =>
+        _nested.FindAll(one => one.Tag == tag) is var own && own.Count == frames
+            ? frame => NumberOf(own[frame].Value)
+            : _ => Number(tag);
 
     /// <summary>A number that is stored in two bytes.</summary>
     public int Whole(DicomTag tag, int absent) =>
@@ -99,6 +104,12 @@ internal sealed class DicomFile
         var value = _values.GetValueOrDefault(tag);
         return [.. Enumerable.Range(0, value.Length / 2).Select(i => Word(value.Span[(2 * i)..]))];
     }
+
+    private static string TextOf(ReadOnlyMemory<byte> value) =>
+        Encoding.ASCII.GetString(value.Span).Split('\\')[0].Trim(' ', '\0');
+
+    private static float? NumberOf(ReadOnlyMemory<byte> value) =>
+        float.TryParse(TextOf(value), CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private static byte[] Inflate(ReadOnlyMemory<byte> data)
     {
@@ -134,7 +145,12 @@ internal sealed class DicomFile
             _hasKinds = hadKinds;
         }
         else if (isKept && Enum.IsDefined((DicomTag)tag))
-            _values.TryAdd((DicomTag)tag, Take(length));
+        {
+            var value = Take(length);
+            _values.TryAdd((DicomTag)tag, value);
+            if (depth > 0)
+                _nested.Add(((DicomTag)tag, value));
+        }
         else
             Take(length);
         return true;

@@ -12,6 +12,10 @@ namespace FedActors.Images;
 /// <summary>The pictures in a DICOM file.</summary>
 internal sealed class DicomImage
 {
+    // Only these names may stand in a message. In a damaged file, a value can reach into the next element.
+    private static readonly string[] OtherColours =
+        ["HSV", "ARGB", "CMYK", "XYB", "YBR_PARTIAL_422", "YBR_PARTIAL_420"];
+
     private readonly DicomFile _file;
     private readonly PixelCoding _coding;
     private readonly string _colours;
@@ -44,7 +48,9 @@ internal sealed class DicomImage
             or (3, "RGB" or "YBR_FULL" or "YBR_FULL_422" or "YBR_RCT" or "YBR_ICT"))
             && (_samples, _colours, _coding) is not ((3, "YBR_PARTIAL_420", PixelCoding.Video)
                 or (3, "XYB", PixelCoding.JpegXl)))
-            throw new NotSupportedException($"DICOM with the photometric interpretation '{_colours}'");
+            throw new NotSupportedException(OtherColours.Contains(_colours)
+                ? $"DICOM with the photometric interpretation '{_colours}'"
+                : "DICOM with an unknown or unsuitable photometric interpretation");
         Frames = Math.Max(1, (int)(file.Number(DicomTag.NumberOfFrames) ?? 1));
     }
 
@@ -59,10 +65,12 @@ internal sealed class DicomImage
         var frames = _coding == PixelCoding.Video
             ? InstalledCodecs.Video(_file.Pixels.Skip(1).SelectMany(part => part.ToArray()).ToArray(), _samples, Frames)
             : Enumerable.Range(0, Frames).Select(Stored);
-        return frames.Select(frame => PictureOf(frame, window));
+        var (slopes, intercepts) =
+            (_file.Numbers(DicomTag.RescaleSlope, Frames), _file.Numbers(DicomTag.RescaleIntercept, Frames));
+        return frames.Select((frame, k) => PictureOf(frame, slopes(k) ?? 1, intercepts(k) ?? 0, window));
     }
 
-    private Picture PictureOf(StoredFrame frame, GreyWindow? window)
+    private Picture PictureOf(StoredFrame frame, float slope, float intercept, GreyWindow? window)
     {
         if (frame.Width != _width || frame.Height != _height || frame.Samples != _samples)
             throw new InvalidDataException("The compressed image has another size than the file says.");
@@ -75,7 +83,7 @@ internal sealed class DicomImage
         for (var i = 0; i < values.Length; i++)
             values[i] = (stored[i] ^ sign) - sign;
         if (_samples == 1)
-            ToGrey(values, window);
+            ToGrey(values, slope, intercept, window);
         else
         {
             TensorPrimitives.Divide(values, (1 << _bits) - 1, values);
@@ -85,10 +93,8 @@ internal sealed class DicomImage
         return new Picture(_width, _height, _samples, values);
     }
 
-    private void ToGrey(Span<float> values, GreyWindow? window)
+    private void ToGrey(Span<float> values, float slope, float intercept, GreyWindow? window)
     {
-        var slope = _file.Number(DicomTag.RescaleSlope) ?? 1;
-        var intercept = _file.Number(DicomTag.RescaleIntercept) ?? 0;
         TensorPrimitives.Multiply(values, slope, values);
         TensorPrimitives.Add(values, intercept, values);
         window ??= OwnWindow();

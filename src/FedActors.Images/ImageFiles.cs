@@ -23,8 +23,7 @@ internal sealed class ImageFiles : IDisposable
         if (!Directory.Exists(_root) && !File.Exists(_root))
             throw new FaultException(new Fault(FaultNumber.DataFileMissing, $"There is no folder or zip '{path}'.",
                 path, "Give the path of a folder or zip with images."));
-        var files = File.Exists(_root) ? [_root] : Directory.EnumerateFiles(_root, "*",
-            new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = false });
+        var files = File.Exists(_root) ? [_root] : FilesIn(new DirectoryInfo(_root), []);
         var own = except is null ? null : Path.GetFullPath(except);
         Names = [.. files.Where(file => own is null || !file.StartsWith(own, StringComparison.Ordinal))
             .SelectMany(NamesIn).Order(StringComparer.Ordinal)];
@@ -48,6 +47,17 @@ internal sealed class ImageFiles : IDisposable
     }
 
     public void Dispose() => _open?.Archive.Dispose();
+
+    // A link can lead back to a folder above it.
+    private static IEnumerable<string> FilesIn(DirectoryInfo folder, ImmutableList<string> above)
+    {
+        var target = folder.LinkTarget is { } link && !above.IsEmpty
+            ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(link, above[^1]))
+            : Path.TrimEndingDirectorySeparator(above.IsEmpty ? folder.FullName : Path.Combine(above[^1], folder.Name));
+        var visible = new EnumerationOptions { IgnoreInaccessible = false };
+        return above.Contains(target) ? [] : folder.EnumerateFiles("*", visible).Select(file => file.FullName)
+            .Concat(folder.EnumerateDirectories("*", visible).SelectMany(inner => FilesIn(inner, above.Add(target))));
+    }
 
     private IEnumerable<string> NamesIn(string file)
     {

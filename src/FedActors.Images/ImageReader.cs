@@ -12,6 +12,9 @@ internal static class ImageReader
     public const long MostPixels = 1L << 28;
     public const string TooLarge = "an image with more than 256 megapixels";
 
+    // DICOM and JPEG have the same limit. One wrong byte in a TIFF can claim millions of rows, which take hours.
+    private const int LongestSide = ushort.MaxValue;
+
     /// <summary>One picture, or one for each frame or page. Null if the file is not an image.</summary>
     /// <param name="size">The size that the pictures are used in. Much larger ones may come out smaller, but never
     /// below twice this size.</param>
@@ -63,6 +66,8 @@ internal static class ImageReader
             var (width, height) = (page.Info.Width, page.Info.Height);
             if ((long)width * height > MostPixels)
                 throw new NotSupportedException(TooLarge);
+            if (Math.Max(width, height) > LongestSide)
+                throw new InvalidDataException("The size of the image is wrong.");
             // JPEG files are read several times faster at a half, a quarter or an eighth of their size.
             var part = 1;
             while (Math.Min(width, height) / (2 * part) >= 2 * size)

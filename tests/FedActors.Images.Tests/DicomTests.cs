@@ -90,9 +90,28 @@ public sealed class DicomTests
         var file = TestDicom.Row("MONOCHROME2", 2, 12, [25, 4095],
             (0x0008_1140, "SQ", Item(preview)), (0x5200_9229, "SQ", Item(window)));
         Assert.That(Single(file).Values, Is.EqualTo(new[] { .25f, 1 }).Within(1e-5));
-
-        static byte[] Item(byte[] elements) => [0xfe, 0xff, 0x00, 0xe0, .. BitConverter.GetBytes(elements.Length), .. elements];
     }
+
+    [Test]
+    public void Each_frame_can_have_its_own_scale()
+    {
+        byte[] Frame(string slope) => Item(TestDicom.Element(0x0028_9145, "SQ", Item(TestDicom.Element(0x0028_1053, "DS", slope))));
+        var file = TestDicom.Row("MONOCHROME2", 1, 12, [25, 25], (0x0028_0008, "IS", "2"), (Centre, "DS", "50.5"), (Width, "DS", "101"),
+            (0x5200_9230, "SQ", (byte[])[.. Frame("1"), .. Frame("3")]));
+        Assert.That(ImageReader.Read(file, 8, null, out _)!.Select(frame => frame.Values[0]),
+            Is.EqualTo(new[] { .25f, .75f }).Within(1e-5));
+    }
+
+    [TestCase("MONOCHROME2 ", "MONO2 SMITH ")]
+    [TestCase("1.2.840.10008.1.2.1", "1.2.840.10008 SMITH")]
+    public void A_refusal_repeats_no_text_of_the_file(string right, string damaged)
+    {
+        var latin = System.Text.Encoding.Latin1;
+        var file = latin.GetBytes(latin.GetString(TestDicom.Row("MONOCHROME2", 1, 8, [0])).Replace(right, damaged));
+        Assert.That(() => Single(file), Throws.TypeOf<NotSupportedException>().With.Message.Not.Contain("SMITH"));
+    }
+
+    private static byte[] Item(byte[] elements) => [0xfe, 0xff, 0x00, 0xe0, .. BitConverter.GetBytes(elements.Length), .. elements];
 
     [Test]
     public void Inverted_greys_are_turned_back() =>

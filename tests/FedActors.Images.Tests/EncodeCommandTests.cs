@@ -42,6 +42,16 @@ public sealed class EncodeCommandTests
     }
 
     [Test]
+    [Platform(Exclude = "Win")]
+    public void A_link_to_a_folder_above_is_not_followed()
+    {
+        Save("a/b.png", 51);
+        Directory.CreateSymbolicLink(Path.Combine(_images, "a", "up"), "..");
+        Assert.That(Encode().Item1, Is.Zero);
+        Assert.That(Rows(), Is.EqualTo(new[] { ("a/b.png", .2f) }));
+    }
+
+    [Test]
     public void Files_that_are_no_images_are_named_and_skipped()
     {
         Save("good.png", 51);

@@ -28,6 +28,11 @@ public sealed class PictureTests
         Assert.That(picture.Values, Is.EqualTo(greys.Select(grey => grey / 65535f)));
     }
 
+    [Test]
+    public void An_image_that_claims_more_rows_than_any_camera_has_is_damaged() => Assert.That(
+        () => Read(ImageCodecs.Encode(new byte[70_000], 1, 70_000, PixelFormat.Gray8, ImageFormat.Tiff)),
+        Throws.TypeOf<InvalidDataException>());
+
     [TestCase(ImageFormat.Png, 0)]
     [TestCase(ImageFormat.Tiff, 0)]
     [TestCase(ImageFormat.Jpeg, .02)]
