@@ -153,7 +153,7 @@ internal static class DataCommands
         var data = new Option<string[]>("--data")
         {
             Description = "The new patients: CSV, Parquet or JSON. They need the model's columns, not the target. "
-                + "For a network, a second --data names the folder of the images.",
+                + "A second --data names the folder of their images.",
             HelpName = "FILE",
         };
         var query = Query();
@@ -162,16 +162,26 @@ internal static class DataCommands
             Description = "The file for the result. Default: standard output.",
             HelpName = "FILE.csv",
         };
+        var report = new Option<string?>("--report")
+        {
+            Description = "Also writes a page with the images on which the model is right, wrong or unsure. The table "
+                + "needs the columns file and the target.",
+            HelpName = "PAGE.html",
+        };
         var command = new CommandWithExample(
             "predict",
             "Applies a trained model to new patients. Repeats their table with one more column, prediction: "
             + "the probability, the number, the class, or the risk until the model's horizon.",
-            "fedactors predict out/breast-tumour --data new.csv --out answers.csv") { result, data, query, output };
+            "fedactors predict out/breast-tumour --data new.csv --out answers.csv")
+        { result, data, query, output, report };
         command.SetAction(async (parsed, cancel) =>
         {
             var model = TrainedModel.Read(parsed.GetValue(result)!);
             var (given, preparation) = (parsed.GetValue(data) ?? [], model.Preparation);
-            var images = model.Model.Network.Length > 0 ? Array.FindAll(given, Directory.Exists) : [];
+            var page = parsed.GetValue(report);
+            var images = model.Model.Network.Length > 0 || page is not null
+                ? Array.FindAll(given, Directory.Exists)
+                : [];
             var files = Array.FindAll(given, name => !images.Contains(name));
             var table = Read(SourceOf(files, parsed.GetValue(query)));
             // A column with F alone looks like false, and one with 1 alone like a number.
@@ -184,12 +194,20 @@ internal static class DataCommands
                 table = Read(
                     SourceOf([], $"SELECT * FROM {Csv(files.Select(Path.GetFullPath), [], $"types = {{{types}}}")}"));
             }
-            var notes = new List<string>();
+            List<string> notes = model.Caveat is { } caveat ? [caveat] : [];
             table = model.Known(table);
-            var answers = AnswersOf(model, model.Model.Network.Length > 0
-                ? await NetworkPrediction.PredictAsync(
-                    model, table, [.. images.Select(Path.GetFullPath), .. FoldersOf(files)], notes, cancel)
-                : model.Predict(ColumnChecks.WithoutPlaceholders(table, preparation, notes)), table.Rows);
+            ImmutableArray<string> folders = [.. images.Select(Path.GetFullPath), .. FoldersOf(files)];
+            var numbers = model.Model.Network.Length > 0
+                ? await NetworkPrediction.PredictAsync(model, table, folders, notes, cancel)
+                : model.Predict(ColumnChecks.WithoutPlaceholders(table, preparation, notes));
+            var answers = AnswersOf(model, numbers, table.Rows);
+            if (page is not null)
+            {
+                var html = await ImagePage.OfAsync(model, table, numbers, folders, cancel);
+                using (var file = Create(page))
+                    file.Write(html);
+                terminal.ProgressText.WriteLine($"Report: {page}");
+            }
             int[] rows = [.. Enumerable.Range(0, table.Rows)];
             var records = new Records(table, rows, rows);
             foreach (var note in notes.Concat(ColumnChecks.WordsAmongNumbers(preparation, records))
@@ -215,8 +233,9 @@ internal static class DataCommands
             return (int)ExitCode.Done;
 
             Tabular.Tables.Table Read(PatientSource source) => PatientQuery.ReadAny(source,
-                name => !preparation.Inputs.Any(input =>
-                    string.Equals(input.Column, name, StringComparison.OrdinalIgnoreCase)),
+                name => !preparation.Inputs.Select(input => input.Column)
+                    .Concat(page is null ? [] : preparation.Target.Columns)
+                    .Contains(name, StringComparer.OrdinalIgnoreCase),
                 cancel).Table;
         });
         return command;
@@ -246,7 +265,7 @@ internal static class DataCommands
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
-                $"The file cannot be written: {e.Message.TrimEnd('.')}.", path, "Give another file with --out."));
+                $"The file cannot be written: {e.Message.TrimEnd('.')}.", path, "Give a file in another folder."));
         }
     }
 

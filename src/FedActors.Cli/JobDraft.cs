@@ -96,7 +96,8 @@ internal static partial class JobDraft
             ?? profiles.FirstOrDefault(profile =>
                 profile != hospital && profile.Kind is "whole number" or "category" or "text"
                 && HospitalChecks.TellsPatients(table.Find(profile.Name)!, table, rows) is not null);
-        var free = profiles.Where(profile => profile != hospital && profile != patient
+        // The name of an image can identify its patient. The job needs the name all the same.
+        var free = profiles.Where(profile => profile != hospital && (profile != patient || profile.Name == "file")
             && !profile.Name.Equals("held_out", StringComparison.OrdinalIgnoreCase)).ToList();
         var target = free.Where(profile => IsTwofold(profile) || IsClass(profile))
             .OrderBy(profile => !IsTwofold(profile)).ThenBy(profile => PlaceIn(Targets, profile))
@@ -143,7 +144,7 @@ internal static partial class JobDraft
             && (!profile.IsInput && ColumnChecks.NumberIn(table.Find(profile.Name)!) is null
                 || profile.Remark.Contains("looks like", StringComparison.Ordinal)
                 || profile.Remark.Contains("single value", StringComparison.Ordinal)))
-            .Concat(new[] { hospital, patient }.OfType<ColumnProfile>())
+            .Concat(new[] { hospital, patient }.OfType<ColumnProfile>().Where(profile => profile != images))
             // The query gives these names to other columns.
             .Concat(profiles.Where(profile => profile.Name.ToLowerInvariant() is "hospital" or "patient")).Distinct()
             .Select(profile => Sql.Name(profile.Name))

@@ -4,6 +4,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
 using FedActors.Simulation.Results;
+using FedActors.Tabular.Export;
 using FedActors.Tabular.Programs;
 
 namespace FedActors.Cli;
@@ -105,6 +106,13 @@ internal static class OperatorCommands
         }).ToArray();
         var node = Node;
         made.Add(node);
+        var output = new Option<string?>("--out")
+        {
+            Description = "Writes model.json, model.safetensors and model.onnx into this folder, as a simulation does.",
+            HelpName = "DIR",
+        };
+        if (command is { Group: "job", Name: "export" })
+            made.Add(output);
         made.SetAction(async (parsed, cancel) =>
         {
             var values = new Dictionary<string, string>();
@@ -116,9 +124,26 @@ internal static class OperatorCommands
                 Add(values, definition, parsed.GetValue(option) ? "true" : null);
             if (command is { Group: "job", Name: "submit" })
                 await SendStartAsync(parsed.GetValue(node)!, values, cancel);
+            if (parsed.GetValue(output) is { } folder)
+                return await ExportAsync(
+                    parsed.GetValue(node)!, values, folder, terminal, parsed.GetValue(json), cancel);
             return await RunAsync(command, parsed.GetValue(node)!, values, terminal, parsed.GetValue(json), cancel);
         });
         return made;
+    }
+
+    private static async Task<int> ExportAsync(
+        string node, Dictionary<string, string> values, string folder, Terminal terminal, bool isJson,
+        CancellationToken cancel)
+    {
+        var model = TrainedModel.Of(await AnswerAsync(node, "job", "export", values, cancel));
+        new ResultFolder(folder).WriteModel(model);
+        if (model.Caveat is { } caveat)
+            terminal.ProgressText.WriteLine($"note: {caveat}");
+        terminal.OutputText.WriteLine(isJson
+            ? new JsonObject { ["job"] = model.Job, ["modelSha256"] = model.Sha256, ["folder"] = folder }.ToJsonString()
+            : $"The model of {model.Job} is in {folder}.");
+        return (int)ExitCode.Done;
     }
 
     // A job of the hospitals' own program starts from weights that only this machine has.

@@ -132,13 +132,14 @@ internal static class StatsCommand
             Row(column.Column + unit, "", [], missing);
             foreach (var word in column.Words)
                 Row($"  {word.Word}", Share(word.Records, column.Known),
-                    [.. word.ByTarget.Select((count, k) =>
-                        Share(count, column.Words.Sum(one => Math.Max(0, one.ByTarget[k]))))], "");
+                    [.. word.ByTarget.Zip(column.KnownByTarget, Share)], "");
         }
         console.Write(table);
         if (statistics.Survival is { } curve)
             console.WriteLine($"Survival: {string.Join(", ", Points(curve).Select(point =>
                 $"{FigureText.Percent(point.Share)} after {Text(point.Time)}"))}");
+        if (patients.Noise is { Length: > 0 } noise)
+            console.WriteLine(noise);
         console.WriteLine("Medians, quartiles and survival are estimated from counts in narrow ranges.");
         console.WriteLine($"A dash hides a number that tells of fewer than {patients.Minimum} patients.");
         console.WriteLine();

@@ -21,10 +21,8 @@ internal interface IComparison
     /// <summary>The model's predictions for <see cref="FederatedData.Test"/>.</summary>
     ValueTask<ReadOnlyMemory<double>> PredictAsync(ImmutableArray<double> parameters, CancellationToken cancel);
 
-    /// <summary>
-    /// The images of some rows of <see cref="FederatedData.Test"/>. Those that no browser can show are left out.
-    /// </summary>
-    Task<ImmutableArray<HeldOutImage>> ShowAsync(
+    /// <summary>The images of some rows of <see cref="FederatedData.Test"/>, which has a column <c>file</c>.</summary>
+    Task<IReadOnlyList<SeenImage>> ShowAsync(
         ImmutableArray<double> parameters, ImmutableArray<int> rows, CancellationToken cancel);
 
     /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
@@ -37,8 +35,6 @@ internal interface IComparison
 /// <summary>For models that FedActors trains.</summary>
 internal sealed class TabularComparison(SimulatedJob job, double threshold) : IComparison
 {
-    private const long LargestImage = 1 << 20;                                  // bytes; the report contains the file
-
     public PatientTable? TestPatients => job.Data.Test;
 
     public Task<Baselines> TrainOthersAsync(CancellationToken cancel) =>
@@ -49,25 +45,13 @@ internal sealed class TabularComparison(SimulatedJob job, double threshold) : IC
         ValueTask.FromResult(ModelCatalog.Create(job.Plan.Model).Predict(parameters.AsSpan(), job.Data.Test).Answers);
 
     // An encoder turned images into a table. If the query returns their files, the report can show them.
-    public Task<ImmutableArray<HeldOutImage>> ShowAsync(
+    public Task<IReadOnlyList<SeenImage>> ShowAsync(
         ImmutableArray<double> parameters, ImmutableArray<int> rows, CancellationToken cancel)
     {
         var tests = Records.All(job.Data.TestRecords);
-        if (rows.IsEmpty || tests.Table.Find("file") is not { IsText: true } files)
-            return Task.FromResult(ImmutableArray<HeldOutImage>.Empty);
-        string[] names = [.. rows.Select(row => files.Text(tests.Rows[row]) ?? "")];
-        var previews = ImagePrograms.Images() is { } program
-            ? ImagePrograms.Ask<byte[]?>(program, ["preview", Path.GetFullPath(job.Source.Folders[0])], names, cancel)
-            : null;
-        return Task.FromResult<ImmutableArray<HeldOutImage>>([.. rows
-            .Select((row, i) => new HeldOutImage(row, HeldOutImage.Shown(previews?[i] ?? FileOf(names[i])) ?? "", ""))
-            .Where(image => image.Image.Length > 0)]);
+        string[] names = [.. rows.Select(row => tests.Table.Find("file")!.Text(tests.Rows[row]) ?? "")];
+        return Task.FromResult(ImagePrograms.Previews(names, job.Source.Folders, cancel));
     }
-
-    // Without the program for images, the report can still show small files that a browser knows.
-    private byte[] FileOf(string name) =>
-        job.Source.Folders.Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists) is { } path
-        && new FileInfo(path).Length <= LargestImage ? File.ReadAllBytes(path) : [];
 }
 
 /// <summary>
@@ -115,22 +99,22 @@ internal sealed class ProgramComparison(
         return (await trainer.PredictAsync(BytesOf(parameters.AsSpan()), cancel)).Answers;
     }
 
-    public async Task<ImmutableArray<HeldOutImage>> ShowAsync(
+    public async Task<IReadOnlyList<SeenImage>> ShowAsync(
         ImmutableArray<double> parameters, ImmutableArray<int> rows, CancellationToken cancel)
     {
-        if (job.Plan.Model.IsUnknownProgram)
+        if (job.Plan.Model.IsUnknownProgram || rows.IsEmpty)
             return [];
         await using var trainer = TrainerOf(job.Data.Hospitals[0].TrainRecords!, "show");
         await PrepareAsync(trainer, cancel);
-        var seen = await trainer.ShowAsync(BytesOf(parameters.AsSpan()), rows, cancel);
-        return [.. rows.Zip(seen, (row, one) =>
-            new HeldOutImage(row, HeldOutImage.Shown(one.Image)!, HeldOutImage.Shown(one.Marked)!))];
+        return await trainer.ShowAsync(BytesOf(parameters.AsSpan()), rows, cancel);
     }
 
     private async Task<(ImmutableArray<double> Parameters, ReadOnlyMemory<double> Answers, string Failed)> TrainAsync(
         string name, Records patients, CancellationToken cancel, int hospitals = 1)
     {
-        await using var trainer = TrainerOf(patients, $"compare-{name}");
+        // A program tests the model of every round. A declared network can wait until the last one.
+        var isNetwork = !job.Plan.Model.IsUnknownProgram;
+        await using var trainer = TrainerOf(patients, $"compare-{name}", isNetwork ? new(_tests.Table, [], []) : null);
         try
         {
             var plan = PlanFor(hospitals);
@@ -145,7 +129,9 @@ internal sealed class ProgramComparison(
                 job.Plan.Model.Element.Read(update, change);
                 System.Numerics.Tensors.TensorPrimitives.Add(model, change, model);
             }
-            return ([.. model], (await trainer.PredictAsync(BytesOf(model), cancel)).Answers, "");
+            return ([.. model], isNetwork
+                ? await PredictAsync([.. model], cancel)
+                : (await trainer.PredictAsync(BytesOf(model), cancel)).Answers, "");
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -170,8 +156,8 @@ internal sealed class ProgramComparison(
         return plan with { Training = training with { LocalSteps = hospitals * training.LocalSteps } };
     }
 
-    private ProgramTrainer TrainerOf(Records patients, string name) =>
-        new(program, job.FolderOf(patients, _tests), Path.Combine(folder, name), _ => { });
+    private ProgramTrainer TrainerOf(Records patients, string name, Records? tests = null) =>
+        new(program, job.FolderOf(patients, tests ?? _tests), Path.Combine(folder, name), _ => { });
 
     private async Task PrepareAsync(ProgramTrainer trainer, CancellationToken cancel)
     {

@@ -19,24 +19,55 @@ public static class NetworkPrediction
         TrainedModel model, Table table, ImmutableArray<string> folders, ICollection<string> notes,
         CancellationToken cancel)
     {
-        var source = new PatientSource("", "the new patients") { Folders = folders, MayQuote = true };
-        var program = ImagePrograms.Torch("model.json");
-        var unreadable = ImageCheck.Of(table, source, program, notes, cancel).RowsWithoutImage!;
+        var unreadable = ImageCheck.Of(table, SourceOf(folders), ImagePrograms.Torch("model.json"), notes, cancel)
+            .RowsWithoutImage!;
         int[] rows = [.. Enumerable.Range(0, table.Rows).Except(unreadable)];
+        var found = await AskAsync(model, table, rows, folders,
+            async (trainer, weights) => (await trainer.PredictAsync(weights, cancel)).Answers, cancel);
+        // With fewer answers, a patient would get the answer of another one.
+        if (found.Length != rows.Length)
+            throw new FaultException(new Fault(FaultNumber.DataFileMissing,
+                "Some images could be read at first, but not when the network needed them.", "the new patients",
+                "Do not change the images while the command runs. Then try again."));
         var answers = Enumerable.Repeat(double.NaN, table.Rows).ToArray();
+        for (var i = 0; i < rows.Length; i++)
+            answers[rows[i]] = found.Span[i];
+        return answers;
+    }
+
+    /// <summary>The images of some rows, with the parts that matter to the network.</summary>
+    /// <param name="rows">At least one. Each has a readable image.</param>
+    internal static Task<IReadOnlyList<SeenImage>> ShowAsync(
+        TrainedModel model, Table table, int[] rows, ImmutableArray<string> folders, CancellationToken cancel) =>
+        AskAsync(model, table, rows, folders,
+            (trainer, weights) => trainer.ShowAsync(weights, Enumerable.Range(0, rows.Length), cancel), cancel);
+
+    // Starts the program with these rows as its held-out patients.
+    private static async Task<T> AskAsync<T>(
+        TrainedModel model, Table table, int[] rows, ImmutableArray<string> folders,
+        Func<ProgramTrainer, byte[], Task<T>> ask, CancellationToken cancel)
+    {
+        table = WithTarget(table, model.Preparation.Target.Column);
+        // The program must have a patient to train on, although nobody needs what it learns.
+        int[] patients = [.. Enumerable.Range(0, rows.Length)];
+        var folder = new PatientFolder(
+            new Records(table, rows[..1], [0]), new Records(table, rows, patients), SourceOf(folders));
+        var job = new JobPlan(
+            model.Job, Seed: 1, Patients: 1, model.Model,
+            new TrainingPlan(Algorithm.FedAvg, Rounds: 1, LocalSteps: 1, LearningRate: 1e-4, BatchSize: 1, L2: 0),
+            new CohortPlan(1, 1, TimeSpan.FromDays(1), [], 0, 1),
+            new SecureAggregationPlan(false, RingBits: 64, Range: 8, WeightCap: 1, TimeSpan.FromMinutes(1)),
+            new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
+        var weights = new byte[model.Model.Element.Size() * model.Parameters.Length];
+        model.Model.Element.Write(model.Parameters.AsSpan(), weights);
         var work = Directory.CreateTempSubdirectory("fedactors-predict-");
         try
         {
-            var found = await PredictAsync(model, WithTarget(table, model.Preparation.Target.Column), rows, source,
-                program, work.FullName, cancel);
-            // With fewer answers, a patient would get the answer of another one.
-            if (found.Length != rows.Length)
-                throw new FaultException(new Fault(FaultNumber.DataFileMissing,
-                    "Some images could be read at first, but not when the network needed them.", source.Where,
-                    "Do not change the images while the command runs. Then try again."));
-            for (var i = 0; i < rows.Length; i++)
-                answers[rows[i]] = found[i];
-            return answers;
+            await using var trainer =
+                new ProgramTrainer(ImagePrograms.Torch("model.json"), folder, work.FullName, _ => { });
+            return (await trainer.PrepareAsync(job, cancel)).Fault is { } fault
+                ? throw new FaultException(fault)
+                : await ask(trainer, weights);
         }
         finally
         {
@@ -44,26 +75,8 @@ public static class NetworkPrediction
         }
     }
 
-    private static async Task<double[]> PredictAsync(
-        TrainedModel model, Table table, int[] rows, PatientSource source, TrainerProgram program, string work,
-        CancellationToken cancel)
-    {
-        // The program must have a patient to train on, although nobody needs what it learns.
-        int[] patients = [.. Enumerable.Range(0, rows.Length)];
-        var folder = new PatientFolder(new Records(table, rows[..1], [0]), new Records(table, rows, patients), source);
-        var job = new JobPlan(
-            model.Job, Seed: 1, Patients: 1, model.Model,
-            new TrainingPlan(Algorithm.FedAvg, Rounds: 1, LocalSteps: 1, LearningRate: 1e-4, BatchSize: 1, L2: 0),
-            new CohortPlan(1, 1, TimeSpan.FromDays(1), [], 0, 1),
-            new SecureAggregationPlan(false, RingBits: 64, Range: 8, WeightCap: 1, TimeSpan.FromMinutes(1)),
-            new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
-        await using var trainer = new ProgramTrainer(program, folder, work, _ => { });
-        if ((await trainer.PrepareAsync(job, cancel)).Fault is { } fault)
-            throw new FaultException(fault);
-        var weights = new byte[model.Model.Element.Size() * model.Parameters.Length];
-        model.Model.Element.Write(model.Parameters.AsSpan(), weights);
-        return (await trainer.PredictAsync(weights, cancel)).Answers.ToArray();
-    }
+    private static PatientSource SourceOf(ImmutableArray<string> folders) =>
+        new("", "the new patients") { Folders = folders, MayQuote = true };
 
     // The program expects an outcome. New patients have none.
     private static Table WithTarget(Table table, string target) => table with

@@ -272,9 +272,9 @@ public sealed record SimulatedJob(
         return (job.Plan, job.Data.Hospitals.Length);
     }
 
-    // The answers of all hospitals together. A federation finds the same numbers in a secure sum, because sums of whole
-    // numbers are exact.
-    private static double[] SumsOf(JobPlan job, Cohort cohort)
+    /// <summary>The answers of all hospitals together to a statistics job. A federation finds the same numbers in a
+    /// secure sum, because sums of whole numbers are exact.</summary>
+    public static double[] SumsOf(JobPlan job, Cohort cohort)
     {
         var questions = Question.In(job.Model);
         var (sums, own) = (new double[job.Model.Sums], new double[job.Model.Sums]);

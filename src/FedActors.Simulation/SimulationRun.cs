@@ -14,8 +14,8 @@ using FedActors.Simulation.Results;
 using FedActors.Tabular.Export;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Programs;
+using FedActors.Tabular.Statistics;
 using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Simulation;
 
@@ -100,7 +100,7 @@ public static class SimulationRun
         if (finishedBefore && results.Read() is { } stored && stored.Summary.ModelSha256 == model!.Model.ToString())
             return new RunOutcome(
                 stored.Summary, stored.Rounds, words, folder.Path, AlreadyFinished: true, committedBefore);
-        var file = TrainedModelOf(plan, data, model!, threshold);
+        var file = TrainedModelOf(plan, job, model!, threshold);
         results.WriteModel(lines, file);
         if (comparing is { IsCompleted: false })
             observer.Note("The model is saved. The models for the comparison are not ready yet.");
@@ -117,21 +117,18 @@ public static class SimulationRun
         var summary = Summary(
             job, file, answers, threshold, records, model!, others, privacy);
         var reversed = summary.Federated.Contradicting(summary.Alone.ByHospital)
-            .Select(hospital => $"{hospital}: the outcomes contradict those of the other hospitals. Check whether this "
-                + "hospital has swapped yes and no in the target.").ToList();
+            .Union(SwappedTargets(job, file)).Select(hospital => $"{hospital}: {HospitalChecks.SwappedTarget}").ToList();
         reversed.ForEach(observer.Note);
-        var examples =
-            answers is not null && ReportPlots.HasBoth(answers) ? HeldOutExamples.Of(answers, threshold) : [];
-        var images = await comparison.ShowAsync(
-            file.Parameters, [.. examples.SelectMany(one => one.Rows).Distinct()], cancel);
+        var gallery = answers is null ? null : new ImageGallery(answers, plan.Model.Classes, threshold);
         var tests = Records.All(data.TestRecords);
+        if (tests.Table.Find("file") is { IsText: true } files)
+            gallery?.Add(await comparison.ShowAsync(file.Parameters, gallery.Rows, cancel),
+                row => files.Text(tests.Rows[row])!);
         var extras = new ReportExtras(
             story.Title, words, [.. data.Hospitals.Select(CountsOf)], CommandOf(options), story.Attribution)
         {
             HeldOut = answers,
-            Examples = examples,
-            Images = [.. images.Select(image =>
-                image with { Name = tests.Table.Find("file")!.Text(tests.Rows[image.Row])! })],
+            Images = gallery,
             Notes = [.. job.Notes, .. reversed],
             Characteristics = Characteristics.Of(
                 job.Cohort, file.Preparation, Capital(words.Case), Capital(story.Plural)),
@@ -185,6 +182,13 @@ public static class SimulationRun
         }
     }
 
+    // A hospital's node makes the same check.
+    private static IEnumerable<string> SwappedTargets(SimulatedJob job, TrainedModel trained) =>
+        job.Program is not null || job.Plan.Privacy.Mode != PrivacyMode.Off ? [] : job.Data.Hospitals
+            .Where(one => HospitalChecks.IsWorseThanChance(
+                ModelCatalog.Create(trained.Model).Predict(trained.Parameters.AsSpan(), one.Train)))
+            .Select(one => $"{one.Hospital}");
+
     // Hospitals of one process cannot go away. On a busy machine they may be slow, and must not drop out for that.
     private static JobPlan WithLongDeadlines(JobPlan plan) => plan with
     {
@@ -237,7 +241,7 @@ public static class SimulationRun
 
     // Whatever is computed from patients without noise is left out of a model that promises privacy.
     private static TrainedModel TrainedModelOf(
-        JobPlan plan, FederatedData data, JobProtocol.JobFinished model, double threshold)
+        JobPlan plan, SimulatedJob job, JobProtocol.JobFinished model, double threshold)
     {
         var isPrivate = plan.Privacy.Mode != PrivacyMode.Off;
         return new TrainedModel(plan.Name, plan.Model, model.Parameters, $"{model.Model}")
@@ -245,9 +249,8 @@ public static class SimulationRun
             Threshold = plan.Model.Outcome != OutcomeKind.Binary ? null
                 : isPrivate ? plan.Evaluation.Threshold
                 : threshold,
-            Baseline = plan.Model.Outcome == OutcomeKind.Survival && !isPrivate
-                ? BaselineHazard.Of(ModelCatalog.Create(plan.Model), model.Parameters.AsSpan(),
-                    [.. data.Hospitals.Select(one => one.Train)])
+            Baseline = BaselineQuestion.After(plan, model.Parameters) is { } after
+                ? BaselineQuestion.Read(SimulatedJob.SumsOf(after, job.Cohort))
                 : null,
         };
     }

@@ -21,6 +21,8 @@ namespace FedActors.Tabular;
 /// </summary>
 public sealed class TabularTrainer : ITrainer, IClipsPatients
 {
+    private const int RoundOfCheck = 5;
+
     // Thousands of hospitals share a few processors, so they also share the buffers. There are only as many buffers as
     // hospitals that trained at the same time.
     private static readonly ConcurrentBag<TrainingScratch> Idle = [];
@@ -34,7 +36,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     private IModel? _model;
     private ElementType _element;
     private ImmutableArray<GroupsQuestion>? _counts;                            // statistics with noise
-    private bool _isNode;                                                     // else a simulation, which tells its user
+    private Action<string>? _log;                                               // null in a simulation
 
     /// <param name="records">The patients that the hospital trains on.</param>
     /// <param name="heldOut">The patients that it evaluates on. If there are none, it uses the training
@@ -48,8 +50,9 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
 
     /// <summary>For nodes whose patients are in tables.</summary>
     public static TrainerKind Kind { get; } = new(
-        Load, PreparationStatistics.Needed, (job, sums) => PreparationStatistics.Complete(job, sums.AsSpan()),
-        ProgramFiles.DigestOf);
+        Load, PreparationStatistics.Needed,
+        (job, sums, notes) => PreparationStatistics.Complete(job, sums.AsSpan(), notes), BaselineQuestion.After,
+        (result, sums) => result["baseline"] = BaselineQuestion.Read(sums.AsSpan()).ToJson(), ProgramFiles.DigestOf);
 
     /// <summary>Reads a hospital's patients. See <see cref="TrainerFactory"/>.</summary>
     /// <exception cref="FaultException">FA-20nn: the query or its result cannot be used.</exception>
@@ -63,12 +66,12 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         var cohort = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout(holdoutKey),
             !patients.KeepsPatientsApart && !patients.KeepsPlaceholders, patients.Where);
         var own = cohort.Hospitals[0];
-        var tables = new TabularTrainer(own.Train, own.Test) { _isNode = true };
+        var tables = new TabularTrainer(own.Train, own.Test) { _log = programs.Log };
         var (trainer, notes, starts) = HospitalTrainers.Open(
             tables, programs, new PatientFolder(own.Train, own.Test, patients));
         return new LoadedTrainer(trainer, own.Train.Count, own.Test.Count)
         {
-            Notes = [.. cohort.Notes, .. notes],
+            Notes = [.. cohort.Notes, .. ColumnChecks.Useless(own.Train), .. notes],
             Starts = starts,
             PatientId = cohort.HasPatientIds ? PatientRoles.Patient : null,
         };
@@ -91,7 +94,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         _model = ModelCatalog.Create(job.Model);
         return ValueTask.FromResult(new Readiness(null, _table.Rows)
         {
-            Notes = _isNode ? [.. NotesOn(Preparation.Of(job.Model), job.Patients)] : [],
+            Notes = _log is not null ? [.. NotesOn(Preparation.Of(job.Model), job.Patients)] : [],
         });
     }
 
@@ -159,6 +162,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             var numbers = element == ElementType.Float64
                 ? MemoryMarshal.Cast<byte, double>(update.Span)
                 : new double[LocalTraining.LengthOf(job.Training, model)];
+            if (_log is not null)
+                CheckTarget(task);
             var steps = 0;
             var trained = LocalTraining.RunToLastFinite(
                 job.Training, job.Patients, model, NumbersOf(task.Model, element), _table, task.Seed, numbers,
@@ -180,6 +185,15 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         {
             Idle.Add(scratch);
         }
+    }
+
+    // After a few rounds, the model knows what the other hospitals mean by yes and no.
+    private void CheckTarget(TrainingTask task)
+    {
+        var job = task.Job;
+        if (job.Privacy.Mode == PrivacyMode.Off && task.Round == Math.Min(RoundOfCheck, job.Training.Rounds)
+            && HospitalChecks.IsWorseThanChance(Model.Predict(NumbersOf(task.Model, _element), _table)))
+            _log!($"Job {job.Name}: {HospitalChecks.SwappedTarget}");
     }
 
     private TrainingResult Count(ModelPlan plan, Span<double> answers)

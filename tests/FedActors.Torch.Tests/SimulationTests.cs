@@ -64,6 +64,11 @@ public sealed class SimulationTests
         Assert.That(answers[..^2], Is.All.InRange(0, 1));
         Assert.That(answers[^2..], Is.All.NaN);
         Assert.That(notes, Has.Some.Contain("missing.pgm").And.Some.Contain("damaged.pgm"));
+
+        var labelled = table with { Columns = table.Columns.Add(new Column("pneumonia", [.. names.Select((_, i) => i % 2.0)])) };
+        var page = await ImagePage.OfAsync(TrainedModel.Read(folder.PathOf("out")), labelled, answers, [samples], default);
+        Assert.That(page, Does.Contain($"{files.Length} images").And.Contain("The surest wrong answers"));
+        Assert.That(page.Split("<img ").Length - 1, Is.EqualTo(2 * 12), "each image, and its parts that matter");
     }
 
     [Test]

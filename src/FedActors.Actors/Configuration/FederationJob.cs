@@ -82,6 +82,12 @@ public static class FederationJob
         else if (plan.Privacy.Mode != PrivacyMode.Off
             && (plan.Model.Kind != ModelKind.Statistics || preparation.Inputs.Any(input => !input.IsBounded)))
             faults.Add(ConstantsNeeded(plan.Model.Kind, preparation, path));
+        else if (plan.Privacy.Mode != PrivacyMode.Off && preparation.Target.Time is { Length: > 0 } time
+            && !preparation.Inputs.Any(input => input.Column == time && input.Maximum is not null))
+            faults.Add(new Fault(FaultNumber.NotAllowedTogether,
+                $"A survival curve with noise needs the range of its times, but the job does not bound '{time}'.",
+                $"{path}: job.inputs",
+                $"Add the longest time: inputs {{ {time} {{ minimum = 0, maximum = 3650 }} }}."));
         return faults.Count == 0 ? plan : throw new FaultException(faults);
     }
 

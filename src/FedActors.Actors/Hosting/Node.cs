@@ -216,6 +216,7 @@ public sealed class Node : IAsyncDisposable
         Operators = (system, new OperatorHub(Scheduler, () => hub.Cluster is null ? [alone] : NodesOf(system), clock)
         {
             Storage = () => StorageTrouble.Of(system).Now,
+            Trainers = trainers,
         });
     }
 

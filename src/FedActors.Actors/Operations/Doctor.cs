@@ -313,6 +313,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             patients = HospitalPatients.Load(plan, trainers, isOnScreen: true).Loaded;
             return $"{patients.Trained} available for training";
         });
+        foreach (var note in patients?.Notes ?? [])
+            Add("note", note);
         if (hospital.SecureSumsOnly)
             Add("policy", "updates leave the hospital only in secure sums");
         else

@@ -60,6 +60,10 @@ public sealed partial class JobScheduler
     {
         var now = _hub.Clock.GetUtcNow();
         var decision = _state.DecideSubmit(plan.Name, submit.Text, submit.IsAtStart, now);
+        // If the model is trained, only the statistics that complete it can be tried again.
+        if (_state.Find(plan.Name) is { Stage: JobStage.Done } && _state.Jobs.Find(other =>
+            other.Text == submit.Text && other.Stage is JobStage.Failed or JobStage.Aborted) is { } after)
+            return _state.DecideSubmit(after.Name, submit.Text, submit.IsAtStart, now);
         if (decision is not Decision<SchedulerEvent>.Accepted { Events: { IsEmpty: false } events }
             || _hub.Trainers?.Needed(plan) is not { } statistics)
             return decision;

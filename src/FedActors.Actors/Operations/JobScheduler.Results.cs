@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Event;
@@ -12,18 +13,18 @@ using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Operations;
 
-// How a job ends. The result of a statistics job decides how the next job prepares its inputs.
+// How a job ends. Statistics before a job decide how it prepares its inputs. Statistics after a job complete its model.
 public sealed partial class JobScheduler
 {
     private void Finish(JobProtocol.JobFinished finished)
     {
-        SchedulerEvent.JobPrepared? prepared;
+        SchedulerEvent[] next;
         try
         {
             WriteResult(finished);
-            prepared = PreparedBy(finished);
+            next = EventsAfter(finished);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
             TryAgain($"{FaultNumber.OutputUnwritable.Code()}: the job's result cannot be written: {e.Message}");
             return;
@@ -33,25 +34,44 @@ public sealed partial class JobScheduler
             End(JobStage.Failed, $"{e.Faults[0]} To count the patients again, give the job another name.");
             return;
         }
-        End(JobStage.Done, $"its model is {finished.Model}", prepared);
+        End(JobStage.Done, $"its model is {finished.Model}", next);
     }
 
-    // What these statistics decide about the job that needs them; null if no job does. The event is written together
-    // with the end of the statistics job. So a hub that starts again has the same plan.
-    private SchedulerEvent.JobPrepared? PreparedBy(JobProtocol.JobFinished finished)
+    // Prepares the job that follows. The events are written together with the end of this job. So a hub that starts
+    // again has the same plans.
+    private SchedulerEvent[] EventsAfter(JobProtocol.JobFinished finished)
     {
         var open = FederationJob.Parse(Turn!.Text, finished.Job);
         if (open.Name == finished.Job)
-            return null;
-        var plan = _hub.Trainers!.Complete(open, finished.Parameters);
+            return _hub.Trainers?.After(_plan!, finished.Parameters) is { } after && _state.Find(after.Name) is null
+                ? [new SchedulerEvent.JobSubmitted(_hub.Clock.GetUtcNow(), after.Name, Turn.Text), Prepared(after)]
+                : [];
+        if (Turn.Prepared is null)
+            return [Prepared(Completed(open, finished.Parameters))];
+        // Another node of the hub may have trained the model. 'job export' works on every node.
+        if (Path.Combine(_results, $"{open.Name}.json") is var file && File.Exists(file))
+        {
+            var result = JsonNode.Parse(File.ReadAllBytes(file))!;
+            _hub.Trainers!.AddTo(result, finished.Parameters);
+            PrivateFile.WriteAllText(file, result.ToJsonString(Json));
+        }
+        return [];
+    }
+
+    private SchedulerEvent.JobPrepared Prepared(JobPlan plan) => new(
+        _hub.Clock.GetUtcNow(), plan.Name, string.Join('\n', plan.Model.Meaning), plan.Model.Sums, plan.Patients);
+
+    private JobPlan Completed(JobPlan open, ImmutableArray<double> statistics)
+    {
+        var notes = new List<string>();
+        var plan = _hub.Trainers!.Complete(open, statistics, notes);
+        foreach (var note in notes)
+            _log.Warning("Job {Job}: {Note}", open.Name, note);
         // Only now are the inputs, the classes and the length of an update known.
         var faults = ModelRules.Faults(plan, Names.OfAny, open.Name).ToList();
         if (faults.Count == 0)
             faults.AddRange(FederationJob.Faults(plan, _hospitals.Members, open.Name));
-        if (faults.Count > 0)
-            throw new FaultException(faults);
-        return new SchedulerEvent.JobPrepared(_hub.Clock.GetUtcNow(), open.Name, string.Join('\n', plan.Model.Meaning),
-            plan.Model.Sums, plan.Patients);
+        return faults.Count == 0 ? plan : throw new FaultException(faults);
     }
 
     private string? OpenStatisticsOf(string job) =>
@@ -65,10 +85,10 @@ public sealed partial class JobScheduler
     {
         var plan = FederationJob.Parse(job.Text, job.Name);
         if (job.Prepared is { } decided)
-            return plan.Decided([.. decided.Meaning.Split('\n')], decided.Sums, decided.Patients);
+            return plan.Decided(job.Name, [.. decided.Meaning.Split('\n')], decided.Sums, decided.Patients);
         if (_hub.Trainers is not { } trainers)
             return plan;
-        return trainers.Needed(plan) is not { } statistics ? trainers.Complete(plan, [])
+        return trainers.Needed(plan) is not { } statistics ? trainers.Complete(plan, [], [])
             : plan.Name == job.Name ? plan
             : statistics;
     }
@@ -101,6 +121,16 @@ public sealed partial class JobScheduler
             result["hidden"] = new JsonArray([.. plan.Model.Hidden.Select(size => JsonValue.Create(size))]);
             result["activation"] = Names.Of(plan.Model.Activation);
         }
+        if (plan.Model.Kind == ModelKind.External)
+        {
+            result["trainer"] = plan.Model.Trainer;
+            result["layout"] = new JsonArray([.. plan.Model.Tensors.Select(line => JsonValue.Create(line))]);
+            result["numbers"] = Names.Of(plan.Model.Element);
+        }
+        if (plan.Model.Network.Length > 0)
+            result["network"] = JsonNode.Parse(plan.Model.Network);
+        if (plan.Evaluation.Threshold is { } threshold)
+            result["threshold"] = threshold;
         return result;
     }
 
@@ -111,17 +141,17 @@ public sealed partial class JobScheduler
         return GlobalModel.FromBytes(bytes.AsSpan(), layout.Length, layout.Element);
     }
 
-    private void End(JobStage stage, string reason, SchedulerEvent? before = null)
+    private void End(JobStage stage, string reason, params SchedulerEvent[] before)
     {
         if (Turn is { Stage: JobStage.Waiting } job)
             EndJob(job, stage, reason, before);
     }
 
-    private void EndJob(ScheduledJob job, JobStage stage, string reason, SchedulerEvent? before = null)
+    private void EndJob(ScheduledJob job, JobStage stage, string reason, params SchedulerEvent[] before)
     {
         var decision = (Decision<SchedulerEvent>.Accepted)_state.DecideEnd(
             job.Name, stage, reason, _hub.Clock.GetUtcNow());
-        Record(before is null ? decision.Events : [before, .. decision.Events], () =>
+        Record([.. before, .. decision.Events], () =>
         {
             _waits.Remove(job.Name);
             _rests.Remove(job.Name);

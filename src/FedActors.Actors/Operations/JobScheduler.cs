@@ -22,7 +22,8 @@ namespace FedActors.Actors.Operations;
 /// journals of all other jobs and from the hospitals. Before a job with secure sums and no noise, it asks the hospitals
 /// which sums they take part in.
 /// A job that leaves the preparation of its inputs open gets a statistics job, which has the same text and runs first.
-/// An operator's command to the job also applies to its statistics job.
+/// An operator's command to the job also applies to its statistics job. Another statistics job can follow the training,
+/// for example for the baseline of a survival model.
 /// Parent: the hub. Children: a Coordinator for each job, created when it is first needed. Persistence id:
 /// <c>scheduler</c>.
 /// </summary>

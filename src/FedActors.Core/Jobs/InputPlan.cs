@@ -82,6 +82,10 @@ public sealed record InputPlan(string Column)
     /// <summary>The number that stands for a missing one, after the transform and before scaling.</summary>
     public double Fill { get; init; }
 
+    /// <summary>For the first <see cref="Inputs"/>, if they are 0 or 1: the share of patients with a 1. The shares only
+    /// make training faster. Empty if no statistics counted them.</summary>
+    public ImmutableArray<double> Shares { get; init; } = [];
+
     /// <summary>Whether a further input is 1 if the value is missing.</summary>
     public bool MarksMissing { get; init; }
 

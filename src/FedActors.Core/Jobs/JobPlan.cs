@@ -56,13 +56,14 @@ public sealed record JobPlan(
     }
 
     /// <summary>The plan with what statistics decided.</summary>
+    /// <param name="name">The job's own name, or the name of the statistics job that completes its model.</param>
     /// <param name="meaning">As <see cref="ModelPlan.Meaning"/>.</param>
     /// <param name="sums">As <see cref="ModelPlan.Sums"/>.</param>
-    public JobPlan Decided(ImmutableArray<string> meaning, int sums, long patients)
+    public JobPlan Decided(string name, ImmutableArray<string> meaning, int sums, long patients)
     {
         var plan = this with { Patients = patients };
-        return Model.Kind == ModelKind.Statistics
-            ? StatisticsJob.Of(plan, Name, meaning, sums)
+        return Model.Kind == ModelKind.Statistics || name != Name
+            ? StatisticsJob.Of(plan, name, meaning, sums)
             : plan.With(Preparation.Of(Model with { Meaning = meaning }));
     }
 

@@ -57,6 +57,8 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
         {
             if (property.PropertyType == typeof(ImmutableArray<string>))
                 property.ShouldSerialize = (_, value) => value is ImmutableArray<string> { IsDefaultOrEmpty: false };
+            else if (property.PropertyType == typeof(ImmutableArray<double>))
+                property.ShouldSerialize = (_, value) => value is ImmutableArray<double> { IsDefaultOrEmpty: false };
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Nodes;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 
@@ -27,10 +28,15 @@ public sealed record LoadedTrainer(ITrainer Trainer, int Trained, int HeldOut)
 /// <param name="Open">Opens a hospital's trainer.</param>
 /// <param name="Needed">The statistics job that must run before a job; null if the job leaves nothing open.</param>
 /// <param name="Complete">The job with everything decided, from the result of its statistics job, or from nothing if it
-/// needs none. Throws a <see cref="Faults.FaultException"/> if the patients cannot be used.</param>
+/// needs none. Adds a sentence to the list for each column that it leaves out. Throws a
+/// <see cref="Faults.FaultException"/> if the patients cannot be used.</param>
+/// <param name="After">The statistics job that completes a trained model; null if its parameters are enough.</param>
+/// <param name="AddTo">Adds the result of that job to the model's result file.</param>
 /// <param name="VersionOf">The SHA-256 that identifies the files of a hospital's own program.</param>
 public sealed record TrainerKind(
-    TrainerFactory Open, Func<JobPlan, JobPlan?> Needed, Func<JobPlan, ImmutableArray<double>, JobPlan> Complete,
+    TrainerFactory Open, Func<JobPlan, JobPlan?> Needed,
+    Func<JobPlan, ImmutableArray<double>, List<string>, JobPlan> Complete,
+    Func<JobPlan, ImmutableArray<double>, JobPlan?> After, Action<JsonNode, ImmutableArray<double>> AddTo,
     Func<TrainerProgram, Digest> VersionOf);
 
 /// <summary>Opens a hospital's trainer. The program that hosts the node chooses the trainer.</summary>

@@ -19,6 +19,13 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
     /// <summary>The statistics without numbers that tell of a few patients.</summary>
     public PatientStatistics Shown => Statistics.WithoutSmallCounts(Minimum);
 
+    /// <summary>Sentences about the noise; empty if the counts are exact.</summary>
+    public string Noise => Plan.Privacy.Mode == PrivacyMode.Off ? ""
+        : "Random noise was added to all counts, so no number is exact. The noise hides whether any one patient is "
+            + "among the data (differential privacy"
+            + (Plan.Privacy.Epsilon is { } epsilon ? $", ε ≤ {FigureText.Bound(epsilon)}" : "")
+            + "). Groups that are smaller than the noise count as empty, so rare values are missing.";
+
     /// <summary>A sentence about patients that no number covers; empty if there are none.</summary>
     /// <param name="cases">What the patients are called, in the plural.</param>
     public string LeftOut(string cases) =>

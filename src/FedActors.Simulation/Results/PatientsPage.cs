@@ -202,7 +202,6 @@ internal sealed class PatientsPage(DescribedPatients patients)
 
     private Html Origin()
     {
-        var privacy = patients.Plan.Privacy;
         // Two hospitals could compute each other's counts from the sum, so a simulation does not pretend to hide them.
         var isSecure = patients.Plan.SecureAggregation.Enabled && _shown.Hospitals is 0 or > 2;
         return Html.Of($"""
@@ -216,10 +215,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
                 <li>Counts below {patients.Minimum:#,0} are hidden, because they could tell something about a single patient. Numbers that
                 would give away a hidden count are hidden, too.</li>
                 """) : Html.Empty)}
-            <li>{(privacy.Mode == PrivacyMode.Off
-                ? "No random noise was added to the counts."
-                : "Random noise was added to all counts, so no number is exact. The noise hides whether any one patient is among the "
-                    + $"data (differential privacy{(privacy.Epsilon is { } epsilon ? $", ε ≤ {FigureText.Bound(epsilon)}" : "")}).")}</li>
+            <li>{(patients.Noise.Length > 0 ? patients.Noise : "No random noise was added to the counts.")}</li>
             <li>Medians and middle halves are close estimates. The hospitals count how many values lie in narrow ranges, and never
             send a single value.</li>
             {(patients.LeftOut(Cases) is { Length: > 0 } leftOut ? Html.Of($"<li>{leftOut}</li>") : Html.Empty)}

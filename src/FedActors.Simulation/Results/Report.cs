@@ -26,7 +26,7 @@ internal sealed partial class Report(
         [
             new("comparison", "Alone or together?", summary.IsCompared ? Comparison() : Html.Empty),
             new("quality", "How good are the predictions?", summary.Federated.Failed is null ? Quality() : Html.Empty),
-            new("images", "Where can I trust it?", Images()),
+            new("images", "Where can I trust it?", extras.Images?.ToHtml(_words) ?? Html.Empty),
             new("hospitals", "Results at each hospital",
                 summary.Federated.Failed is null ? AtEachHospital() : Html.Empty),
             new("inputs", "What the model uses", Inputs()),

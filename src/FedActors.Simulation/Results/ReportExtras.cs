@@ -19,11 +19,8 @@ public sealed record ReportExtras(
     /// <summary>The federated model's predictions for the held-out patients, with the truth.</summary>
     public Predictions? HeldOut { get; init; }
 
-    /// <summary>Held-out rows that show where the model can be trusted.</summary>
-    internal ImmutableArray<HeldOutExamples> Examples { get; init; } = [];
-
-    /// <summary>Their images; empty if the patients have none.</summary>
-    internal ImmutableArray<HeldOutImage> Images { get; init; } = [];
+    /// <summary>Held-out images; null if there are no predictions.</summary>
+    internal ImageGallery? Images { get; init; }
 
     internal Characteristics? Characteristics { get; init; }
 

@@ -17,12 +17,19 @@ public sealed class ResultFolder(string path)
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public void WriteModel(IReadOnlyList<RoundLine> rounds, TrainedModel model)
     {
+        WriteModel(model);
+        Write("rounds.jsonl", Encoding.UTF8.GetBytes(TextOf(rounds)));
+    }
+
+    /// <summary>Writes a model in all its formats.</summary>
+    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
+    public void WriteModel(TrainedModel model)
+    {
         Write("model.json", model.ToJson());
         Write("model.safetensors", model.ToSafetensors());
         // Only the program knows how to compute with its tensors.
         if (model.Model.Kind != ModelKind.External)
             Write("model.onnx", OnnxFile.Of(model));
-        Write("rounds.jsonl", Encoding.UTF8.GetBytes(TextOf(rounds)));
     }
 
     /// <summary>Writes the results of the comparison and the report.</summary>

@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Tabular.Models;
+using FedActors.Tabular.Statistics;
 using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Tabular.Export;
 
@@ -35,6 +35,12 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     /// <summary>The probability from which a case counts as positive; null if the model has no single
     /// probability.</summary>
     public double? Threshold { get; init; }
+
+    /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
+    public string? Caveat => Model.Outcome == OutcomeKind.Survival && Baseline is null
+        ? "This model has no baseline hazard, so it predicts relative hazards instead of risks. "
+            + $"A hub adds the baseline when the job {Job}.baseline is done."
+        : null;
 
     public Preparation Preparation => Preparation.Of(Model);
 
@@ -81,13 +87,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         if (Threshold is { } threshold)
             file["threshold"] = threshold;
         if (Baseline is { } baseline)
-            file["baseline"] = new JsonObject
-            {
-                ["horizon"] = baseline.Horizon,
-                ["times"] = new JsonArray([.. baseline.Times.Select(time => JsonValue.Create(time))]),
-                ["cumulativeHazard"] =
-                    new JsonArray([.. baseline.CumulativeHazard.Select(sum => JsonValue.Create(sum))]),
-            };
+            file["baseline"] = baseline.ToJson();
         return JsonSerializer.SerializeToUtf8Bytes(file, Json);
     }
 
@@ -97,9 +97,18 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     public static TrainedModel Read(string path)
     {
         var file = Directory.Exists(path) ? Path.Combine(path, "model.json") : path;
+        return Read(() => JsonNode.Parse(File.ReadAllBytes(file))!, file);
+    }
+
+    /// <summary>Reads the answer of a hub to <c>job export</c>.</summary>
+    /// <exception cref="FaultException">FA-4008: the answer is not a model.</exception>
+    public static TrainedModel Of(JsonNode result) => Read(() => result, file: "");
+
+    private static TrainedModel Read(Func<JsonNode> parse, string file)
+    {
         try
         {
-            var json = JsonNode.Parse(File.ReadAllBytes(file))!;
+            var json = parse();
             if ((string?)json["schema"] != Schema)
                 throw new FormatException();
             var model = new ModelPlan(EnumText.Parse<ModelKind>((string)json["kind"]!), [])
@@ -116,7 +125,13 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
                     : [.. Lines(json["columns"]!), json["target"]!.ToJsonString()],
             };
             double[]? weights = null;
-            if (model.Kind == ModelKind.External)
+            if (json["layout"] is JsonArray layout)
+                model = model with
+                {
+                    Tensors = [.. layout.Select(line => (string)line!)],
+                    Element = EnumText.Parse<ElementType>((string)json["numbers"]!),
+                };
+            else if (model.Kind == ModelKind.External)
                 (model, weights) =
                     WithWeights(model, Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, WeightsFile));
             model = Preparation.Of(model).In(model);

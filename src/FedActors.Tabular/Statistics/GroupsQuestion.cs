@@ -40,6 +40,9 @@ public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
     /// <summary>Whether the counts get noise. A cell is then one number, which need not be whole.</summary>
     public bool IsNoisy { get; init; }
 
+    /// <summary>With noise: whether the axes are an event and its time.</summary>
+    public bool IsSurvival { get; init; }
+
     private int Width => IsNoisy ? 1 : Digits.OfCount;
 
     private int Cells => Axes.Aggregate(1, (cells, axis) => checked(cells * axis.Groups));

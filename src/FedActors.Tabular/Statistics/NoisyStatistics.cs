@@ -4,8 +4,9 @@
 //      share the noise, as in training: PrivateTraining.md. Means and quantiles follow from the noisy counts.
 //  Groups:   a number has 20 equal parts between the minimum and the maximum that the job gives. A category has one
 //            group for each value.
-//  Error:    a mean is off by up to half a group, and by the noise. Sums include negative counts, so that the noise has
-//            the mean 0. Only what readers see is at least 0.
+//            A time of survival needs a maximum too, so the job must list it among the inputs.
+//  Error:    a mean is off by up to half a group, and by the noise. The noise of many empty groups would outweigh the
+//            patients. So a count below twice the noise's deviation counts as 0. The negative counts tell this deviation.
 
 using System.Collections.Immutable;
 using FedActors.Core.Jobs;
@@ -19,19 +20,23 @@ internal static class NoisyStatistics
 {
     private const int Parts = 20;
 
+    // A survival curve ends where fewer patients are observed than this many deviations of the noise.
+    private const int EnoughAtRisk = 20;
+
     /// <summary>The job that counts records in the groups that its inputs name.</summary>
     public static JobPlan Complete(JobPlan job)
     {
         var preparation = Preparation.Of(job.Model);
-        var target = preparation.Target.Column.Length > 0
-            ? new Axis(new InputPlan(preparation.Target.Column) { Kind = ColumnKind.Number }, [0.5])
-            : null;
-        var questions = preparation.Inputs.Select(input => new GroupsQuestion(target is null
-            ? [AxisOf(input)]
+        var target = preparation.Target.Column.Length > 0 ? YesOrNo(preparation.Target.Column) : null;
+        var survival = preparation.Target;
+        ImmutableArray<Question> questions = [.. preparation.Inputs.Select(input => new GroupsQuestion(
+            input.Column == survival.Time ? [YesOrNo(survival.Event), AxisOf(input)]
+            : target is null ? [AxisOf(input)]
             : [target, AxisOf(input)])
         {
             IsNoisy = true,
-        }).ToImmutableArray<Question>();
+            IsSurvival = input.Column == survival.Time,
+        })];
         return Question.JobOf(job, job.Name, questions, job.Privacy with { Clip = Math.Sqrt(questions.Length) });
     }
 
@@ -69,28 +74,36 @@ internal static class NoisyStatistics
     /// <summary>Reads the noisy counts.</summary>
     public static PatientStatistics Of(ImmutableArray<GroupsQuestion> questions, ReadOnlySpan<double> sums)
     {
-        var columns = ImmutableArray.CreateBuilder<ColumnDescription>();
-        var (at, records, positives) = (0, 0L, 0L);
+        var negative = sums.ToArray().Where(count => count < 0).ToList();
+        var noise = negative.Count == 0 ? 0 : Math.Sqrt(negative.Average(count => count * count));
+        var (columns, at, fewest) = (ImmutableArray.CreateBuilder<ColumnDescription>(), 0, int.MaxValue);
+        var (records, positives, survival) = (0L, (long?)null, (SurvivalCurve?)null);
         foreach (var question in questions)
         {
             var counts = question.Read(sums.Slice(at, question.Length));
             at += question.Length;
-            var (axis, sides) = (question.Axes[^1], question.Axes.Length == 1 ? 1 : question.Axes[0].Groups);
-            ImmutableArray<long>[] by =
-                [.. Enumerable.Range(0, sides).Select(side => counts.Slice(side * axis.Groups, axis.Groups))];
-            ImmutableArray<long> all =
-                [.. Enumerable.Range(0, axis.Groups).Select(group => by.Sum(side => side[group]))];
-            // Every question counts every record, so the first question is enough.
-            if (columns.Count == 0)
-                (records, positives) = (Math.Max(0, all.Sum()), sides > 1 ? Math.Max(0, by[1].Sum()) : 0);
-            columns.Add(Describe(axis, all, sides > 1 ? [.. by[..2].Select(Shown)] : []));
+            var axis = question.Axes[^1];
+            ImmutableArray<long>[] by = [.. counts.Chunk(axis.Groups).Select(side =>
+                side.Select(count => count < 2 * noise ? 0 : count).ToImmutableArray())];
+            var isByTarget = by.Length > 1 && !question.IsSurvival;
+            // Every question counts every record. The one with the fewest groups has the least noise.
+            if (question.Length < fewest)
+                (fewest, records, positives) =
+                    (question.Length, by.Sum(side => side.Sum()), isByTarget ? by[1].Sum() : null);
+            if (question.IsSurvival)
+                survival = PatientStatistics.CurveOf(question, counts).Until((int)(EnoughAtRisk * noise));
+            else
+                columns.Add(Describe(axis,
+                    [.. Enumerable.Range(0, axis.Groups).Select(group => by.Sum(side => side[group]))],
+                    isByTarget ? by[..2] : []));
         }
-        return new PatientStatistics(0, records, records, questions[0].Axes.Length > 1 ? positives : null,
-            columns.ToImmutable(), null)
+        return new PatientStatistics(0, records, records, positives, columns.ToImmutable(), survival)
         {
-            Target = questions[0].Axes.Length > 1 ? questions[0].Axes[0].Input.Column : "",
+            Target = positives is null ? "" : questions[0].Axes[0].Input.Column,
         };
     }
+
+    private static Axis YesOrNo(string column) => new(new InputPlan(column) { Kind = ColumnKind.Number }, [0.5]);
 
     private static Axis AxisOf(InputPlan input) => input.Values.IsEmpty
         ? new Axis(input with { Kind = ColumnKind.Number, Transform = Transform.None },
@@ -98,9 +111,9 @@ internal static class NoisyStatistics
                 input.Minimum!.Value + (input.Maximum!.Value - input.Minimum.Value) * k / Parts)])
         : new Axis(input with { Kind = ColumnKind.Category }, []);
 
-    private static ColumnDescription Describe(Axis axis, ImmutableArray<long> noisy, ImmutableArray<long>[] by)
+    private static ColumnDescription Describe(Axis axis, ImmutableArray<long> counts, ImmutableArray<long>[] by)
     {
-        var (known, missing, counts) = (Math.Max(0, noisy[..^1].Sum()), Math.Max(0, noisy[^1]), Shown(noisy));
+        var (known, missing) = (counts[..^1].Sum(), counts[^1]);
         if (axis.Edges.IsDefaultOrEmpty)
             return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing,
                 double.NaN, double.NaN, [], [],
@@ -110,18 +123,15 @@ internal static class NoisyStatistics
                 KnownByTarget = [.. by.Select(side => side[..^1].Sum())],
             };
         var (mean, squares) = (0.0, 0.0);
-        for (var group = 1; group < axis.Groups - 1; group++)
+        for (var group = 0; group < axis.Groups - 1; group++)
         {
-            var middle = (axis.Edges[group - 1] + axis.Edges[Math.Min(group, axis.Edges.Length - 1)]) / 2;
-            mean += middle * noisy[group] / Math.Max(1, known);
-            squares += middle * middle * noisy[group] / Math.Max(1, known);
+            var middle = (axis.Edges[Math.Max(0, group - 1)] + axis.Edges[Math.Min(group, axis.Edges.Length - 1)]) / 2;
+            mean += middle * counts[group] / known;
+            squares += middle * middle * counts[group] / known;
         }
         return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing, mean,
-            Math.Sqrt(Math.Max(0, squares - mean * mean)),
+            counts[..^1].Count(count => count > 0) > 1 ? Math.Sqrt(squares - mean * mean) : double.NaN,
             PatientStatistics.QuantilesOf(axis, counts),
             [.. by.Select(side => PatientStatistics.Quantile(axis, side, .5))], []);
     }
-
-    private static ImmutableArray<long> Shown(ImmutableArray<long> noisy) =>
-        [.. noisy.Select(count => Math.Max(0, count))];
 }

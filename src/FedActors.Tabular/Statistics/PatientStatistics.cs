@@ -362,7 +362,8 @@ public sealed record PatientStatistics(
             var observed = atRisk - censored[g] / 2.0;
             share *= observed > 0 ? 1 - events[g] / observed : 1;
             times.Add(axis.Edges[g]);
-            survival.Add(Math.Max(0, share));
+            // With noise, a count can be negative. It stays in the product, but the curve never rises.
+            survival.Add(Math.Clamp(share, 0, survival.LastOrDefault(1)));
             atRisk -= censored[g] + events[g];
         }
         return new SurvivalCurve([.. times], [.. survival], [.. risks]) { Time = axis.Input.Column };

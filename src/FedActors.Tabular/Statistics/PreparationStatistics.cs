@@ -99,6 +99,9 @@ public static class PreparationStatistics
     {
         foreach (var note in ColumnChecks.WordsAmongNumbers(preparation, records))
             yield return note;
+        foreach (var input in preparation.Inputs.Where(input => records.Rows.Length >= EnoughToDiffer
+            && Array.TrueForAll(records.Rows, records.Table.Find(input.Column)!.IsMissing)))
+            yield return $"'{input.Column}' has no value for any patient of this hospital.";
         // The target can have another unit too.
         var target = preparation.Target is { Kind: OutcomeKind.Real } real
             ? [new InputPlan(real.Column) { Kind = ColumnKind.Number, Centre = real.Centre, Scale = real.Scale }]
@@ -113,7 +116,7 @@ public static class PreparationStatistics
                 continue;
             var (others, spread) = (input.Centre!.Value, Math.Abs(input.Scale!.Value));
             // The job's mean and deviation include this hospital. A large one would hide its own difference.
-            if ((double)own.Known / all is > 0 and < 0.95 and var share)
+            if ((double)records.Rows.Length / all is > 0 and < 0.95 and var share)
             {
                 others = (others - share * own.Mean) / (1 - share);
                 var squares = spread * spread + input.Centre.Value * input.Centre.Value
@@ -131,10 +134,11 @@ public static class PreparationStatistics
         }
     }
 
-    // Another unit changes the mean and the deviation by the same factor. Other patients seldom do.
+    // Another unit changes the mean and the deviation by the same factor. Other patients seldom do. The deviation
+    // of the others is only an estimate if this hospital has the larger numbers.
     private static bool IsOtherUnit(double mean, double deviation) =>
-        (mean > Factor && deviation > Factor || mean is > 0 and < 1 / Factor && deviation < 1 / Factor)
-        && mean / deviation is > 0.5 and < 2;
+        mean > Factor && deviation > Factor / 2 && deviation < 2 * mean
+        || mean is > 0 and < 1 / Factor && deviation < 1 / Factor && mean / deviation is > 0.5 and < 2;
 
     /// <summary>Inputs that seem to repeat the target or to number the patients, one sentence each.</summary>
     /// <param name="records">The hospital's training records.</param>
@@ -183,6 +187,7 @@ public static class PreparationStatistics
                 Centre = input.Centre ?? centre,
                 Scale = input.Scale ?? scale,
                 Fill = summary.Mean,
+                Shares = summary.IsBinary && input.Centre is null && input.Scale is null ? [Rough(summary.Mean)] : [],
                 MarksMissing = marksMissing,
             };
         }
@@ -195,13 +200,20 @@ public static class PreparationStatistics
                 + $"inputs {{ \"*\" {{}}, \"{input.Column}\" {{ values = [...] }} }}.");
         if (words.Length == 1 && others < EnoughPatients)
             return LeftOut("has the same value for nearly all patients");
+        words = [.. words.OrderBy(one => one.Word, StringComparer.Ordinal)];
+        if (others is > 0 and < EnoughPatients)
+            notes?.Add($"Fewer than {EnoughPatients} patients have rare values of '{input.Column}'. These values get no "
+                + $"input, so they count as {(marksMissing ? "missing" : $"'{words[0].Word}'")}.");
         return input with
         {
             Kind = ColumnKind.Category,
-            Values = [.. words.Select(one => one.Word).Order(StringComparer.Ordinal)],
+            Values = [.. words.Select(one => one.Word)],
+            Shares = [.. words.Skip(1).Select(one => Rough((double)one.Patients / summary.PatientsOfWords))],
             HasOthers = others >= EnoughPatients,
             MarksMissing = marksMissing,
         };
+
+        static double Rough(double share) => Math.Round(share, 2);
 
         InputPlan? LeftOut(string why, string advice = "")
         {

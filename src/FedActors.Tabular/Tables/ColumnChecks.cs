@@ -39,6 +39,11 @@ public static partial class ColumnChecks
 
     private const int Glance = 1000;
 
+    private const int MostNamed = 5;
+
+    private const string NumberOfPerson =
+        "has another whole number for every record, so it looks like a number of a person";
+
     private static readonly HashSet<double> Placeholders =
     [
         77, 88, 99, 99.9, 999.9, 999.99, 9999.9, 9999.99, 99999.9,
@@ -89,7 +94,7 @@ public static partial class ColumnChecks
     /// <param name="notes">Receives one sentence for each column with placeholders.</param>
     public static Table WithoutPlaceholders(Table table, Preparation preparation, ICollection<string> notes)
     {
-        var columns = table.Columns.ToBuilder();
+        var (columns, far) = (table.Columns.ToBuilder(), new List<string>());
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
         foreach (var input in preparation.Inputs.Where(input =>
             input.Kind == ColumnKind.Number && input.Scale is not (null or 1)))
@@ -105,10 +110,14 @@ public static partial class ColumnChecks
                 notes.Add($"Values of '{input.Column}' far from all that the model knows, such as 999 or -1: "
                     + $"{count:#,0}. They count as missing.");
             }
-            if (rows.Count(row => IsFar(input, PreparedTable.NumberOf(input, columns[at], row))) is > 0 and var far)
-                notes.Add($"Values of '{input.Column}' far from all that the model knows: {far:#,0}. Check their unit. "
+            if (rows.Count(row => IsFar(input, PreparedTable.NumberOf(input, columns[at], row))) is > 0 and var others)
+                far.Add($"Values of '{input.Column}' far from all that the model knows: {others:#,0}. Check their unit. "
                     + "The answers for these rows mean nothing if it is wrong.");
         }
+        // An encoder's hundreds of columns always have a few such values.
+        foreach (var note in far.Count <= MostNamed ? far
+            : [far[0], $"{far.Count - 1:#,0} more columns have values far from all that the model knows."])
+            notes.Add(note);
         return table with { Columns = columns.ToImmutable() };
     }
 
@@ -214,7 +223,7 @@ public static partial class ColumnChecks
         var large = rowsOf.Where(own => own.Length >= Enough).ToList();
         if (!column.HoldsWords && (IsNumberOfPerson(column, rows)
             || large.Count > 0 && large.TrueForAll(own => IsNumberOfPerson(column, own))))
-            return "has another whole number for every record, so it looks like a number of a person";
+            return NumberOfPerson;
         var labels = target.Column.Length + target.Event.Length > 0
             ? table.Find(target.Column.Length > 0 ? target.Column : target.Event)
             : null;
@@ -228,6 +237,29 @@ public static partial class ColumnChecks
                 || (column.HoldsWords ? WordsTellTarget(column, labels, rows) : TellsTarget(column, labels, rows)))
             ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target"
             : null;
+    }
+
+    /// <summary>Which columns of a hospital no model can learn from, one sentence each.</summary>
+    public static IEnumerable<string> Useless(Records records)
+    {
+        var rows = records.InTableOrder.Rows;
+        // The column file names images.
+        foreach (var column in records.Table.Columns.Where(one => rows.Length >= Enough && one.Name != "file"))
+        {
+            var values = rows.Where(row => !column.IsMissing(row))
+                .Select(row => column.IsText ? column.Code(row) : column.Number(row)).Distinct().Take(2).Count();
+            var why = values switch
+            {
+                0 => "has no value",
+                1 => "has the same value for all patients",
+                _ when column.HoldsWords && !column.HoldsDates && column.Words.Length > 0.9 * records.Count =>
+                    "has another word for nearly every patient, so it looks like a name or an id",
+                _ when !column.IsText && IsNumberOfPerson(column, rows) => NumberOfPerson,
+                _ => null,
+            };
+            if (why is not null)
+                yield return $"'{column.Name}' {why}. Correct the query, or leave the column out.";
+        }
     }
 
     /// <summary>Which columns of numbers have values that are not numbers, one sentence each.</summary>
@@ -320,9 +352,12 @@ public static partial class ColumnChecks
                 values.Add(column.Number(row));
         }
         values.Sort();
-        if (values is [-1, ..] && values.TrueForAll(value => value is -1 or 0 or 1))
-            return $"In '{column.Name}', -1 counts as an answer. If it means a missing value, write in the query: "
-                + $"nullif({Sql.Name(column.Name)}, -1).";
+        int? code = values is [-1, ..] && values.TrueForAll(value => value is -1 or 0 or 1) ? -1
+            : values is [< 9, .., 9] && values.TrueForAll(value => value is 0 or 1 or 2 or 3 or 4 or 9) ? 9
+            : null;
+        if (code is not null)
+            return $"In '{column.Name}', {code} counts as an answer. If it means a missing value, write in the query: "
+                + $"nullif({Sql.Name(column.Name)}, {code}).";
         var inner = values.FindAll(value => value > values[0] && value < values[^1]);
         if (inner.Count < 5 * Enough || 2 * inner.Count < values.Count || inner[0] == inner[^1])
             return null;

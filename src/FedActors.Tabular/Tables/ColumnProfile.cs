@@ -67,7 +67,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 ? $"{NumberText.Of(placeholder)} lies far from all other values. It probably means a missing value."
             : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)
                 ? "It differs for every row, so it looks like a number of a person."
-            : !column.IsText ? ""
+            : !column.IsText ? ColumnChecks.FarValues(column, rows.Length) ?? ""
             : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList()
                 is { Count: > 0 } others
                 ? $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. "

@@ -5,6 +5,8 @@
 //  Words:      a hospital writes numbers where others write words, or has none of the words of the others.
 
 using System.Text.RegularExpressions;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
 
 namespace FedActors.Tabular.Tables;
 
@@ -28,6 +30,17 @@ public static partial class HospitalChecks
         |^id[ _.-]*(patient|pat|paciente|subject|person)$
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex PatientName();
+
+    /// <summary>The advice for a hospital at which the federation's model <see cref="IsWorseThanChance"/>.</summary>
+    public const string SwappedTarget = "the outcomes contradict those of the other hospitals. Check whether this "
+        + "hospital has swapped yes and no in the target.";
+
+    /// <summary>Whether a model clearly ranks negative patients above positive ones. A model does not do this to
+    /// patients that it has learnt from, unless the other hospitals taught it the opposite.</summary>
+    public static bool IsWorseThanChance(Predictions trained) =>
+        trained.Truth is { Kind: OutcomeKind.Binary, Labels: var labels }
+        && Math.Min(labels.Count(0.0), labels.Count(1.0)) >= Enough / 4
+        && RatioEstimate.Auroc(trained.Answers.Span, labels, []).Interval.High < 0.5;
 
     /// <summary>Whether a column with this name usually tells whose row it is.</summary>
     public static bool IsPatientName(string column) => PatientName().IsMatch(column);
@@ -80,8 +93,17 @@ public static partial class HospitalChecks
         var alone = column.Words.Length > FewWords ? []
             : codes.FindAll(one =>
                 !codes.Exists(other => other.Hospital != one.Hospital && other.Codes.Overlaps(one.Codes)));
-        return alone.Count == 0 || codes.Count == 1 ? null
-            : $"No other hospital has the values of '{column.Name}' at {Names(alone)}. {Advice(column)}";
+        if (alone.Count > 0 && codes.Count > 1)
+            return $"No other hospital has the values of '{column.Name}' at {Names(alone)}. {Advice(column)}";
+        // For example W where all others write F.
+        var replaced = column.Words.Length > FewWords || codes.Count < 3 ? [] : codes.FindAll(one =>
+            one.Codes.Any(code => HospitalsWith(code) == 1) && Enumerable.Range(0, column.Words.Length)
+                .Any(code => !one.Codes.Contains(code) && HospitalsWith(code) == codes.Count - 1));
+        return replaced.Count == 0 ? null
+            : $"At {Names(replaced)}, '{column.Name}' has a value that no other hospital has, and lacks a value that "
+                + $"all others have. {Advice(column)}";
+
+        int HospitalsWith(int code) => codes.Count(one => one.Codes.Contains(code));
 
         static string Names(List<(string Hospital, HashSet<int> Codes)> some) =>
             string.Join(", ", some.Take(3).Select(one => one.Hospital))

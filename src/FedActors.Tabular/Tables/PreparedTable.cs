@@ -86,9 +86,10 @@ public static class PreparedTable
         var values = new double[(long)records.Rows.Length * names.Length];
         // All inputs of a record are written while it is in the processor's cache.
         var (rows, places) = (records.InTableOrder.Rows, records.InTableOrder.Places);
-        var (fills, at) = (new List<Func<int, int, bool>>(), 0);
+        var (fills, shares, at) = (new List<Func<int, int, bool>>(), new List<(int, double)>(), 0);
         foreach (var input in preparation.Inputs)
         {
+            shares.AddRange(input.Shares.Take(input.Inputs.Length).Select((share, k) => (at + k, share)));
             fills.Add(FillOf(input, records.Table.Find(input.Column)!, rows, places, values, at, names.Length));
             at += input.Inputs.Length;
         }
@@ -106,9 +107,10 @@ public static class PreparedTable
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                 $"A value of '{refused.Column}' is missing.", where,
                 "Fill it in, leave the patient out (missing = drop), or let the mean stand for it (missing = mean)."));
-        return new PatientTable(
-            [.. names], values, outcomes,
-            records.HasSeveralRows ? records.Patients : null);
+        return new PatientTable([.. names], values, outcomes, records.HasSeveralRows ? records.Patients : null)
+        {
+            Shares = [.. shares],
+        };
     }
 
     /// <summary>The number of a row after the transform; NaN if it is missing, or outside the column's range.</summary>

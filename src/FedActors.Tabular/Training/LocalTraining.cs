@@ -168,6 +168,8 @@ public static class LocalTraining
         {
             // The output buffer holds gradients until the end. This saves one vector, which matters for large models.
             var gradient = update;
+            // SCAFFOLD computes the gradients from the update, and local layers must not depend on the others.
+            var shares = model is LogisticRegression && !plan.KeepsOwnState ? patients.Shares.AsSpan() : [];
             if (!batches.IsFull)
                 incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
             for (var step = 0; step < plan.LocalSteps; step++)
@@ -175,7 +177,7 @@ public static class LocalTraining
                 var loss = model.LossAndGradient(local, batches.Next(), gradient);
                 if (step == 0 && batches.IsFull)
                     incomingLoss = loss;
-                LocalStep.Take(plan, totalPatients, model.Layout, parameters, drift, local, gradient);
+                LocalStep.Take(plan, totalPatients, model.Layout, parameters, drift, local, gradient, shares);
             }
         }
         TensorPrimitives.Subtract(local, parameters, update);

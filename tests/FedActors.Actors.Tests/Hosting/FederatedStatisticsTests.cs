@@ -3,11 +3,13 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
+using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
+using FedActors.Tabular.Export;
 using FedActors.Tabular.Statistics;
 using Microsoft.Data.Sqlite;
 
@@ -48,6 +50,34 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var whole = simulated.Plan with { Training = simulated.Plan.Training with { Rounds = 5 } };
         Assert.That(_federation.ResultOf("further"),
             Is.EqualTo(await SmallFederation.Simulated(whole, simulated.Trainers)), "as if both jobs were one");
+    }
+
+    [TestCase("Job small.baseline is done")]
+    [TestCase("Job small is done")]
+    public async Task A_survival_model_gets_the_baseline_of_the_simulation_also_if_the_hub_stops(string moment)
+    {
+        var job = WriteJob("model.kind = cox");
+        File.WriteAllText(job, File.ReadAllText(job)
+            .Replace("target = y", "target { time = days, event = y }", StringComparison.Ordinal)
+            .Replace("SELECT hospital,", "SELECT hospital, 30 * nr + 10 AS days,", StringComparison.Ordinal));
+        var hub = await _federation.StartHub("job = small.conf");
+        var said = LogLine.Of(hub.Operators!.Value.System, moment);
+        await StartHospitals((_, text) => text.Replace("SELECT x,", "SELECT 30 * nr + 10 AS days, x,", StringComparison.Ordinal));
+        await said;
+        await _federation.StopAsync("hub");
+        hub = await _federation.StartHub("job = small.conf");
+        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
+
+        var model = TrainedModel.Read(_federation.ResultFile("small"));
+        var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
+        var expected = BaselineQuestion.Read(
+            SimulatedJob.SumsOf(BaselineQuestion.After(simulated.Plan, model.Parameters)!, simulated.Cohort));
+        Assert.That(expected.CumulativeHazard[^1], Is.Positive);
+        Assert.That($"{model.Baseline?.ToJson()}", Is.EqualTo($"{expected.ToJson()}"));
+        var exported = OperatorPalette.Find("job", "export")!
+            .Run(new OperatorRequest(hub.Operators!.Value.Palette, new Dictionary<string, string> { ["name"] = "small" }), default)
+            .ToBlockingEnumerable().Single();
+        Assert.That(TrainedModel.Of(exported.Document).ToJson(), Is.EqualTo(model.ToJson()));
     }
 
     [TestCase("Job small.statistics begins")]

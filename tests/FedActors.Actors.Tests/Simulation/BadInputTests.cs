@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 
 namespace FedActors.Actors.Tests.Simulation;
 
@@ -113,7 +112,7 @@ public sealed class BadInputTests
             [.. settings.Select(setting => setting.Split('=', 2))
                 .Select(pair => KeyValuePair.Create(pair[0], pair[1]))],
             Fresh: false),
-        new Nobody(), CancellationToken.None);
+        new Silence(), CancellationToken.None);
 
     private string PatientsOf(string hospital) => Path.Combine(_folder, $"{hospital}.csv");
 
@@ -139,14 +138,5 @@ public sealed class BadInputTests
         public string[] Settings { get; init; } = [];
 
         public bool IsFoundByTraining { get; init; }
-    }
-
-    private sealed class Nobody : IRunObserver
-    {
-        public void Started(RunHeader header) { }
-
-        public void RoundClosed(RoundLine line, int totalRounds) { }
-
-        public void Note(string text) { }
     }
 }

@@ -5,7 +5,6 @@ using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 
 namespace FedActors.Actors.Tests.Simulation;
 
@@ -77,7 +76,7 @@ public sealed class GroupedProgramTests
             """");
         var outcome = await SimulationRun.RunAsync(
             new SimulationOptions(Path.Combine(_folder, "job.conf"), null, Path.Combine(_folder, "out"), [], Fresh: false),
-            new Nobody(), CancellationToken.None);
+            new Silence(), CancellationToken.None);
         var privacy = outcome.Summary.Privacy;
         Assert.That(privacy.Epsilon, Is.InRange(3 - 1e-6, 3));
         Assert.That(privacy.ByHospital.Select(one => one.Epsilon), Is.All.EqualTo(privacy.Epsilon).Within(1e-9));
@@ -120,14 +119,5 @@ public sealed class GroupedProgramTests
         File.WriteAllText(Path.Combine(folder, "train.py"), Script);
         using var start = File.Create(Path.Combine(folder, "start.safetensors"));
         Safetensors.Write(start, ModelLayout.Of(["weight 3"], OutcomeKind.Binary, 1), new byte[3 * sizeof(double)]);
-    }
-
-    private sealed class Nobody : IRunObserver
-    {
-        public void Started(RunHeader header) { }
-
-        public void RoundClosed(RoundLine line, int totalRounds) { }
-
-        public void Note(string text) { }
     }
 }

@@ -92,6 +92,45 @@ public sealed class OwnTablesTests
             Assert.That(refused.Message, Does.Contain(text));
     }
 
+    [TestCase("if(hospital = 'h1', NULL, range % 17)", "h1: 'x' has no value for any patient")]
+    [TestCase("if(range % 13 = 0, 9, range % 2)", "9 counts as an answer")]
+    [TestCase("if(range % 2 = 0, 'M', if(hospital = 'h1', 'W', 'F'))", "At h1, 'x' has a value that no other hospital has")]
+    [TestCase("if(range < 5, 'IV', if(range % 2 = 0, 'I', 'II'))", "they count as 'I'")]
+    [TestCase("if(range % 10 = 0, NULL, (5 + range % 17) * if(hospital = 'h1', 10, 1))", "h1: The values of 'x' lie far")]
+    public void A_column_that_would_mislead_the_model_is_named_before_round_1(string column, string says) =>
+        Assert.That(SimulatedJob.Load(MadeUp($"range % 5 = 0 AS died, range % 7 AS age, {column} AS x"), default).Notes,
+            Has.Some.Contain(says));
+
+    [Test]
+    public async Task A_hospital_that_has_swapped_yes_and_no_is_named([Values] bool isSwapped)
+    {
+        var options = MadeUp($"range % 41 AS age, (age + range % 23 > 31) != (hospital = 'h1' AND {isSwapped}) AS died");
+        await SimulationRun.RunAsync(options with { Compares = false }, new Silence(), default);
+        Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")).Contains("h1: the outcomes contradict"),
+            Is.EqualTo(isSwapped));
+    }
+
+    // The first grade is rare, so the inputs of the other two nearly add up to the bias.
+    [Test]
+    public async Task The_usual_rounds_find_the_pooled_weights_of_categories()
+    {
+        var run = await SimulationRun.RunAsync(MadeUp("""
+            if(range % 8 = 0, 'I', if(range % 8 < 6, 'II', 'III')) AS grade, range % 11 < if(grade = 'I', 2, 6) AS died
+            """), new Silence(), default);
+        Assert.That(run.Summary.Pooled.MaxWeightDifference, Is.LessThan(0.02));
+    }
+
+    private SimulationOptions MadeUp(string columns)
+    {
+        File.WriteAllText(Path.Combine(_folder, "job.conf"), $$"""
+            job {
+              name = wards, target = died
+              data.query = "SELECT 'h' || range % 3 AS hospital, range AS patient, {{columns}} FROM range(900)"
+            }
+            """);
+        return new SimulationOptions(Path.Combine(_folder, "job.conf"), null, Path.Combine(_folder, "out"), [], Fresh: false);
+    }
+
     private SimulatedJob Load(string data, string files, string patient = "PID")
     {
         var file = Path.Combine(_folder, "job.conf");

@@ -1,7 +1,6 @@
 using FedActors.Core.Faults;
 using FedActors.Core.Tests;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 
 namespace FedActors.Actors.Tests.Simulation;
 
@@ -88,15 +87,6 @@ public sealed class SavedResultsTests
         return SimulationRun.RunAsync(
             new SimulationOptions(file, SharedFolder.Path($"cases/{data}"), Path.Combine(_folder, "out"), [],
                 Fresh: false),
-            new Nobody(), CancellationToken.None);
-    }
-
-    private sealed class Nobody : IRunObserver
-    {
-        public void Started(RunHeader header) { }
-
-        public void RoundClosed(RoundLine line, int totalRounds) { }
-
-        public void Note(string text) { }
+            new Silence(), CancellationToken.None);
     }
 }

@@ -2,8 +2,8 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Tests.Tables;
 using FedActors.Tabular.Export;
+using FedActors.Tabular.Statistics;
 using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Core.Tests.Export;
 

@@ -3,8 +3,8 @@ using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Tests.Tables;
 using FedActors.Tabular.Export;
+using FedActors.Tabular.Statistics;
 using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Core.Tests.Export;
 

@@ -41,6 +41,29 @@ public class NoisyStatisticsTests
         Assert.That(sum.Where(count => count > 0), Is.EqualTo(new double[] { 3, 1, 1, 1 }).Within(1e-12));
     }
 
+    [Test]
+    public void The_noise_of_empty_groups_does_not_move_a_mean()
+    {
+        // 500 patients are 10 to 15 years old and 500 are 15 to 20. The noise of the high ages happens to be negative.
+        double[] sums = [.. Enumerable.Range(0, Plan.Model.Sums).Select(k => k is 3 or 4 ? 500.0 : k < 12 ? 9 : -9)];
+        var age = PatientStatistics.Of(Plan.Model, sums).Columns[0];
+        Assert.That((age.Mean, age.Deviation, age.Known), Is.EqualTo((15, 2.5, 1000)));
+    }
+
+    [Test]
+    public void Noisy_counts_give_a_survival_curve_that_never_rises()
+    {
+        var days = new InputPlan("days") { Kind = ColumnKind.Number, Minimum = 0, Maximum = 200 };
+        var open = new Preparation([days], new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival });
+        var plan = PreparationStatistics.Complete(Plan with { Model = open.In(Plan.Model with { Sums = 0 }) }, []).Model;
+        // 23 groups of those who left alive, then 23 of those who died.
+        var sums = new double[plan.Sums];
+        (sums[21], sums[23 + 1], sums[23 + 2]) = (750, 252, -2);
+        var curve = PatientStatistics.Of(plan, sums).Survival!;
+        Assert.That(curve.ShareAt(100), Is.EqualTo(0.75).Within(0.005));
+        Assert.That(curve.Survival, Is.Ordered.Descending);
+    }
+
     // Else the sum fails, or not, because of a single patient.
     [Test]
     public async Task A_hospital_declines_questions_whose_answers_do_not_fit()

@@ -2,6 +2,7 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Tests.Reference;
 using FedActors.Tabular.Models;
+using FedActors.Tabular.Statistics;
 using FedActors.Tabular.Tables;
 using FedActors.Tabular.Training;
 
@@ -63,18 +64,27 @@ public sealed class StandardErrorsTests
     {
         var (model, hospitals) = (ModelOf(OutcomeKind.Survival, 3), ReferencePatients.Hospitals(OutcomeKind.Survival));
         var weights = NewtonFit.Run(model, PatientTable.Concat(hospitals), l2: 0);
-        var baseline = BaselineHazard.Of(model, weights, hospitals);
+        var baseline = BaselineOf(weights, hospitals);
         var expected = ReferencePatients.Of("baseline", time).Value;
         Assert.That(baseline.At(double.Parse(time)), Is.EqualTo(expected).Within(5).Percent);
         Assert.That(baseline.Times, Has.Length.AtMost(100).And.Contain(baseline.Horizon));
+    }
+
+    private static Baseline BaselineOf(double[] weights, IEnumerable<PatientTable> hospitals)
+    {
+        var question = new BaselineQuestion(new Preparation([], new TargetPlan()), [.. weights]);
+        var sums = new double[question.Length];
+        foreach (var patients in hospitals)
+            question.Count(patients, sums);
+        return BaselineQuestion.Read(sums);
     }
 
     [Test]
     public void A_death_on_the_first_day_raises_the_baseline()
     {
         PatientTable At(double first) => new(["age"], [1, 2, 3, 4], Outcomes.Survival([first, 2, 3, 4], [1, 0, 1, 0]));
-        Assert.That(BaselineHazard.Of(new CoxRegression(1), [0], [At(0)]).At(1), Is.GreaterThan(0));
-        Assert.That(() => BaselineHazard.Of(new CoxRegression(1), [0], [new PatientTable(["age"], [1, 2], Outcomes.Survival([0, 0], [1, 0]))]),
+        Assert.That(BaselineOf([0], [At(0)]).At(1), Is.GreaterThan(0));
+        Assert.That(() => BaselineOf([0], [new PatientTable(["age"], [1, 2], Outcomes.Survival([0, 0], [1, 0]))]),
             Throws.Nothing);
     }
 

@@ -28,6 +28,17 @@ public sealed class JobDraftTests
         Does.Contain("kind = cnn").And.Contain("= 'PNEUMONIA'").And.Contain("'made-up-'"));
 
     [Test]
+    public void The_names_of_images_stay_in_the_query_if_they_also_tell_the_patients()
+    {
+        Column Twice(string name, Func<int, string> word) =>
+            new(name, [.. Enumerable.Range(0, 60).Select(i => i / 2)], [.. Enumerable.Range(0, 30).Select(word)]);
+        Column Same(string name, int of) => new(name, [.. Enumerable.Range(0, 60).Select(i => (double)(i / 2 % of))]);
+        var table = new Table([Twice("file", i => $"{i}.png"), Same("age", 7), Same("died", 2)], 60);
+        var job = JobDraft.Of("job", "'t.csv'", table, [.. table.Columns.Select(one => ColumnProfile.Of(one, 60, null))], null, []);
+        Assert.That(job!.Value.Job, Does.Contain("\"file\" AS patient").And.Not.Contain("EXCLUDE (\"file\")"));
+    }
+
+    [Test]
     public void Hospitals_can_say_yes_in_different_languages() => Assert.That(
         Draft(Words("ward", "x,y,z"), Words("died", "yes,nein,ja")), Does.Contain("\"died\" IN ('yes', 'ja') AS \"died\""));
 

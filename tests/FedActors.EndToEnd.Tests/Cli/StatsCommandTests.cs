@@ -25,6 +25,19 @@ public sealed class StatsCommandTests
     }
 
     [Test]
+    public void A_hidden_count_does_not_change_the_percentages_of_the_others()
+    {
+        var job = Path.Combine(_folder, "job.conf");
+        File.WriteAllText(job, """
+            job {
+              name = stages, target = died
+              data.query = "SELECT range % 3 AS hospital, range % 2 = 0 AS died, if(range < 4, 'IV', if(range < 100, 'III', 'I')) AS stage FROM range(400)"
+            }
+            """);
+        Assert.That(Fedactors.RunHere("stats", job, "--out", _folder).Output, Does.Match(@"300 \(75 %\) +150 \(75 %\) +150 \(75 %\)"));
+    }
+
+    [Test]
     public void With_json_only_the_document_is_printed_and_the_page_is_written_all_the_same()
     {
         var (exit, output, error) = Fedactors.RunHere("stats", Job, "--out", _folder, "--json");

@@ -25,6 +25,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <summary>The current fault of the hub's database, or null.</summary>
     public Func<Fault?> Storage { get; init; } = () => null;
 
+    /// <summary>Completes exported models. Null if the hub has no trainers.</summary>
+    public TrainerKind? Trainers { get; init; }
+
     /// <summary>The hub's jobs and hospitals. If the job scheduler does not answer, the last known state.</summary>
     public async Task<JobScheduler.View> ViewAsync(CancellationToken cancel)
     {

@@ -256,6 +256,10 @@ public static class OperatorPalette
         round = kept ?? (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed
             .Last(record => record.Model == model.Hash).Id.Round;
         var document = JobScheduler.ResultOf(plan, round, model.Hash, [.. model.Parameters]);
+        if (request.Hub.Trainers is { } trainers && trainers.After(plan, [.. model.Parameters]) is { } after
+            && (await request.Hub.ViewAsync(cancel)).Jobs.FirstOrDefault(one => one.Job.Name == after.Name
+                && one.Job.Text == job.Job.Text) is { Stage: JobStage.Done } done)
+            trainers.AddTo(document, [.. (await request.Hub.ModelAsync(done, 1, cancel)).Parameters]);
         return new OperatorReply(document, document.ToJsonString());
     }
 

@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Simulation.Results;
+using FedActors.Tabular.Export;
+using FedActors.Tabular.Tables;
+
+namespace FedActors.Simulation;
+
+/// <summary>A page on which a hospital sees how a federation's model does on the hospital's own images.</summary>
+public static class ImagePage
+{
+    /// <param name="table">With the columns <c>file</c> and the model's target.</param>
+    /// <param name="answers">The model's predictions for the rows. NaN if an image cannot be read.</param>
+    /// <param name="folders">The folders of the images.</param>
+    /// <returns>HTML that needs no other file.</returns>
+    /// <exception cref="FaultException">A column is missing, or no image can be shown.</exception>
+    public static async Task<string> OfAsync(
+        TrainedModel model, Table table, double[] answers, ImmutableArray<string> folders, CancellationToken cancel)
+    {
+        var (known, outputs) = (model.Preparation with { Inputs = [] }, answers.Length / table.Rows);
+        if (known.Target.Columns.Append("file").FirstOrDefault(name => table.Find(name) is null) is { } missing)
+            throw new FaultException(new Fault(FaultNumber.UnknownColumn,
+                $"The page needs the column '{missing}'.", "--report",
+                "Give a table with the names of the images in the column file, and with the true outcomes."));
+        int[] readable = [.. Enumerable.Range(0, table.Rows).Where(row => !double.IsNaN(answers[row * outputs]))];
+        var records = Records.Of(table, readable, [.. Enumerable.Range(0, table.Rows)]).Usable(known);
+        var patients = PreparedTable.Of(known, records, "the new patients");
+        double[] given = [.. records.Rows.SelectMany(row => answers[(row * outputs)..((row + 1) * outputs)])];
+        var threshold = model.Threshold ?? 0.5;
+        var gallery = new ImageGallery(new Predictions(given, patients.Outcomes), model.Model.Classes, threshold);
+        int[] shown = [.. gallery.Rows.Select(row => records.Rows[row])];
+        var files = table.Find("file")!;
+        gallery.Add(shown.Length > 0 && model.Model.Network.Length > 0
+            ? await NetworkPrediction.ShowAsync(model, table, shown, folders, cancel)
+            : ImagePrograms.Previews([.. shown.Select(row => files.Text(row) ?? "")], folders, cancel),
+            row => files.Text(records.Rows[row])!);
+        var images = gallery.ToHtml(CaseWords.Neutral with { Positive = known.Target.Name });
+        if (images.Markup.Length == 0)
+            throw new FaultException(new Fault(FaultNumber.DataFileMissing, "No image can be shown.", "--report",
+                "Name the folder of the images with a second --data. The model must predict yes and no, or classes."));
+        var metrics = ComparedMetrics.Of(patients, given, threshold);
+        return ReportStyle.Page($"{model.Job}: your images", Html.Of($"""
+            <header>
+            <h1>{model.Job}: your images</h1>
+            <p class="answer">The model is right for <strong>{FigureText.Percent(metrics.Accuracy)}</strong> of
+            {patients.Rows:#,0} images.{(metrics.AurocInterval is { } interval
+                ? $" Its AUROC is {FigureText.Score(metrics.Auroc)} (95 % interval "
+                    + $"{FigureText.Score(interval.Low)} to {FigureText.Score(interval.High)}). 0.5 means chance."
+                : "")}</p>
+            <p>If the model has learnt from these images, it will do worse on new ones.</p>
+            </header>
+            <section>
+            <h2>Where can I trust it?</h2>
+            {images}
+            </section>
+            """));
+    }
+}

@@ -1,0 +1,123 @@
+//  The baseline of a survival model
+//      Time is cut into intervals. The hazard of an interval is the number of its events, divided by the relative
+//      hazards that patients spent in it. Hospitals share only sums for each interval, never the time of an event. All
+//      hospitals have one baseline, although the weights were trained without comparing hospitals.
+//  Intervals: nobody knows the unit of time. So the ends are round numbers from 0.01 to 90 million, 15 for each power
+//            of ten.
+//  Source:   Breslow, Biometrics 1974;30:89, with a constant hazard within each interval.
+
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using FedActors.Core.Jobs;
+using FedActors.Tabular.Models;
+using FedActors.Tabular.Tables;
+
+namespace FedActors.Tabular.Statistics;
+
+/// <summary>The baseline of a survival model: the risk of a patient whose inputs are all 0.</summary>
+/// <param name="Times">Ascending. Between two times, the hazard stays the same.</param>
+/// <param name="CumulativeHazard">The sum of the hazard until each time.</param>
+/// <param name="Horizon">The time for which <c>predict</c> gives the risk.</param>
+public sealed record Baseline(ImmutableArray<double> Times, ImmutableArray<double> CumulativeHazard, double Horizon)
+{
+    /// <summary>The cumulative hazard until a time.</summary>
+    public double At(double time)
+    {
+        var place = Times.BinarySearch(time);
+        place = place >= 0 ? place : ~place - 1;
+        return place < 0 ? 0 : CumulativeHazard[place];
+    }
+
+    /// <summary>The value of the key <c>baseline</c> in <c>model.json</c>.</summary>
+    public JsonObject ToJson() => new()
+    {
+        ["horizon"] = Horizon,
+        ["times"] = new JsonArray([.. Times.Select(time => JsonValue.Create(time))]),
+        ["cumulativeHazard"] = new JsonArray([.. CumulativeHazard.Select(sum => JsonValue.Create(sum))]),
+    };
+}
+
+/// <summary>The sums from which the baseline of a trained survival model follows.</summary>
+/// <param name="Model">The model's inputs and target.</param>
+/// <param name="Weights">One for each input.</param>
+public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> Weights) : Question
+{
+    private const int EventsAt = 0, LeavingAt = Digits.OfCount, SpentAt = 2 * Digits.OfCount;
+    private const int Width = SpentAt + Digits.OfReal;
+
+    // Keeps the sums in their range. No real patient has e^30 times the usual hazard.
+    private const double LargestScore = 30;
+
+    private static readonly double[] Ends =
+    [
+        .. from power in Enumerable.Range(-3, 10)
+           from digits in (int[])[10, 12, 14, 16, 18, 20, 25, 30, 35, 40, 50, 60, 70, 80, 90]
+           select double.Parse($"{digits}e{power}", CultureInfo.InvariantCulture),
+    ];
+
+    public override int Length => Ends.Length * Width;
+
+    internal override IEnumerable<string> Columns => new PatientsQuestion(Model).Columns;
+
+    /// <summary>The job that must follow a trained model; null if the model has no baseline. A job with noise has
+    /// none, because exact sums would reveal more than its epsilon says.</summary>
+    public static JobPlan? After(JobPlan job, ImmutableArray<double> weights) =>
+        job is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off }
+            ? JobOf(job, $"{job.Name}.baseline", [new BaselineQuestion(Preparation.Of(job.Model), weights)])
+            : null;
+
+    public override void Count(Records records, Span<double> into) =>
+        Count(PreparedTable.Of(Model, records.Usable(Model), "the hospital's query"), into);
+
+    /// <summary>Counts patients that are prepared already.</summary>
+    /// <param name="into">Length <see cref="Length"/>; increased.</param>
+    public void Count(PatientTable patients, Span<double> into)
+    {
+        var scores = new CoxRegression(patients.Features).Predict(Weights.AsSpan(), patients).Answers.Span;
+        var (events, leaving) = (new long[Ends.Length], new long[Ends.Length]);
+        var (spent, ending) = (new double[Ends.Length], new double[Ends.Length]);
+        for (var row = 0; row < patients.Rows; row++)
+        {
+            var time = Math.Clamp(patients.Outcomes.Times[row], 0, Ends[^1]);
+            var relative = Math.Exp(Math.Min(scores[row], LargestScore));
+            // An event at the end of an interval belongs to the interval. An event at time 0 belongs to the first.
+            var at = Array.BinarySearch(Ends, time) is var found && found >= 0 ? found : ~found;
+            var start = at == 0 ? 0 : Ends[at - 1];
+            spent[at] += relative * (time - start) / (Ends[at] - start);
+            ending[at] += relative;
+            events[at] += (long)patients.Labels[row];
+            leaving[at]++;
+        }
+        // A patient who leaves in a later interval was at risk during all of this one.
+        for (var (at, later) = (Ends.Length - 1, 0.0); at >= 0; later += ending[at--])
+        {
+            Digits.AddCount(into[(at * Width + EventsAt)..], events[at]);
+            Digits.AddCount(into[(at * Width + LeavingAt)..], leaving[at]);
+            Digits.AddReal(into[(at * Width + SpentAt)..], spent[at] + later);
+        }
+    }
+
+    /// <summary>The baseline over all hospitals. Its horizon is a round number near the median time.</summary>
+    public static Baseline Read(ReadOnlySpan<double> sums)
+    {
+        var (times, hazards, left) = (new List<double>(), new List<double>(), new List<long>());
+        var (hazard, patients) = (0.0, 0L);
+        for (var at = 0; at < Ends.Length && Digits.Real(sums[(at * Width + SpentAt)..]) is > 0 and var spent; at++)
+        {
+            times.Add(Ends[at]);
+            hazards.Add(hazard += Digits.Count(sums[(at * Width + EventsAt)..]) / spent);
+            left.Add(patients += Digits.Count(sums[(at * Width + LeavingAt)..]));
+        }
+        if (times.Count == 0)
+            return new Baseline([], [], 1);
+        var median = times[left.FindIndex(count => 2 * count >= patients)];
+        // The intervals before the first event say nothing.
+        var first = Math.Max(0, hazards.FindIndex(sum => sum > 0) - 1);
+        return new Baseline([.. times[first..]], [.. hazards[first..]], Round(median));
+    }
+
+    // Keeps the first digit only.
+    private static double Round(double time) =>
+        double.Parse(time.ToString("E0", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,14 @@
+using FedActors.Simulation;
+using FedActors.Simulation.Results;
+
+namespace FedActors.Actors.Tests.Simulation;
+
+/// <summary>Ignores the progress of a simulation.</summary>
+internal sealed class Silence : IRunObserver
+{
+    public void Started(RunHeader header) { }
+
+    public void RoundClosed(RoundLine line, int totalRounds) { }
+
+    public void Note(string text) { }
+}
