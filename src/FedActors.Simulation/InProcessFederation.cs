@@ -31,6 +31,8 @@ public sealed class InProcessFederation : IAsyncDisposable
         fedactors.storage-dispatcher { type = Dispatcher, executor = thread-pool-executor }
         """;
 
+    private static readonly Lazy<Task> WarmingUp = new(() => Task.Run(TrainOneRoundAsync));
+
     private readonly ActorSystem _system;
     private readonly IActorRef _coordinator;
     private readonly ImmutableArray<IActorRef> _hospitals;
@@ -95,6 +97,25 @@ public sealed class InProcessFederation : IAsyncDisposable
         var coordinator = system.ActorOf(Coordinator.Props(hub), "coordinator");
         return new InProcessFederation(
             system, coordinator, agents.ToImmutable(), [.. trainers.Select(pair => pair.Value)], privacy?.Folder);
+    }
+
+    /// <summary>The first round in a process spends half a second loading code. This call trains a made-up round on
+    /// another thread, once, so that the caller can read the patients meanwhile.</summary>
+    public static void WarmUp() => _ = WarmingUp.Value;
+
+    private static async Task TrainOneRoundAsync()
+    {
+        var (patients, patience) = (new PatientTable(["x"], [1], [1]), TimeSpan.FromMinutes(1));
+        ImmutableArray<HospitalId> roster = [new("a"), new("b"), new("c")];
+        var plan = new JobPlan(
+            "warm-up", Seed: 1, roster.Length, new ModelPlan(ModelKind.LogisticRegression, patients.FeatureNames),
+            new TrainingPlan(Algorithm.FedAvg, Rounds: 1, LocalSteps: 1, LearningRate: 0.1, BatchSize: null, L2: 0),
+            new CohortPlan(roster.Length, 1, patience, [], 0, 1),
+            new SecureAggregationPlan(Enabled: true, RingBits: 32, Range: 8, WeightCap: 4096, patience),
+            new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
+        await using var federation = Start(
+            plan, [.. roster.Select(one => KeyValuePair.Create(one, patients))], SimulationStorage.InMemory, null);
+        await federation.RunAsync(plan, PlanHash.Of(plan), roster, _ => { }, CancellationToken.None);
     }
 
     /// <summary>Completes when every hospital has started. Only benchmarks need to wait for this.</summary>

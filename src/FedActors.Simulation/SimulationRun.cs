@@ -62,6 +62,7 @@ public static class SimulationRun
     public static async Task<RunOutcome> RunAsync(
         SimulationOptions options, IRunObserver observer, CancellationToken cancel)
     {
+        InProcessFederation.WarmUp();
         var job = SimulatedJob.Load(options, cancel);
         var (plan, story, data) = (job.Plan, job.Source.Story, job.Data);
         using var folder = OutputFolder.Open(options.FolderOf(plan), options.Fresh);
