@@ -3,8 +3,8 @@
 //  Source:   McMahan et al., AISTATS 2017 (FedAvg); Li et al., MLSys 2020, section 3 (FedProx);
 //            Karimireddy et al., ICML 2020 (SCAFFOLD). N: training patients of all hospitals.
 //  0 and 1:  such inputs vary little, and resemble the bias. A logistic regression would need thousands of steps for
-//            them. So it takes the step of a model whose inputs are 2 (x - share), and converts the step back. The
-//            minimum stays the same.
+//            them. So it takes the step of a model whose inputs are (x - share) times up to 2, and converts the
+//            step back. The minimum stays the same. If such a step could overshoot, the model takes the usual one.
 
 using System.Numerics.Tensors;
 using FedActors.Core.Jobs;
@@ -41,12 +41,24 @@ public static class LocalStep
         }
         if (!drift.IsEmpty)
             TensorPrimitives.Add(gradient, drift, gradient);
-        var ofBias = gradient[^1];
-        foreach (var (feature, share) in shares)
+        if (!shares.IsEmpty)
+            Centre(gradient, shares, plan.LearningRate,
+                decay + (plan.Algorithm == Algorithm.FedProx ? plan.ProximalMu : 0));
+        TensorPrimitives.MultiplyAdd(gradient, -plan.LearningRate, parameters, parameters);
+    }
+
+    private static void Centre(
+        Span<double> gradient, ReadOnlySpan<(int Feature, double Share)> shares, double rate, double penalty)
+    {
+        // The largest curvature that these inputs can have: if all are copies of each other.
+        var curvature = penalty;
+        foreach (var (_, share) in shares)
+            curvature += share * (1 - share) / 4 + penalty * share * share;
+        var (gain, ofBias) = (Math.Min(4, 1 / (rate * curvature)), gradient[^1]);
+        foreach (var (feature, share) in gain >= 1 ? shares : [])
         {
-            gradient[feature] = 4 * (gradient[feature] - share * ofBias);
+            gradient[feature] = gain * (gradient[feature] - share * ofBias);
             gradient[^1] -= share * gradient[feature];
         }
-        TensorPrimitives.MultiplyAdd(gradient, -plan.LearningRate, parameters, parameters);
     }
 }

@@ -120,6 +120,22 @@ public sealed class OwnTablesTests
         Assert.That(run.Summary.Pooled.MaxWeightDifference, Is.LessThan(0.02));
     }
 
+    [TestCase(40, "job.training.l2", "1")]
+    [TestCase(10, "job.training.l2", "1000")]
+    [TestCase(10, "job.training.algorithm", "fedprox")]
+    public async Task Inputs_of_0_and_1_that_repeat_each_other_do_not_make_training_diverge(int count, string key, string value)
+    {
+        var columns = Enumerable.Range(0, count).Select(k => $"(range % 2 = 0) != (hash(range, {k}) % 20 = 0) AS x{k}");
+        var options = MadeUp($"hash(range) % 10 < if(range % 2 = 0, 3, 7) AS died, {string.Join(", ", columns)}");
+        var run = await SimulationRun.RunAsync(options with
+        {
+            Compares = false,
+            Overrides = [new(key, value), new("job.training.proximal-mu", "0.5"), new("job.training.rounds", "20")],
+        }, new Silence(), default);
+        Assert.That(run.Warning, Is.Null);
+        Assert.That(run.Rounds[^1].Loss, Is.LessThan(Math.Log(2) - 0.02), "The model is no better than a coin.");
+    }
+
     private SimulationOptions MadeUp(string columns)
     {
         File.WriteAllText(Path.Combine(_folder, "job.conf"), $$"""

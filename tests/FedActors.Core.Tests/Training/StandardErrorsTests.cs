@@ -83,7 +83,7 @@ public sealed class StandardErrorsTests
     public void A_death_on_the_first_day_raises_the_baseline()
     {
         PatientTable At(double first) => new(["age"], [1, 2, 3, 4], Outcomes.Survival([first, 2, 3, 4], [1, 0, 1, 0]));
-        Assert.That(BaselineOf([0], [At(0)]).At(1), Is.GreaterThan(0));
+        Assert.That(BaselineOf([0], [At(0)]).At(1), Is.EqualTo(0.25));
         Assert.That(() => BaselineOf([0], [new PatientTable(["age"], [1, 2], Outcomes.Survival([0, 0], [1, 0]))]),
             Throws.Nothing);
     }
