@@ -5,10 +5,13 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Searches a query for a part with which one patient can change the row of another.</summary>
 internal sealed class MixingSearch
 {
+    // A recursive query names itself.
+    private const int DeepestName = 20;
+
     private readonly JsonElement _tree;
     private readonly HashSet<string> _aggregates;
 
-    // The expressions that give the result its column patient, and all names of columns with the same values.
+    // The expressions that give the result its column patient, and all names of columns that tell the patient.
     private readonly HashSet<string> _results = [];
     private readonly HashSet<string> _patients = new(StringComparer.OrdinalIgnoreCase);
 
@@ -22,7 +25,7 @@ internal sealed class MixingSearch
             var item = ListOf(select, "select_list").FirstOrDefault(one => IsSame(TextOf(one, "alias"), "patient"));
             if (item.ValueKind == JsonValueKind.Undefined)
                 _patients.Add(PatientRoles.Patient);
-            else if (_results.Add($"{item}") && ColumnOf(item) is { } name)
+            else if (_results.Add(FormOf(item)) && SourceOf(item) is { } name)
                 _patients.Add(name);
         }
         var links = NodesIn(tree).SelectMany(LinksIn).ToList();
@@ -80,37 +83,80 @@ internal sealed class MixingSearch
         var items = ListOf(select, "select_list").ToList();
         if (TextOf(select, "aggregate_handling") == "FORCE_AGGREGATES")         // GROUP BY ALL
             return items.Exists(IsPatient);
-        // A group can name an item of the SELECT by its place or by its alias.
+        // A group can name an item of the SELECT by its place or its alias, or repeat it.
         bool[] isPatient = [.. ListOf(select, "group_expressions").Select(group => IsPatient(group)
             || items.Where((item, k) => $"{PartOf(PartOf(group, "value"), "value")}" == $"{k + 1}"
-                || IsSame(TextOf(item, "alias"), ColumnOf(group))).Any(IsPatient))];
+                || IsSame(TextOf(item, "alias"), ColumnOf(group)) || FormOf(item) == FormOf(group)).Any(IsPatient))];
         // ROLLUP, CUBE and GROUPING SETS have several sets of columns. Each set needs the patient.
         var sets = ListOf(select, "group_sets").ToList();
         return sets.Count > 0 && sets.TrueForAll(set => set.EnumerateArray().Any(at => isPatient[at.GetInt32()]));
     }
 
-    // The first table holds patients. Another table, such as a list of codes, may be joined several times.
+    // The first table holds patients, and so does each table that is joined by patient. Another table, such as a list
+    // of codes, may be joined several times.
     private bool JoinsPatientsWithOthers(JsonElement select)
     {
-        var from = PartOf(select, "from_table");
-        var tables = NodesIn(from).Select(TableOf).Where(table => table.Length > 0).ToList();
-        return TextOf(from, "type") == "JOIN" && tables.Skip(1).Any(table => IsSame(table, tables[0]))
-            && !NodesIn(from).Concat(NodesIn(PartOf(select, "where_clause"))).Any(node =>
-                ListOf(node, "using_columns").Any(name => _patients.Contains($"{name}"))
-                || TextOf(node, "type") == "COMPARE_EQUAL" && IsPatient(PartOf(node, "left"))
-                    && IsPatient(PartOf(node, "right")));
+        var (ofPatients, isMixed) = (new HashSet<string>(StringComparer.OrdinalIgnoreCase), false);
+        if (TextOf(PartOf(select, "from_table"), "type") == "JOIN")
+            Visit(PartOf(select, "from_table"));
+        return isMixed;
+
+        void Visit(JsonElement from)
+        {
+            if (TextOf(from, "type") != "JOIN")
+            {
+                ofPatients.Add(FirstTableIn(from));
+                return;
+            }
+            Visit(PartOf(from, "left"));
+            var joined = FirstTableIn(PartOf(from, "right"));
+            var condition = TextOf(from, "ref_type") == "CROSS" ? select : PartOf(from, "condition");
+            if (TextOf(from, "ref_type") == "NATURAL" || NodesIn(condition).Any(ComparesPatients)
+                || ListOf(from, "using_columns").Any(name => _patients.Contains($"{name}")))
+                ofPatients.Add(joined);
+            else
+                isMixed |= joined.Length > 0 && ofPatients.Contains(joined);
+        }
     }
 
-    private bool IsPatient(JsonElement expression) => _results.Contains($"{expression}")
+    private bool ComparesPatients(JsonElement node) => TextOf(node, "type") == "COMPARE_EQUAL"
+        && _patients.Contains(SourceOf(PartOf(node, "left")) ?? "")
+        && _patients.Contains(SourceOf(PartOf(node, "right")) ?? "");
+
+    // A name from WITH stands for the first table of its query. Empty if there is no table.
+    private string FirstTableIn(JsonElement from, int depth = 0)
+    {
+        var table = NodesIn(from).Select(TableOf).FirstOrDefault(name => name.Length > 0, "");
+        var named = NodesIn(_tree).SelectMany(node => ListOf(PartOf(node, "cte_map"), "map"))
+            .Where(one => IsSame(TextOf(one, "key"), table)).ToList();
+        return named.Count > 0 && depth < DeepestName ? FirstTableIn(named[0], depth + 1) : Path.GetFileName(table);
+    }
+
+    private bool IsPatient(JsonElement expression) => _results.Contains(FormOf(expression))
         || _patients.Contains(TextOf(expression, "alias")) || _patients.Contains(ColumnOf(expression) ?? "");
 
-    // If the first name is the patient's, the second one is too.
+    // If the first name tells the patient, the second one does too.
     private static (string From, string To)[] LinksIn(JsonElement node) =>
-        TextOf(node, "type") == "COMPARE_EQUAL" && ColumnOf(PartOf(node, "left")) is { } left
-            && ColumnOf(PartOf(node, "right")) is { } right ? [(left, right), (right, left)]
-        : TextOf(node, "alias") is { Length: > 0 } alias && ColumnOf(node) is { } column ? [(alias, column)]
+        TextOf(node, "type") == "COMPARE_EQUAL" && SourceOf(PartOf(node, "left")) is { } left
+            && SourceOf(PartOf(node, "right")) is { } right ? [(left, right), (right, left)]
+        : TextOf(node, "alias") is { Length: > 0 } alias && TextOf(node, "class").Length > 0
+            && SourceOf(node) is { } column ? [(alias, column)]
         : TextOf(PartOf(node, "key"), "column") is { Length: > 0 } renamed ? [(TextOf(node, "value"), renamed)]
         : [];
+
+    // The only column that an expression uses, as in md5(id). Null if it uses none or several.
+    private static string? SourceOf(JsonElement expression) =>
+        NodesIn(expression).Select(ColumnOf).OfType<string>().Distinct(StringComparer.OrdinalIgnoreCase).ToList()
+            is [var only] ? only : null;
+
+    // The same text for the same expression, wherever it stands and whatever its alias is.
+    private static string FormOf(JsonElement node) => node.ValueKind switch
+    {
+        JsonValueKind.Object => $"({string.Join(' ', node.EnumerateObject()
+            .Where(part => part.Name is not ("alias" or "query_location")).Select(part => FormOf(part.Value)))})",
+        JsonValueKind.Array => $"[{string.Join(' ', node.EnumerateArray().Select(FormOf))}]",
+        _ => $"{node}",
+    };
 
     private static IEnumerable<JsonElement> OuterSelects(JsonElement node) =>
         TextOf(node, "type") == "SET_OPERATION_NODE"

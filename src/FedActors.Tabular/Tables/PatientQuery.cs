@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using DuckDB.NET.Data;
 using FedActors.Core.Faults;
@@ -30,6 +31,8 @@ public static class PatientQuery
                 ? QueryFiles.Open(source, isCopied, out var query)
                 : Connect(source, out query);
             using var command = connection.CreateCommand();
+            if (source.Database == PostgreSql)
+                query = WithDoubles(command, query);
             command.CommandText = wrap(connection, query);
             if (command is DuckDBCommand files)
                 files.UseStreamingMode = true;
@@ -89,6 +92,22 @@ public static class PatientQuery
     private static bool IsPlain(string type) => type is "VARCHAR" or "BOOLEAN" or "DOUBLE" or "FLOAT" or "UUID"
         || type.EndsWith("INT", StringComparison.Ordinal) || type.EndsWith("INTEGER", StringComparison.Ordinal)
         || type.StartsWith("DECIMAL", StringComparison.Ordinal) || type.StartsWith("ENUM", StringComparison.Ordinal);
+
+    // PostgreSQL's type numeric can have more digits than the driver reads, for example after a division.
+    private static string WithDoubles(DbCommand command, string query)
+    {
+        command.CommandText = query;
+        using var result = command.ExecuteReader(CommandBehavior.SchemaOnly);
+        var columns = Enumerable.Range(0, result.FieldCount).ToList();
+        return !columns.Exists(IsNumeric) ? query : $"""
+            SELECT {string.Join(", ", columns.Select(k =>
+                $"c{k}{(IsNumeric(k) ? "::float8" : "")} AS {Sql.Name(result.GetName(k))}"))}
+            FROM ({query.TrimEnd().TrimEnd(';')}
+            ) AS patients ({string.Join(", ", columns.Select(k => $"c{k}"))})
+            """;
+
+        bool IsNumeric(int column) => result.GetFieldType(column) == typeof(decimal);
+    }
 
     private static DbConnection Connect(PatientSource source, out string query)
     {

@@ -48,6 +48,13 @@ public sealed class PostgresQueryTests
         }));
     }
 
+    [Test]
+    public void Numbers_with_more_digits_than_a_decimal_are_read()
+    {
+        var table = Read("SELECT round(1 / 3.0, 60) AS third, 'NaN'::numeric AS \"No value\", 'a' AS word; ");
+        Assert.That((table.Find("third")!.Number(0), table.Find("No value")!.IsMissing(0)), Is.EqualTo((1 / 3.0, true)));
+    }
+
     [TestCase("SELEKT 1", "syntax error")]
     [TestCase("WITH gone AS (DELETE FROM person RETURNING *) SELECT * FROM gone", "read-only transaction")]
     [TestCase("SELECT 'Ann 471'::int AS x", "invalid input syntax")]

@@ -25,6 +25,11 @@ public sealed class QueryRulesTests
     [TestCase("SELECT a.id AS patient, max(b.day - a.day) FROM visits a JOIN visits b USING (id) GROUP BY a.id")]
     [TestCase("SELECT id AS patient FROM person JOIN concept a ON a.code = sex JOIN concept b ON b.code = race")]
     [TestCase("SELECT id AS patient FROM 'p.csv' EXCEPT SELECT id FROM 'objections.csv'")]
+    [TestCase("SELECT split_part(subject.reference, '/', 2) AS patient, max(x) FROM o GROUP BY split_part(subject.reference, '/', 2)")]
+    [TestCase("SELECT md5(id::text) AS patient, max(crp) FROM labs GROUP BY id")]
+    [TestCase("SELECT p.id AS patient, x FROM p JOIN (SELECT ref, max(x) x FROM o GROUP BY ref) o ON o.ref = 'Patient/' || p.id")]
+    [TestCase("FROM (SELECT patient, max(a) FROM labs GROUP BY 1) NATURAL JOIN (SELECT patient, min(b) FROM labs GROUP BY 1)")]
+    [TestCase("SELECT a.id AS patient, b.x FROM labs a, labs b WHERE a.id = b.id")]
     [TestCase("SELECT * FROM 'p.json', unnest(codes) WITH ORDINALITY")]
     [TestCase("""
         WITH crp AS (SELECT person_id, max(value_as_number) AS crp FROM measurement WHERE measurement_concept_id = 3020460
@@ -64,6 +69,10 @@ public sealed class QueryRulesTests
     [TestCase("FROM query('FROM person LIMIT 100')", "a query inside a text")]
     [TestCase("SELECT * FROM 'p.parquet', parquet_metadata('p.parquet')", "a whole file")]
     [TestCase("SELECT * FROM 'p.csv' WHERE random() < 0.5", "a sample")]
+    [TestCase("SELECT id AS patient, max(crp) FROM labs GROUP BY substr(id, 1, 2)", "max")]
+    [TestCase("SELECT p.id AS patient, q.died FROM p JOIN v ON v.id = p.id JOIN p q ON q.ward = p.ward", "with itself")]
+    [TestCase("SELECT p.id AS patient, o.x FROM p JOIN labs m USING (id) JOIN labs o ON o.day = m.day", "with itself")]
+    [TestCase("WITH c AS (FROM 'p.csv') SELECT p.id AS patient, c.died FROM 'p.csv' p JOIN c USING (ward)", "with itself")]
     [TestCase("SELECT age FROM 'p.csv' EXCEPT SELECT age + 1 FROM 'p.csv'", "EXCEPT")]
     [TestCase("SELECT a.id AS patient, count(*) FROM 'p.csv' a, 'p.csv' b WHERE b.age <= a.age GROUP BY a.id", "with itself")]
     [TestCase("SELECT a.id AS patient, b.age FROM 'p.csv' a ASOF JOIN read_csv('p.csv') b ON a.days > b.days", "with itself")]
