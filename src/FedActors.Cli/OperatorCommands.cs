@@ -136,6 +136,9 @@ internal static class OperatorCommands
         string node, Dictionary<string, string> values, string folder, Terminal terminal, bool isJson,
         CancellationToken cancel)
     {
+        if (File.Exists(Path.Combine(folder, "summary.json")))
+            throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
+                "The folder holds the results of a simulation.", folder, "Give another folder with --out."));
         var model = TrainedModel.Of(await AnswerAsync(node, "job", "export", values, cancel));
         new ResultFolder(folder).WriteModel(model);
         if (model.Caveat is { } caveat)

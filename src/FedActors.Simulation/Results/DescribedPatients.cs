@@ -24,7 +24,9 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
         : "Random noise was added to all counts, so no number is exact. The noise hides whether any one patient is "
             + "among the data (differential privacy"
             + (Plan.Privacy.Epsilon is { } epsilon ? $", ε ≤ {FigureText.Bound(epsilon)}" : "")
-            + "). Groups that are smaller than the noise count as empty, so rare values are missing.";
+            + ")."
+            + (Statistics.Noise > 0 ? $" One count is off by roughly {Statistics.Noise:#,0}, a total by more." : "")
+            + " A dash also stands for a mean or a deviation that the noise makes unreliable.";
 
     /// <summary>A sentence about patients that no number covers; empty if there are none.</summary>
     /// <param name="cases">What the patients are called, in the plural.</param>

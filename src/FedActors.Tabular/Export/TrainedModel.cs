@@ -39,7 +39,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
     public string? Caveat => Model.Outcome == OutcomeKind.Survival && Baseline is null
         ? "This model has no baseline hazard, so it predicts relative hazards instead of risks. "
-            + $"A hub adds the baseline when the job {Job}.baseline is done."
+            + $"Without noise, a hub adds the baseline when the job {Job}.baseline is done. If that job has failed, "
+            + "submit the job file again."
         : null;
 
     public Preparation Preparation => Preparation.Of(Model);

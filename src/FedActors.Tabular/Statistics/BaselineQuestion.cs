@@ -79,9 +79,9 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
         var (spent, ending) = (new double[Ends.Length], new double[Ends.Length]);
         for (var row = 0; row < patients.Rows; row++)
         {
-            var time = Math.Clamp(patients.Outcomes.Times[row], 0, Ends[^1]);
+            var time = Math.Clamp(patients.Outcomes.Times[row], Ends[0], Ends[^1]);
             var relative = Math.Exp(Math.Min(scores[row], LargestScore));
-            // An event at the end of an interval belongs to the interval. An event at time 0 belongs to the first.
+            // An event at the end of an interval belongs to the interval. Time 0 counts as the first end.
             var at = Array.BinarySearch(Ends, time) is var found && found >= 0 ? found : ~found;
             var start = at == 0 ? 0 : Ends[at - 1];
             spent[at] += relative * (time - start) / (Ends[at] - start);

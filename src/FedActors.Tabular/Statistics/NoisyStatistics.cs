@@ -5,8 +5,9 @@
 //  Groups:   a number has 20 equal parts between the minimum and the maximum that the job gives. A category has one
 //            group for each value.
 //            A time of survival needs a maximum too, so the job must list it among the inputs.
-//  Error:    a mean is off by up to half a group, and by the noise. The noise of many empty groups would outweigh the
-//            patients. So a count below twice the noise's deviation counts as 0. The negative counts tell this deviation.
+//  Error:    a mean is off by up to half a group, and by the noise. Sums include negative counts, so that the noise has
+//            the mean 0. The negative counts also tell the size of the noise. A mean or a deviation is left out if the
+//            noise makes it unreliable.
 
 using System.Collections.Immutable;
 using FedActors.Core.Jobs;
@@ -83,23 +84,24 @@ internal static class NoisyStatistics
             var counts = question.Read(sums.Slice(at, question.Length));
             at += question.Length;
             var axis = question.Axes[^1];
-            ImmutableArray<long>[] by = [.. counts.Chunk(axis.Groups).Select(side =>
-                side.Select(count => count < 2 * noise ? 0 : count).ToImmutableArray())];
+            // As without noise, records without a target do not count.
+            ImmutableArray<long>[] by = [.. counts.Chunk(axis.Groups).Take(2).Select(side => side.ToImmutableArray())];
             var isByTarget = by.Length > 1 && !question.IsSurvival;
             // Every question counts every record. The one with the fewest groups has the least noise.
             if (question.Length < fewest)
-                (fewest, records, positives) =
-                    (question.Length, by.Sum(side => side.Sum()), isByTarget ? by[1].Sum() : null);
+                (fewest, records, positives) = (question.Length, Math.Max(0, by.Sum(side => side.Sum())),
+                    isByTarget ? Math.Max(0, by[1].Sum()) : null);
             if (question.IsSurvival)
                 survival = PatientStatistics.CurveOf(question, counts).Until((int)(EnoughAtRisk * noise));
             else
                 columns.Add(Describe(axis,
                     [.. Enumerable.Range(0, axis.Groups).Select(group => by.Sum(side => side[group]))],
-                    isByTarget ? by[..2] : []));
+                    isByTarget ? by : [], noise * Math.Sqrt(by.Length)));
         }
         return new PatientStatistics(0, records, records, positives, columns.ToImmutable(), survival)
         {
             Target = positives is null ? "" : questions[0].Axes[0].Input.Column,
+            Noise = Math.Round(noise),
         };
     }
 
@@ -111,27 +113,35 @@ internal static class NoisyStatistics
                 input.Minimum!.Value + (input.Maximum!.Value - input.Minimum.Value) * k / Parts)])
         : new Axis(input with { Kind = ColumnKind.Category }, []);
 
-    private static ColumnDescription Describe(Axis axis, ImmutableArray<long> counts, ImmutableArray<long>[] by)
+    // noise: the deviation of one of the counts in noisy.
+    private static ColumnDescription Describe(
+        Axis axis, ImmutableArray<long> noisy, ImmutableArray<long>[] by, double noise)
     {
-        var (known, missing) = (counts[..^1].Sum(), counts[^1]);
+        var (known, missing) = (Math.Max(0, noisy[..^1].Sum()), Math.Max(0, noisy[^1]));
         if (axis.Edges.IsDefaultOrEmpty)
             return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing,
                 double.NaN, double.NaN, [], [],
-                [.. axis.Input.Values.Append("other").Select((word, group) =>
-                    new WordCount(word, counts[group], [.. by.Select(side => side[group])]))])
+                [.. axis.Input.Values.Append("other").Select((word, group) => new WordCount(
+                    word, Math.Max(0, noisy[group]), [.. by.Select(side => Math.Max(0, side[group]))]))])
             {
-                KnownByTarget = [.. by.Select(side => side[..^1].Sum())],
+                KnownByTarget = [.. by.Select(side => side[..^1].Sum(count => Math.Max(0, count)))],
             };
-        var (mean, squares) = (0.0, 0.0);
-        for (var group = 0; group < axis.Groups - 1; group++)
+        // The first group lies below the minimum, so it holds only noise. The last but one holds the maximum.
+        var groups = Enumerable.Range(1, axis.Edges.Length).Select(group => (Count: noisy[group],
+            Middle: (axis.Edges[group - 1] + axis.Edges[Math.Min(group, axis.Edges.Length - 1)]) / 2)).ToList();
+        var total = (double)groups.Sum(one => one.Count);
+        var (mean, meanError) = MeanOf(middle => middle);
+        var (variance, varianceError) = MeanOf(middle => (middle - mean) * (middle - mean));
+        var quantiles = PatientStatistics.QuantilesOf(axis, noisy);
+        return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing,
+            total > 0 && meanError < (quantiles[3] - quantiles[1]) / 4 ? mean : double.NaN,
+            total > 0 && varianceError < variance / 2 ? Math.Sqrt(variance) : double.NaN,
+            quantiles, [.. by.Select(side => PatientStatistics.Quantile(axis, side, .5))], []);
+
+        (double Mean, double Error) MeanOf(Func<double, double> value)
         {
-            var middle = (axis.Edges[Math.Max(0, group - 1)] + axis.Edges[Math.Min(group, axis.Edges.Length - 1)]) / 2;
-            mean += middle * counts[group] / known;
-            squares += middle * middle * counts[group] / known;
+            var found = groups.Sum(one => value(one.Middle) * one.Count) / total;
+            return (found, noise * Math.Sqrt(groups.Sum(one => Math.Pow(value(one.Middle) - found, 2))) / total);
         }
-        return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing, mean,
-            counts[..^1].Count(count => count > 0) > 1 ? Math.Sqrt(squares - mean * mean) : double.NaN,
-            PatientStatistics.QuantilesOf(axis, counts),
-            [.. by.Select(side => PatientStatistics.Quantile(axis, side, .5))], []);
     }
 }

@@ -94,6 +94,10 @@ public sealed record PatientStatistics(
     /// <summary>The columns that need a value.</summary>
     public ImmutableArray<string> Needed { get; init; } = [];
 
+    /// <summary>Roughly how far the noise moves one count: an estimate of its standard deviation. 0 without noise.
+    /// </summary>
+    public double Noise { get; init; }
+
     internal const int Bins = 60;
     private const double HalfWidth = 3;                                         // deviations on each side of the mean
     private const double Growth = 1.25;                                         // of bins near 0

@@ -41,13 +41,17 @@ public class NoisyStatisticsTests
         Assert.That(sum.Where(count => count > 0), Is.EqualTo(new double[] { 3, 1, 1, 1 }).Within(1e-12));
     }
 
-    [Test]
-    public void The_noise_of_empty_groups_does_not_move_a_mean()
+    [TestCase(500, false)]
+    [TestCase(500_000, true)]
+    public void A_mean_is_shown_only_if_the_noise_hardly_moves_it(int patients, bool isShown)
     {
-        // 500 patients are 10 to 15 years old and 500 are 15 to 20. The noise of the high ages happens to be negative.
-        double[] sums = [.. Enumerable.Range(0, Plan.Model.Sums).Select(k => k is 3 or 4 ? 500.0 : k < 12 ? 9 : -9)];
-        var age = PatientStatistics.Of(Plan.Model, sums).Columns[0];
-        Assert.That((age.Mean, age.Deviation, age.Known), Is.EqualTo((15, 2.5, 1000)));
+        // As many patients are 10 to 15 years old as 15 to 20. The noise of the high ages happens to be negative.
+        double[] sums = [.. Enumerable.Range(0, Plan.Model.Sums).Select(k => k is 3 or 4 ? patients : k < 12 ? 19.0 : -19)];
+        var statistics = PatientStatistics.Of(Plan.Model, sums);
+        Assert.That(statistics.Noise, Is.EqualTo(19));
+        Assert.That(statistics.Columns[0].Mean, isShown ? Is.EqualTo(15).Within(0.02) : Is.NaN);
+        Assert.That(statistics.Columns[0].Deviation, isShown ? Is.EqualTo(2.5).Within(0.2) : Is.NaN);
+        Assert.That(statistics.Columns[0].Quantiles[2], Is.EqualTo(15).Within(2));
     }
 
     [Test]
