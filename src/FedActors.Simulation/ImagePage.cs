@@ -44,7 +44,7 @@ public static class ImagePage
             <header>
             <h1>{model.Job}: your images</h1>
             <p class="answer">The model is right for <strong>{FigureText.Percent(metrics.Accuracy)}</strong> of
-            {patients.Rows:#,0} images.{(metrics.AurocInterval is { } interval
+            {patients.Rows:#,0} images.{(metrics.AurocInterval is { Low: >= 0 } interval
                 ? $" Its AUROC is {FigureText.Score(metrics.Auroc)} (95 % interval "
                     + $"{FigureText.Score(interval.Low)} to {FigureText.Score(interval.High)}). 0.5 means chance."
                 : "")}</p>

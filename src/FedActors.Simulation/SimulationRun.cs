@@ -97,7 +97,7 @@ public static class SimulationRun
         }
         var lines = LinesOf(plan, data.Hospitals.Length, records);
         var finishedBefore = committedBefore == records.Length;
-        var words = WordsOf(story, plan.Model.Outcome);
+        var words = WordsOf(story, plan.Model);
         if (finishedBefore && results.Read() is { } stored && stored.Summary.ModelSha256 == model!.Model.ToString())
             return new RunOutcome(
                 stored.Summary, stored.Rounds, words, folder.Path, AlreadyFinished: true, committedBefore);
@@ -117,8 +117,8 @@ public static class SimulationRun
             : Baselines.LeftOut(data);
         var summary = Summary(
             job, file, answers, threshold, records, model!, others, privacy);
-        var reversed = summary.Federated.Contradicting(summary.Alone.ByHospital)
-            .Union(SwappedTargets(job, file)).Select(hospital => $"{hospital}: {HospitalChecks.SwappedTarget}").ToList();
+        var reversed = summary.Federated.Contradicting(summary.Alone.ByHospital).Union(SwappedTargets(job, file))
+            .Select(hospital => $"{hospital}: {HospitalChecks.SwappedTarget}").ToList();
         reversed.ForEach(observer.Note);
         var gallery = answers is null ? null : new ImageGallery(answers, plan.Model.Classes, threshold);
         var tests = Records.All(data.TestRecords);
@@ -435,9 +435,11 @@ public static class SimulationRun
         new(hospital.Hospital.ToString(), hospital.Train.Units, Enumerable.Range(0, hospital.Train.Rows)
             .Where(row => hospital.Train.Labels[row] == 1).Select(hospital.Train.UnitOf).Distinct().Count());
 
-    private static CaseWords WordsOf(DataStory story, OutcomeKind outcome)
+    private static CaseWords WordsOf(DataStory story, ModelPlan model)
     {
-        var neutral = outcome == OutcomeKind.Survival ? CaseWords.NeutralSurvival : CaseWords.Neutral;
+        var neutral = model.Outcome == OutcomeKind.Survival
+            ? CaseWords.NeutralSurvival
+            : CaseWords.Neutral with { Positive = Preparation.Of(model).Target.Name };
         return new CaseWords(
             Or(story.Positive, neutral.Positive), Or(story.Plural, neutral.Plural), Or(story.Case, neutral.Case));
     }

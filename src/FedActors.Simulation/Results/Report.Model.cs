@@ -56,10 +56,10 @@ internal sealed partial class Report
             <h3>From which probability on is it “{_words.Positive}”?</h3>
             <div class="wide"><table>
             <thead><tr><th scope="col">Probability</th><th scope="col">{Capital(_words.Plural)} found<br>(sensitivity)</th>
-            <th scope="col">Others cleared<br>(specificity)</th><th scope="col">Right alarms<br>(positive predictive value)</th><th scope="col" class="words">Why</th></tr></thead>
+            <th scope="col">Others cleared<br>(specificity)</th><th scope="col">Right alarms<br>(positive predictive value)</th><th scope="col" class="words minor">Why</th></tr></thead>
             <tbody>
             {Html.Join(choices.DistinctBy(choice => choice.Point.Threshold).Select(choice => Html.Of($"""
-                <tr><th scope="row">{FigureText.Choice(choice.Point.Threshold)}</th><td>{FigureText.Percent(choice.Point.Sensitivity)}</td><td>{FigureText.Percent(choice.Point.Specificity)}</td><td>{FigureText.Percent(RightAlarms(choice.Point))}</td><td class="words">{choice.Why}</td></tr>
+                <tr><th scope="row">{FigureText.Choice(choice.Point.Threshold)}</th><td>{FigureText.Percent(choice.Point.Sensitivity)}</td><td>{FigureText.Percent(choice.Point.Specificity)}</td><td>{FigureText.Percent(RightAlarms(choice.Point))}</td><td class="words minor">{choice.Why}</td></tr>
 
                 """)))}
             </tbody></table></div>

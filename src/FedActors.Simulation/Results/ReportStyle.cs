@@ -24,7 +24,7 @@ internal static class ReportStyle
         </body>
         </html>
 
-        """).Markup.Replace(" %", "\u00a0%");         // a number and its unit stay on one line
+        """).Markup.Replace(" %", "\u00a0%").Replace("&lt; ", "&lt;\u00a0");     // signs stay on their number's line
 
     private const string Css = """
         :root {
@@ -77,6 +77,7 @@ internal static class ReportStyle
         tr.part th { padding-left: 1.6rem; color: var(--quiet); }
         .patients { font-size: .86rem; }
         .patients th, .patients td { padding: .28rem .6rem; white-space: nowrap; }
+        .patients tbody th { min-width: 9rem; white-space: normal; }
         .patients td:nth-child(2) { font-weight: 600; }
         .described th.drawn { padding-bottom: .4rem; }
         .described td.drawn svg { background: linear-gradient(var(--line), var(--line)) 50% / 88% 1px no-repeat; }
@@ -136,8 +137,8 @@ internal static class ReportStyle
           .described { width: 100%; font-size: .86rem; }
           .described th, .described td { padding: .45rem .3rem; }
           .described .ends { font-size: .78rem; }
-          .minor, .picture, .described .drawn, .described .key { display: none; }
-          .drawn svg { width: 150px; }
+          .minor, .picture, .drawn, .described .key { display: none; }
+          .words { min-width: 8rem; }
           section { margin-top: 2.2rem; padding-top: 1.6rem; }
           th, td { padding: .45rem .55rem; }
           table:not(.patients) tbody th { min-width: 7rem; overflow-wrap: anywhere; }
