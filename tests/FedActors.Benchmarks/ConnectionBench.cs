@@ -111,8 +111,8 @@ internal static class ConnectionBench
         var plan = new JobPlan(
             "crowd", Seed: 1, 2L * hospitals, new ModelPlan(ModelKind.LogisticRegression, table.FeatureNames),
             new TrainingPlan(Algorithm.FedAvg, rounds, LocalSteps: 1, LearningRate: 0.1, BatchSize: null, L2: 0),
-            new CohortPlan(Math.Max(3, hospitals * 9 / 10), 3, TimeSpan.FromMinutes(5), [], 0, 1),
-            new SecureAggregationPlan(isSecure, RingBits: 32, Range: 8, WeightCap: 2, TimeSpan.FromMinutes(2)),
+            new CohortPlan(Math.Max(3, hospitals * 9 / 10), 3, TimeSpan.FromHours(1), [], 0, 1),
+            new SecureAggregationPlan(isSecure, RingBits: 32, Range: 8, WeightCap: 2, TimeSpan.FromHours(1)),
             new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(int.MaxValue, Metric.Auroc));
         var (hubKit, ids, files) = (Kit.Open(federation.KitOf("hub")), federation.Hospitals, new HospitalFiles());
         using var hubKey = SiteKey.Own(federation.KeyOf("hub"));
@@ -120,7 +120,7 @@ internal static class ConnectionBench
         var identity = new HubIdentity(hubKey, hubKit.Roster);
         var gateway = hub.ActorOf(HospitalGateway.Props(identity, TimeProvider.System, files));
         await using var port = await federation.ListenAsync(gateway, files, hub);
-        var directory = new RemoteHospitals([.. ids], TimeSpan.FromMinutes(1), TimeProvider.System);
+        var directory = new RemoteHospitals([.. ids], TimeSpan.FromMinutes(10), TimeProvider.System);
         var models = new ModelCache();
         directory.Open(gateway);
         gateway.Tell(new HospitalGateway.Open(directory, models, Digest.Of("crowd"u8), 0));
@@ -234,11 +234,14 @@ internal static class ConnectionBench
         public Submitter(HubServices hub, JobProtocol.StartJob start, TaskCompletionSource ended)
         {
             var (coordinator, watch) = (Context.ActorOf(Coordinator.Props(hub), "coordinator"), Stopwatch.StartNew());
+            var cpu = Environment.CpuUsage.TotalTime;
             Receive<JobProtocol.RoundReported>(round =>
             {
                 Console.WriteLine(FormattableString.Invariant(
-                    $"round {round.Record.Id.Round}: {round.Record.Included.Length} hospitals in {watch.Elapsed.TotalSeconds:F1} s"));
+                    $"round {round.Record.Id.Round}: {round.Record.Included.Length} hospitals in {watch.Elapsed.TotalSeconds:F1} s")
+                    + FormattableString.Invariant($", CPU time of the hub {(Environment.CpuUsage.TotalTime - cpu).TotalSeconds:F1} s"));
                 watch.Restart();
+                cpu = Environment.CpuUsage.TotalTime;
             });
             Receive<JobProtocol.JobFinished>(_ => ended.TrySetResult());
             Receive<JobProtocol.JobFailed>(failed => ended.TrySetException(new InvalidOperationException($"{failed}")));
