@@ -110,11 +110,14 @@ internal static class StatsCommand
         console.WriteLine($"{statistics.Patients:#,0} patients{records}{hospitals}");
         if (patients.LeftOut("patients") is { Length: > 0 } leftOut)
             console.WriteLine(leftOut);
-        var isByTarget = statistics.Positives is not null;
+        var groups = statistics.Groups;
         var table = new Table().Border(TableBorder.Simple).AddColumns("", "All");
-        if (isByTarget)
-            table.AddColumns($"{statistics.Target} no", $"{statistics.Target} yes");
+        foreach (var group in groups)
+            table.AddColumn(new TableColumn(new Text($"{statistics.Target} {group.Name}")));
         table.AddColumn("Missing");
+        if (!groups.IsEmpty)
+            Row(records.Length > 0 ? "records" : "patients", $"{statistics.Records:#,0}",
+                [.. groups.Select(group => Share(group.Records, statistics.Records))], "");
         foreach (var column in statistics.Columns)
         {
             var unit = column.Unit.Length > 0 ? $" ({column.Unit})" : "";
@@ -147,7 +150,7 @@ internal static class StatsCommand
 
         void Row(string name, string all, string[] byTarget, string missing) => table.AddRow(
             [new Text(name), new Text(all),
-                .. isByTarget ? byTarget.Concat(["", ""]).Take(2).Select(text => new Text(text)) : [],
+                .. groups.Select((_, g) => new Text(byTarget.ElementAtOrDefault(g) ?? "")),
                 new Text(missing)]);
     }
 

@@ -13,8 +13,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
     // Nobody reads a longer list of a column's words.
     private const int MostWords = 12;
 
-    // The two groups of the target, the interesting one first, with their colours.
-    private static readonly (int Side, string Style)[] Sides = [(1, "alone"), (0, "federated")];
+    private static readonly string[] Colours = ["alone", "federated", "pooled", "ensemble"];
 
     private static readonly Axis Shares = new("", 0, 1, [(0, "low"), (1, "high")]);
 
@@ -30,7 +29,11 @@ internal sealed class PatientsPage(DescribedPatients patients)
     // Some patients have several records. Shares are then over records.
     private string Counted => _shown.Records == _shown.Patients ? Cases : "records";
 
-    private bool HasGroups => _shown.Positives is not null;
+    // The places of the target's groups in the order of the table: yes comes before no.
+    private IEnumerable<int> Sides => _shown.Positives is null ? Enumerable.Range(0, _shown.Groups.Length) : [1, 0];
+
+    // Readers cannot tell more colours apart.
+    private bool HasDots => _shown.Groups.Length > 0 && _shown.Groups.Length <= Colours.Length;
 
     private string Page()
     {
@@ -68,7 +71,9 @@ internal sealed class PatientsPage(DescribedPatients patients)
 
     private string Groups()
     {
-        if (_shown.Positives is not { } positives || positives < 0)
+        if (_shown.Positives is not { } positives)
+            return _shown.Groups.IsEmpty ? "" : $", in {_shown.Groups.Length} groups by “{_shown.Target}”";
+        if (positives < 0)
             return "";
         var (some, others) = (FigureText.Count(positives), FigureText.Count(_shown.Records - positives));
         var share = Share(ShareOf(positives, _shown.Records));
@@ -77,9 +82,19 @@ internal sealed class PatientsPage(DescribedPatients patients)
             : $": {some} with “{_shown.Target}” ({share}) and {others} without";
     }
 
-    private string NameOf(int side) => _story.Plural.Length == 0 ? $"{_shown.Target}: {(side == 1 ? "yes" : "no")}"
+    private string NameOf(int side) =>
+        _story.Plural.Length == 0 || _shown.Positives is null ? $"{_shown.Target}: {_shown.Groups[side].Name}"
         : side == 1 ? Report.Capital(_story.Plural)
         : "Others";
+
+    private Html Key(int place) => HasDots ? Html.Of($"""<i class="key {Colours[place]}"></i>""") : Html.Empty;
+
+    // For yes and no, the first sentence gives these counts.
+    private Html GroupSizes(bool hasMissing) => _shown.Groups.IsEmpty || _shown.Positives is not null ? Html.Empty
+        : Row("", Counted, Html.Of($"<b>{_shown.Records:#,0}</b>"),
+            [.. _shown.Groups.Select(group => (double)group.Records)],
+            count => count < 0 ? FigureText.None : FigureText.Count(count),
+            NotDrawn, hasMissing ? Html.Of($"<td></td>") : Html.Empty);
 
     private Html Description()
     {
@@ -96,16 +111,16 @@ internal sealed class PatientsPage(DescribedPatients patients)
                 <p>A percentage is the share of the {Counted} with this property. If a column has only the values 0 and 1, it is the
                 share with the value 1.</p>
                 """) : Html.Empty)}
-            <p class="picture">{(HasGroups
-                ? "In the pictures, each dot is one of the two groups. If the dots are far apart, the groups differ. The grey bar is "
+            <p class="picture">{(HasDots
+                ? "In the pictures, each dot is one of the groups. If the dots are far apart, the groups differ. The grey bar is "
                 : "In the pictures, the grey bar is ")}{(hasNumbers && hasShares ? "the middle half, or the share, of all"
                     : hasNumbers ? "the middle half of all"
                     : "the share of all")} {Counted}.</p>
             <div class="wide"><table class="described">
-            <thead><tr><th scope="col"></th><th scope="col">All</th>{Html.Join((HasGroups ? Sides : []).Select(one =>
-                Html.Of($"""<th scope="col"><i class="key {one.Style}"></i>{NameOf(one.Side)}</th>""")))}{new RowPlot(Shares, double.NaN).Head()}{(hasMissing ? Html.Of($"""<th scope="col">Not known</th>""") : Html.Empty)}</tr></thead>
+            <thead><tr><th scope="col"></th><th scope="col">All</th>{Html.Join(Sides.Select((side, place) =>
+                Html.Of($"""<th scope="col">{Key(place)}{NameOf(side)}</th>""")))}{new RowPlot(Shares, double.NaN).Head()}{(hasMissing ? Html.Of($"""<th scope="col">Not known</th>""") : Html.Empty)}</tr></thead>
             <tbody>
-            {Html.Join(_shown.Columns.SelectMany(column => RowsOf(column, hasMissing)))}
+            {GroupSizes(hasMissing)}{Html.Join(_shown.Columns.SelectMany(column => RowsOf(column, hasMissing)))}
             </tbody></table></div>
             <p class="small">{(hasMissing ? "" : $"All values are known for all {Counted}. ")}A dash stands for a number that does not
             exist, that a few extreme values make unreliable, or that is hidden because it tells of fewer than {patients.Minimum:#,0} patients.</p>
@@ -129,7 +144,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
             yield return Row("", name, Html.Of($"""
                 <b>{Number(median)}</b><span class="ends">{FigureText.Between(middle, Number)}</span>
                 """), column.MediansByTarget, Number, most > least
-                    ? plot.Cell(middle, "half", HasGroups ? Dots(column.MediansByTarget) : [(median, "federated")])
+                    ? plot.Cell(middle, "half", HasDots ? Dots(column.MediansByTarget) : [(median, "federated")])
                     : NotDrawn, missing);
         }
         else
@@ -166,13 +181,13 @@ internal sealed class PatientsPage(DescribedPatients patients)
         string style, string name, Html all, IReadOnlyList<double> byTarget, Func<double, string> text,
         Html drawn, Html missing) =>
         Html.Of($"""
-            <tr class="{style}"><th scope="row">{name}</th><td>{all}</td>{Html.Join((HasGroups ? Sides : []).Select(one =>
-                Html.Of($"<td>{text(Of(byTarget, one.Side))}</td>")))}{drawn}{missing}</tr>
+            <tr class="{style}"><th scope="row">{name}</th><td>{all}</td>{Html.Join(Sides.Select(side =>
+                Html.Of($"<td>{text(Of(byTarget, side))}</td>")))}{drawn}{missing}</tr>
 
             """);
 
-    private static IEnumerable<(double Value, string Style)> Dots(IReadOnlyList<double> byTarget) =>
-        Sides.Select(one => (Of(byTarget, one.Side), one.Style));
+    private IEnumerable<(double Value, string Style)> Dots(IReadOnlyList<double> byTarget) =>
+        HasDots ? Sides.Select(side => Of(byTarget, side)).Zip(Colours) : [];
 
     private static double Of(IReadOnlyList<double> byTarget, int side) =>
         side < byTarget.Count ? byTarget[side] : double.NaN;

@@ -85,6 +85,8 @@ internal static class ReportStyle
         .key { display: inline-block; width: .6rem; height: .6rem; border-radius: 50%; margin-right: .35rem; }
         .key.federated { background: var(--federated); }
         .key.alone { background: var(--alone); }
+        .key.pooled { background: var(--pooled); }
+        .key.ensemble { background: var(--ensemble); }
         td.hit { background: var(--focus); font-weight: 600; }
         .drawn { padding: 0 .4rem; }
         .drawn svg { display: block; width: 200px; height: 24px; }

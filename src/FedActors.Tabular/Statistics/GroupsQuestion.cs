@@ -13,6 +13,11 @@ public sealed record Axis(InputPlan Input, ImmutableArray<double> Edges)
     /// <summary>The number of groups. The last one holds the records without a value.</summary>
     public int Groups => (Edges.IsDefaultOrEmpty ? Input.Values.Length : Edges.Length) + 2;
 
+    internal static Axis YesOrNo(string column) => new(new InputPlan(column) { Kind = ColumnKind.Number }, [0.5]);
+
+    internal static Axis OfWords(string column, ImmutableArray<string> words) =>
+        new(new InputPlan(column) { Kind = ColumnKind.Category, Values = words }, []);
+
     internal int GroupOf(Column column, int row)
     {
         if (column.IsMissing(row))
@@ -80,5 +85,19 @@ public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
         for (var cell = 0; cell < Cells; cell++)
             counts.Add(IsNoisy ? (long)Math.Round(sums[cell]) : Digits.Count(sums[(cell * Width)..]));
         return counts.MoveToImmutable();
+    }
+
+    /// <summary>The counts of the second axis in each group of the first axis, the target. Empty if there is only one
+    /// axis. Records without a target are in no group. With noise, neither are those with an unlisted class.</summary>
+    /// <param name="counts">From <see cref="Read"/>.</param>
+    internal (string Name, ImmutableArray<long> Counts)[] ByTarget(ImmutableArray<long> counts)
+    {
+        if (Axes is not [var target, var axis])
+            return [];
+        var rows = counts.Chunk(axis.Groups).Select(row => row.ToImmutableArray()).ToArray();
+        ImmutableArray<string> names = !target.Edges.IsDefaultOrEmpty ? ["no", "yes"]
+            : !IsNoisy && rows[^2].Sum() > 0 ? target.Input.Values.Add("other")
+            : target.Input.Values;
+        return [.. names.Zip(rows)];
     }
 }

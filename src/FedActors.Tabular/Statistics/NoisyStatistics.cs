@@ -28,10 +28,15 @@ internal static class NoisyStatistics
     public static JobPlan Complete(JobPlan job)
     {
         var preparation = Preparation.Of(job.Model);
-        var target = preparation.Target.Column.Length > 0 ? YesOrNo(preparation.Target.Column) : null;
         var survival = preparation.Target;
+        var target = preparation.Target switch
+        {
+            { Column: "" } => null,
+            { Classes.IsEmpty: true } binary => Axis.YesOrNo(binary.Column),
+            var classes => Axis.OfWords(classes.Column, classes.Classes),
+        };
         ImmutableArray<Question> questions = [.. preparation.Inputs.Select(input => new GroupsQuestion(
-            input.Column == survival.Time ? [YesOrNo(survival.Event), AxisOf(input)]
+            input.Column == survival.Time ? [Axis.YesOrNo(survival.Event), AxisOf(input)]
             : target is null ? [AxisOf(input)]
             : [target, AxisOf(input)])
         {
@@ -78,34 +83,43 @@ internal static class NoisyStatistics
         var negative = sums.ToArray().Where(count => count < 0).ToList();
         var noise = negative.Count == 0 ? 0 : Math.Sqrt(negative.Average(count => count * count));
         var (columns, at, fewest) = (ImmutableArray.CreateBuilder<ColumnDescription>(), 0, int.MaxValue);
-        var (records, positives, survival) = (0L, (long?)null, (SurvivalCurve?)null);
+        var statistics = new PatientStatistics(0, 0, 0, [], [], null) { Noise = Math.Round(noise) };
         foreach (var question in questions)
         {
             var counts = question.Read(sums.Slice(at, question.Length));
             at += question.Length;
-            var axis = question.Axes[^1];
-            // As without noise, records without a target do not count.
-            ImmutableArray<long>[] by = [.. counts.Chunk(axis.Groups).Take(2).Select(side => side.ToImmutableArray())];
-            var isByTarget = by.Length > 1 && !question.IsSurvival;
+            var rows = question.ByTarget(counts);
+            ImmutableArray<long>[] by = [.. rows.Select(row => row.Counts)];
+            var all = by.Length == 0 ? counts : PatientStatistics.SumOf(by);
             // Every question counts every record. The one with the fewest groups has the least noise.
             if (question.Length < fewest)
-                (fewest, records, positives) = (question.Length, Math.Max(0, by.Sum(side => side.Sum())),
-                    isByTarget ? Math.Max(0, by[1].Sum()) : null);
+            {
+                fewest = question.Length;
+                var (records, leftOut) = (Math.Max(0, all.Sum()), counts.Sum() - all.Sum());
+                var isDivided = by.Length > 0 && !question.IsSurvival;
+                statistics = statistics with
+                {
+                    Patients = records,
+                    Records = records,
+                    Groups = isDivided
+                        ? [.. rows.Select(row => new TargetGroup(row.Name, Math.Max(0, row.Counts.Sum())))]
+                        : [],
+                    Target = isDivided ? question.Axes[0].Input.Column : "",
+                    // As without noise, records without a target do not count. A smaller number may be only noise.
+                    LeftOut = leftOut > 3 * noise * Math.Sqrt(counts.Length - by.Length * all.Length) ? leftOut : 0,
+                    Needed = by.Length > 0 ? [question.Axes[0].Input.Column] : [],
+                };
+            }
             if (question.IsSurvival)
-                survival = PatientStatistics.CurveOf(question, counts).Until((int)(EnoughAtRisk * noise));
+                statistics = statistics with
+                {
+                    Survival = PatientStatistics.CurveOf(question, counts).Until((int)(EnoughAtRisk * noise)),
+                };
             else
-                columns.Add(Describe(axis,
-                    [.. Enumerable.Range(0, axis.Groups).Select(group => by.Sum(side => side[group]))],
-                    isByTarget ? by : [], noise * Math.Sqrt(by.Length)));
+                columns.Add(Describe(question.Axes[^1], all, by, noise * Math.Sqrt(Math.Max(1, by.Length))));
         }
-        return new PatientStatistics(0, records, records, positives, columns.ToImmutable(), survival)
-        {
-            Target = positives is null ? "" : questions[0].Axes[0].Input.Column,
-            Noise = Math.Round(noise),
-        };
+        return statistics with { Columns = columns.ToImmutable() };
     }
-
-    private static Axis YesOrNo(string column) => new(new InputPlan(column) { Kind = ColumnKind.Number }, [0.5]);
 
     private static Axis AxisOf(InputPlan input) => input.Values.IsEmpty
         ? new Axis(input with { Kind = ColumnKind.Number, Transform = Transform.None },

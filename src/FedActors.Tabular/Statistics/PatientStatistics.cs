@@ -17,7 +17,7 @@ using FedActors.Core.Jobs;
 namespace FedActors.Tabular.Statistics;
 
 /// <summary>A word of a column, and how many records have it.</summary>
-/// <param name="ByTarget">The same count for records whose target is 0, then 1. Empty without such a target.</param>
+/// <param name="ByTarget">The same count in each of <see cref="PatientStatistics.Groups"/>.</param>
 public sealed record WordCount(string Word, long Records, ImmutableArray<long> ByTarget);
 
 /// <summary>A column of all hospitals together.</summary>
@@ -27,8 +27,8 @@ public sealed record WordCount(string Word, long Records, ImmutableArray<long> B
 /// <param name="Deviation">The standard deviation of a sample, with n - 1 as in journals. NaN for words.</param>
 /// <param name="Quantiles">The 5th, 25th, 50th, 75th and 95th percentile; empty for words, and for numbers that are all
 /// 0 or 1.</param>
-/// <param name="MediansByTarget">The median of records whose target is 0, then 1; for numbers that are all 0 or 1,
-/// their share. Empty without such a target.</param>
+/// <param name="MediansByTarget">The median in each of <see cref="PatientStatistics.Groups"/>; for numbers that are all
+/// 0 or 1, the share of 1.</param>
 /// <param name="Words">The most frequent first; empty for numbers.</param>
 public sealed record ColumnDescription(
     string Column, string Unit, long Known, long Missing, double Mean, double Deviation,
@@ -37,7 +37,7 @@ public sealed record ColumnDescription(
     /// <summary>Whether all numbers are 0 or 1. The mean is then a share.</summary>
     public bool IsBinary { get; init; }
 
-    /// <summary>Records with a value whose target is 0, then 1. Empty without such a target.</summary>
+    /// <summary>Records with a value in each of <see cref="PatientStatistics.Groups"/>.</summary>
     [JsonIgnore]
     public ImmutableArray<long> KnownByTarget { get; init; } = [];
 }
@@ -78,12 +78,19 @@ public sealed record SurvivalCurve(
     }
 }
 
+/// <summary>The records with one value of the target: a column of the cross-table.</summary>
+public sealed record TargetGroup(string Name, long Records);
+
 /// <summary>A statistics job's description of the patients of all hospitals.</summary>
-/// <param name="Positives">Records whose target is 1; null without such a target.</param>
+/// <param name="Groups">"no" and "yes", or the classes of the target. Empty if the target does not divide the
+/// patients.</param>
 public sealed record PatientStatistics(
-    int Hospitals, long Patients, long Records, long? Positives, ImmutableArray<ColumnDescription> Columns,
-    SurvivalCurve? Survival)
+    int Hospitals, long Patients, long Records, ImmutableArray<TargetGroup> Groups,
+    ImmutableArray<ColumnDescription> Columns, SurvivalCurve? Survival)
 {
+    /// <summary>Records whose target is yes; null unless the target is yes or no.</summary>
+    public long? Positives => Groups is [{ Name: "no" }, { Name: "yes" } yes] ? yes.Records : null;
+
     /// <summary>The column that divides the patients; empty if there is none.</summary>
     public string Target { get; init; } = "";
 
@@ -97,6 +104,9 @@ public sealed record PatientStatistics(
     /// <summary>Roughly how far the noise moves one count: an estimate of its standard deviation. 0 without noise.
     /// </summary>
     public double Noise { get; init; }
+
+    /// <summary>A target with more classes does not divide the patients, because nobody reads a wider table.</summary>
+    public const int MostClasses = 8;
 
     internal const int Bins = 60;
     private const double HalfWidth = 3;                                         // deviations on each side of the mean
@@ -116,7 +126,7 @@ public sealed record PatientStatistics(
         questions.Add(new PatientsQuestion(preparation));
         foreach (var question in PreparationStatistics.ColumnsOf(preparation))
             questions.Add(question);
-        // A target that does not divide the patients into two groups is described like an input.
+        // A target that does not divide the patients into groups is described like an input.
         var described = preparation.Target is { Column.Length: > 0 } own && target is null
             ? preparation.Inputs.Insert(0, new InputPlan(own.Column))
             : preparation.Inputs;
@@ -126,11 +136,8 @@ public sealed record PatientStatistics(
             questions.Add(new GroupsQuestion(target is null ? [axis] : [target, axis]));
         }
         if (preparation.Target is { Time.Length: > 0 } survival)
-            questions.Add(new GroupsQuestion(
-            [
-                new Axis(new InputPlan(survival.Event) { Kind = ColumnKind.Number }, [0.5]),
-                TimeAxis(survival.Time, summaries[survival.Time]),
-            ]));
+            questions.Add(
+                new GroupsQuestion([Axis.YesOrNo(survival.Event), TimeAxis(survival.Time, summaries[survival.Time])]));
         return Question.JobOf(job, job.Name, questions.ToImmutable());
     }
 
@@ -153,7 +160,7 @@ public sealed record PatientStatistics(
         var at = questions.TakeWhile(question => question is not GroupsQuestion).Sum(question => question.Length);
         var columns = ImmutableArray.CreateBuilder<ColumnDescription>();
         SurvivalCurve? survival = null;
-        var isByTarget = false;
+        ImmutableArray<TargetGroup> groups = [];
         foreach (var question in questions.OfType<GroupsQuestion>())
         {
             var counts = question.Read(sums.Slice(at, question.Length));
@@ -162,18 +169,16 @@ public sealed record PatientStatistics(
                 survival = CurveOf(question, counts);
             else
             {
-                isByTarget = question.Axes.Length > 1;
-                var name = question.Axes[^1].Input.Column;
+                var (name, rows) = (question.Axes[^1].Input.Column, question.ByTarget(counts));
                 var input = first.Who.Inputs.FirstOrDefault(one => one.Column == name) ?? new InputPlan(name);
-                columns.Add(Describe(input, summaries[input.Column], records, question.Axes[^1], counts, isByTarget));
+                groups = [.. rows.Select(row => new TargetGroup(row.Name, row.Counts.Sum()))];
+                columns.Add(Describe(
+                    input, summaries[name], records, question.Axes[^1], counts, [.. rows.Select(row => row.Counts)]));
             }
         }
-        long? positives = isByTarget && summaries.GetValueOrDefault(first.Who.Target.Column) is { } target
-            ? (long)Math.Round(target.Mean * target.Known)
-            : null;
-        return new PatientStatistics(hospitals, patients, records, positives, columns.ToImmutable(), survival)
+        return new PatientStatistics(hospitals, patients, records, groups, columns.ToImmutable(), survival)
         {
-            Target = isByTarget ? first.Who.Target.Column : "",
+            Target = groups.IsEmpty ? "" : first.Who.Target.Column,
             LeftOut = everybody - patients,
             Needed = [.. first.Who.Target.Columns,
                 .. first.Who.Inputs.Where(input => input.Missing == MissingRule.Drop).Select(input => input.Column)],
@@ -199,9 +204,10 @@ public sealed record PatientStatistics(
     /// <param name="minimum">The smallest count that people may see, except 0.</param>
     public PatientStatistics WithoutSmallCounts(int minimum)
     {
+        var smallGroups = SmallOf(Groups.Select(group => group.Records));
         return this with
         {
-            Positives = Positives is { } positives && IsPartSmall(positives, Records) ? -1 : Positives,
+            Groups = [.. Groups.Select((group, g) => smallGroups.Contains(g) ? group with { Records = -1 } : group)],
             LeftOut = IsSmall(LeftOut) ? -1 : LeftOut,
             Columns = [.. Columns.Select(Shown)],
             Survival = Survival?.Until(minimum),
@@ -211,25 +217,32 @@ public sealed record PatientStatistics(
         {
             var isHidden = IsSmall(column.Known)
                 || column.IsBinary && IsPartSmall(column.Mean * column.Known, column.Known);
-            // The total and one of two groups would reveal the other group.
-            var areGroupsHidden = isHidden || column.MediansByTarget.Zip(column.KnownByTarget).Any(group =>
-                IsSmall(group.Second) || column.IsBinary && IsPartSmall(group.First * group.Second, group.Second));
-            var hidden = SmallOf([.. column.Words.Select(word => word.Records)], minimum);
-            var inGroups = column.KnownByTarget.SelectMany((_, group) =>
-                SmallOf([.. column.Words.Select(word => word.ByTarget[group])], minimum)).Concat(hidden).ToHashSet();
+            var groups = SmallOf(column.KnownByTarget).Union(smallGroups).ToHashSet();
+            if (column.IsBinary)
+            {
+                long[] ones = [.. column.MediansByTarget.Zip(column.KnownByTarget, (share, known) =>
+                    known == 0 ? 0 : (long)Math.Round(share * known))];
+                groups.UnionWith(SmallOf(ones).Union(SmallOf(column.KnownByTarget.Zip(ones, (all, one) => all - one))));
+            }
+            // The total tells the sum of the hidden groups. So this sum must not be small either.
+            var hidden = SmallOf(column.Words.Select(word => word.Records));
+            var inGroups = Enumerable.Range(0, column.KnownByTarget.Length).Except(groups)
+                .SelectMany(g => SmallOf(column.Words.Select(word => word.ByTarget[g])))
+                .Concat(SmallOf(column.Words.Select(word => groups.Sum(g => word.ByTarget[g]))))
+                .Concat(hidden).ToHashSet();
             return column with
             {
                 Missing = IsSmall(column.Missing) ? -1 : column.Missing,
                 Mean = isHidden ? double.NaN : column.Mean,
                 Deviation = isHidden ? double.NaN : column.Deviation,
                 Quantiles = isHidden ? [.. column.Quantiles.Select(_ => double.NaN)] : column.Quantiles,
-                MediansByTarget = areGroupsHidden
-                    ? [.. column.MediansByTarget.Select(_ => double.NaN)]
-                    : column.MediansByTarget,
+                MediansByTarget = [.. column.MediansByTarget.Select((median, g) =>
+                    isHidden || groups.Contains(g) ? double.NaN : median)],
                 Words = [.. column.Words.Select((word, place) => word with
                 {
                     Records = hidden.Contains(place) ? -1 : word.Records,
-                    ByTarget = inGroups.Contains(place) ? [.. word.ByTarget.Select(_ => -1L)] : word.ByTarget,
+                    ByTarget = [.. word.ByTarget.Select((count, g) =>
+                        inGroups.Contains(place) || groups.Contains(g) ? -1 : count)],
                 })],
             };
         }
@@ -237,27 +250,32 @@ public sealed record PatientStatistics(
         bool IsSmall(double count) => Math.Round(count) is var whole && whole >= 1 && whole < minimum;
 
         bool IsPartSmall(double part, long all) => IsSmall(part) || IsSmall(all - part);
-    }
 
-    // The places of small counts. The total would tell a count that is hidden alone, so the next larger one is hidden,
-    // too.
-    private static HashSet<int> SmallOf(long[] counts, int minimum)
-    {
-        var (hidden, sum) = (new HashSet<int>(), 0L);
-        foreach (var (place, count) in counts.Index().Where(one => one.Item > 0).OrderBy(one => one.Item))
+        // The places of small counts. The total would tell a count that is hidden alone, so the next larger one is
+        // hidden, too.
+        HashSet<int> SmallOf(IEnumerable<long> counts)
         {
-            if (count >= minimum && (sum == 0 || sum >= minimum))
-                break;
-            hidden.Add(place);
-            sum += count;
+            var (hidden, sum) = (new HashSet<int>(), 0L);
+            foreach (var (place, count) in counts.Index().Where(one => one.Item > 0).OrderBy(one => one.Item))
+            {
+                if (count >= minimum && (sum == 0 || sum >= minimum))
+                    break;
+                hidden.Add(place);
+                sum += count;
+            }
+            return hidden;
         }
-        return hidden;
     }
 
     private static Axis? TargetAxis(TargetPlan target, Dictionary<string, ColumnSummary> summaries) =>
-        target.Column.Length > 0 && summaries[target.Column] is { IsBinary: true, Numbers: > 0, Texts: 0 }
-            ? new Axis(new InputPlan(target.Column) { Kind = ColumnKind.Number }, [0.5])
-            : null;
+        summaries.GetValueOrDefault(target.Column) switch
+        {
+            not null when !target.Classes.IsEmpty => Axis.OfWords(target.Column, target.Classes),
+            { IsBinary: true, Numbers: > 0, Texts: 0 } => Axis.YesOrNo(target.Column),
+            { Numbers: 0, Words.Length: >= 2 and <= MostClasses } summary =>
+                Axis.OfWords(target.Column, [.. summary.Words.Select(one => one.Word).Order(StringComparer.Ordinal)]),
+            _ => null,
+        };
 
     private static Axis AxisOf(InputPlan input, ColumnSummary summary)
     {
@@ -294,13 +312,10 @@ public sealed record PatientStatistics(
     }
 
     private static ColumnDescription Describe(
-        InputPlan input, ColumnSummary summary, long records, Axis axis, ImmutableArray<long> counts, bool isByTarget)
+        InputPlan input, ColumnSummary summary, long records, Axis axis, ImmutableArray<long> counts,
+        ImmutableArray<long>[] byTarget)
     {
-        // By target: below the edge (0), from it on (1), and without a target.
-        var byTarget = isByTarget
-            ? Enumerable.Range(0, 2).Select(k => counts.Slice(k * axis.Groups, axis.Groups)).ToArray()
-            : [];
-        var all = isByTarget ? [.. Enumerable.Range(0, axis.Groups).Select(g => byTarget.Sum(one => one[g]))] : counts;
+        var all = byTarget.Length == 0 ? counts : SumOf(byTarget);
         var isText = axis.Edges.IsDefaultOrEmpty;
         return new ColumnDescription(
             input.Column, input.Unit, summary.Known, records - summary.Known, isText ? double.NaN : summary.Mean,
@@ -318,6 +333,9 @@ public sealed record PatientStatistics(
             KnownByTarget = [.. byTarget.Select(one => one[..^1].Sum())],
         };
     }
+
+    internal static ImmutableArray<long> SumOf(ImmutableArray<long>[] rows) =>
+        [.. rows[0].Select((_, group) => rows.Sum(row => row[group]))];
 
     internal static ImmutableArray<double> QuantilesOf(Axis axis, ImmutableArray<long> counts) =>
         [.. ((double[])[.05, .25, .5, .75, .95]).Select(share => Quantile(axis, counts, share))];

@@ -68,6 +68,19 @@ public class NoisyStatisticsTests
         Assert.That(curve.Survival, Is.Ordered.Descending);
     }
 
+    [Test]
+    public void Listed_classes_divide_the_patients_and_those_of_other_classes_are_counted_as_left_out()
+    {
+        var sex = new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["f", "m"] };
+        var open = new Preparation([sex], new TargetPlan { Column = "arm", Classes = ["A", "B", "C"] });
+        var plan = PreparationStatistics.Complete(Plan with { Model = open.In(Plan.Model with { Sums = 0 }) }, []).Model;
+        // A, B, C, other, missing. Each has f, m, other, missing.
+        var statistics = PatientStatistics.Of(plan, [60, 40, 2, -2, 30, 20, 0, 0, 10, 20, 0, 0, 70, 5, 0, 0, 2, -2, 0, 0]);
+        Assert.That(statistics.Groups, Is.EqualTo((TargetGroup[])[new("A", 100), new("B", 50), new("C", 30)]));
+        Assert.That(statistics.Columns[0].Words[0].ByTarget, Is.EqualTo((long[])[60, 30, 10]));
+        Assert.That((statistics.Records, statistics.LeftOut), Is.EqualTo((180, 75)));
+    }
+
     // Else the sum fails, or not, because of a single patient.
     [Test]
     public async Task A_hospital_declines_questions_whose_answers_do_not_fit()

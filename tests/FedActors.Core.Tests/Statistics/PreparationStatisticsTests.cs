@@ -190,11 +190,25 @@ public class PreparationStatisticsTests
         Assert.That((described.Patients, described.LeftOut, described.Needed.Single()), Is.EqualTo((70, 20, "ill")));
     }
 
-    private static PatientStatistics Describe(double[] values, Func<int, double>? ill = null)
+    [Test]
+    public void A_target_with_several_words_gives_a_cross_table_and_rare_words_are_one_group()
     {
-        var records = MadeUpColumns.RecordsOf(values.Length, new Column("x", values),
-            new Column("ill", [.. Enumerable.Range(0, values.Length).Select(ill ?? (i => i % 2))]));
-        var job = Plan with { Model = new Preparation([new InputPlan("x")], Ill).In(Plan.Model) };
+        string[] arms = [.. Enumerable.Range(0, 92).Select(i => i >= 90 ? $"rare {i}" : $"{"CAB"[i % 3]}")];
+        var described = Describe(new TargetPlan { Column = "arm" }, MadeUpColumns.RecordsOf(92,
+            MadeUpColumns.Words("x", arms.Select((arm, i) => arm == "A" || i % 2 == 0 ? "f" : "m")),
+            MadeUpColumns.Words("arm", arms)));
+        Assert.That(described.Groups, Is.EqualTo((TargetGroup[])[new("A", 30), new("B", 30), new("C", 30), new("other", 2)]));
+        Assert.That(described.Columns.Single().Words.Select(word => word.ByTarget),
+            Is.EqualTo((long[][])[[30, 15, 15, 1], [0, 15, 15, 1]]));
+    }
+
+    private static PatientStatistics Describe(double[] values, Func<int, double>? ill = null) =>
+        Describe(Ill, MadeUpColumns.RecordsOf(values.Length, new Column("x", values),
+            new Column("ill", [.. Enumerable.Range(0, values.Length).Select(ill ?? (i => i % 2))])));
+
+    private static PatientStatistics Describe(TargetPlan target, Records records)
+    {
+        var job = Plan with { Model = new Preparation([new InputPlan("x")], target).In(Plan.Model) };
         var first = StatisticsJob.Of(job, "description", job.Model.Meaning, 0);
         var second = PreparationStatistics.Complete(first, SumOf(PreparationStatistics.Before(first), [records]));
         return PatientStatistics.Of(second.Model, SumOf(second, [records]));

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using CsCheck;
 using FedActors.Tabular.Statistics;
 
 namespace FedActors.Core.Tests.Statistics;
@@ -35,6 +36,28 @@ public sealed class SmallCountsTests
     }
 
     [Test]
+    public void A_small_group_and_the_next_larger_one_are_hidden_but_the_others_are_shown()
+    {
+        var shown = CrossTable([[50, 40], [30, 35], [12, 14], [2, 1]]);
+        Assert.That(shown.Groups.Select(group => group.Records), Is.EqualTo((long[])[90, 65, -1, -1]));
+        Assert.That(shown.Columns[0].Words.Select(word => word.ByTarget), Is.EqualTo((long[][])[[50, 30, -1, -1], [40, 35, -1, -1]]));
+    }
+
+    // Readers can subtract the cells that they see from the total of a row or of a column.
+    [Test]
+    public void No_row_or_column_of_a_cross_table_tells_a_small_count() =>
+        Gen.Int[2, 4].SelectMany(words => Gen.OneOf(Gen.Long[0, 12], Gen.Long[10, 90], Gen.Long[10, 90]).Array[words].Array[2, 5])
+            .Sample(cells =>
+            {
+                var shown = CrossTable(cells);
+                var words = shown.Columns[0].Words;
+                var rows = words.Select(word => (Total: word.Records, Cells: word.ByTarget.ToArray()));
+                var columns = shown.Groups.Select((group, g) => (Total: group.Records, Cells: words.Select(word => word.ByTarget[g]).ToArray()));
+                return rows.Concat(columns).All(line => line.Cells.Append(line.Total - line.Cells.Sum(cell => Math.Max(0, cell)))
+                    .All(count => count is <= 0 or >= 10));
+            });
+
+    [Test]
     public void A_survival_curve_ends_where_few_are_left_and_is_straight_between_its_times()
     {
         var curve = new SurvivalCurve([10, 20, 30], [0.9, 0.7, 0.5], [100, 60, 4]).Until(10)!;
@@ -45,9 +68,22 @@ public sealed class SmallCountsTests
         Assert.That(curve.Until(101), Is.Null);
     }
 
+    // One array of counts for each group.
+    private static PatientStatistics CrossTable(long[][] cells)
+    {
+        ImmutableArray<long> sizes = [.. cells.Select(group => group.Sum())];
+        var column = new ColumnDescription("x", "", sizes.Sum(), 0, double.NaN, double.NaN, [], [],
+            [.. cells[0].Select((_, w) => new WordCount($"{w}", cells.Sum(group => group[w]), [.. cells.Select(group => group[w])]))])
+        {
+            KnownByTarget = sizes,
+        };
+        return new PatientStatistics(3, sizes.Sum(), sizes.Sum(), [.. sizes.Select((size, g) => new TargetGroup($"{g}", size))], [column], null)
+            .WithoutSmallCounts(10);
+    }
+
     private static ColumnDescription Words(params ImmutableArray<long> counts) => new(
         "x", "", counts.Sum(), 0, double.NaN, double.NaN, [], [], [.. counts.Select((count, i) => new WordCount($"{i}", count, []))]);
 
     private static ColumnDescription Shown(ColumnDescription column) =>
-        new PatientStatistics(3, 200, 200, null, [column], null).WithoutSmallCounts(10).Columns.Single();
+        new PatientStatistics(3, 200, 200, [], [column], null).WithoutSmallCounts(10).Columns.Single();
 }

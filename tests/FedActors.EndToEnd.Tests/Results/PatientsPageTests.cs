@@ -8,7 +8,7 @@ namespace FedActors.EndToEnd.Tests.Results;
 
 public sealed class PatientsPageTests
 {
-    private static readonly PatientStatistics Statistics = new(5, 200, 200, 90,
+    private static readonly PatientStatistics Statistics = new(5, 200, 200, [new("no", 110), new("yes", 90)],
         [
             new ColumnDescription("age", "years", 180, 20, 53.2, 9.6, [40, 46.1, 54.3, 59.8, 70], [50.2, 57.1], [])
             {
@@ -59,10 +59,26 @@ public sealed class PatientsPageTests
         ]));
 
     [Test]
+    public void Each_class_of_the_target_has_a_column_with_its_size()
+    {
+        var age = Statistics.Columns[0] with { MediansByTarget = [50, 54, 57], KnownByTarget = [90, 50, 40] };
+        var page = PatientsPage.Of(Patients with
+        {
+            Statistics = Statistics with { Target = "arm", Groups = [new("A", 100), new("B", 60), new("C", 40)], Columns = [age] },
+        });
+        Assert.That(ReportTests.Table(page, "", "All"), Is.EqualTo((string[][])
+        [
+            ["", "All", "arm: A", "arm: B", "arm: C", "Not known"],
+            ["biopsies", "200", "100", "60", "40", ""],
+            ["age (years)", "5446 to 60", "50", "54", "57", "10 %"],
+        ]));
+    }
+
+    [Test]
     public void A_survival_curve_is_drawn_and_told_in_words()
     {
         var curve = new SurvivalCurve([10, 20, 30], [0.9, 0.7, 0.5], [100, 60, 4]) { Time = "months" };
-        var page = PatientsPage.Of(Patients with { Statistics = Statistics with { Positives = null, Survival = curve } });
+        var page = PatientsPage.Of(Patients with { Statistics = Statistics with { Groups = [], Survival = curve } });
         Assert.That(ReportTests.Text(page), Does.Contain("95 of 100 biopsies after months = 5, 90 after 10"));
         Assert.That(Regex.Matches(page, "role=\"img\""), Has.Count.EqualTo(1));
     }
