@@ -90,6 +90,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
 
         _members = _members.Remove(Rome);
         await LookAsync();
+        await LookAsync();
 
         var job = Jobs()[0];
         Assert.That(job.Stage, Is.EqualTo(JobStage.Failed));
@@ -106,6 +107,8 @@ public sealed class WaitingJobTests : VirtualTimeTest
 
     private async Task LookAsync()
     {
+        // The scheduler starts its timer after it has answered.
+        await Received(_scheduler);
         Advance(TimeSpan.FromSeconds(2));
         await Received(_scheduler);
     }

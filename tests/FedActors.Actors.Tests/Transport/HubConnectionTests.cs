@@ -1,4 +1,6 @@
 using System.Threading.Channels;
+using Akka.Actor;
+using Akka.Event;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Tests.TestKit;
@@ -14,9 +16,11 @@ namespace FedActors.Actors.Tests.Transport;
 public sealed class HubConnectionTests : VirtualTimeTest
 {
     private static readonly HospitalId Berlin = new("berlin");
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of([Berlin]);
     private readonly PlayedHub _hub = new();
+    private IActorRef _connection = ActorRefs.Nobody;
 
     [Test]
     public async Task A_hospital_rejects_a_node_that_led_the_hub_before_another_node_did()
@@ -27,10 +31,10 @@ public sealed class HubConnectionTests : VirtualTimeTest
         await _hub.Answer<Posted>(posted => new Broken(posted.Messages[0].Session));
 
         // The first leader was cut off. It answers before the second one does.
-        await _hub.Answer<Hello>(hello => LedBy("first", epoch: 1).Answer(hello));
-        var challenge = await _hub.Answer<Hello>(hello => second.Answer(hello), Later);
+        await IsRefused(hello => LedBy("first", epoch: 1).Answer(hello), "led the hub before");
+        var challenge = await _hub.Answer<Hello>(hello => second.Answer(hello));
 
-        var posted = await _hub.Next<Posted>(Later);
+        var posted = await _hub.Next<Posted>();
         Assert.That(posted.Messages[0].Session, Is.EqualTo(SessionOf(Berlin, challenge.Nonce, challenge.HubNonce)));
     }
 
@@ -40,10 +44,10 @@ public sealed class HubConnectionTests : VirtualTimeTest
     {
         Connect();
         var hub = LedBy("first", epoch: 1);
-        await _hub.Answer<Hello>(hello => hub.Answer(hello) with { At = Clock.GetUtcNow().AddHours(hours) });
+        await IsRefused(hello => hub.Answer(hello) with { At = Clock.GetUtcNow().AddHours(hours) }, "clock");
 
         // The hospital did not attach. Otherwise it would post a message instead of asking again.
-        await _hub.Answer<Hello>(hello => hub.Answer(hello) with { At = Clock.GetUtcNow().AddMinutes(2) }, Later);
+        await _hub.Answer<Hello>(hello => hub.Answer(hello) with { At = Clock.GetUtcNow().AddMinutes(2) });
         await _hub.Next<Posted>();
     }
 
@@ -52,7 +56,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
     {
         var (hub, roster) = (LedBy("first", epoch: 1), _consortium.Hub.Roster);
         var key = _consortium.SecurityOf(Berlin, new MemorySpool()).Key;
-        Envelope? first = null;
+        SessionProtocol.Envelope? first = null;
         for (var i = 0; i <= SessionAcceptor.NonceLimit; i++)
         {
             var nonce = Digest.Of(BitConverter.GetBytes(i));
@@ -64,14 +68,24 @@ public sealed class HubConnectionTests : VirtualTimeTest
         }
     }
 
-    private void Later() => Advance(TimeSpan.FromSeconds(1));
+    // Time moves on only after the hospital has started its timer. Akka's test scheduler can lose a timer that starts
+    // while time moves.
+    private async Task IsRefused(Func<Hello, Challenge> answer, string reason)
+    {
+        var warnings = CreateTestProbe();
+        Sys.EventStream.Subscribe(warnings, typeof(Warning));
+        await _hub.Answer<Hello>(answer);
+        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains(reason), Patience);
+        await Received(_connection);
+        Advance(TimeSpan.FromSeconds(3));
+    }
 
     private void Connect()
     {
         var settings = new HubConnection.Settings(
             Berlin, _consortium.SecurityOf(Berlin, new MemorySpool()).Key, () => _consortium.Hub.Roster, _hub,
             SecureRandomSource.Instance, Clock);
-        Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCache(), "nothing is fetched"));
+        _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCache(), "nothing is fetched"));
     }
 
     private SessionAcceptor LedBy(string node, long epoch) =>
@@ -90,36 +104,28 @@ public sealed class HubConnectionTests : VirtualTimeTest
             return reply.Task;
         }
 
-        /// <param name="wait">Moves the time on until the question comes.</param>
-        public async Task<TAnswer> Answer<TQuestion, TAnswer>(Func<TQuestion, TAnswer> answer, Action? wait = null)
+        public async Task<TAnswer> Answer<TQuestion, TAnswer>(Func<TQuestion, TAnswer> answer)
             where TAnswer : IWireMessage
         {
-            var next = _asked.Reader.ReadAsync().AsTask();
-            while (!next.IsCompleted)
-            {
-                wait?.Invoke();
-                await Task.Yield();
-            }
-            var (question, reply) = await next;
+            var (question, reply) = await _asked.Reader.ReadAsync().AsTask().WaitAsync(Patience);
             Assert.That(question, Is.InstanceOf<TQuestion>());
             var said = answer((TQuestion)question);
             reply.SetResult(said);
             return said;
         }
 
-        public Task<Challenge> Answer<TQuestion>(Func<Hello, Challenge> answer, Action? wait = null) =>
-            Answer<Hello, Challenge>(answer, wait);
+        public Task<Challenge> Answer<TQuestion>(Func<Hello, Challenge> answer) => Answer<Hello, Challenge>(answer);
 
         public Task<Broken> Answer<TQuestion>(Func<Posted, Broken> answer) => Answer<Posted, Broken>(answer);
 
-        public async Task<TQuestion> Next<TQuestion>(Action? wait = null) where TQuestion : IQuestion
+        public async Task<TQuestion> Next<TQuestion>() where TQuestion : IQuestion
         {
             TQuestion? asked = default;
             await Answer<TQuestion, NotLeading>(question =>
             {
                 asked = question;
                 return new NotLeading("");
-            }, wait);
+            });
             return asked!;
         }
 

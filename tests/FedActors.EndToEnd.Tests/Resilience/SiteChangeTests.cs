@@ -127,8 +127,13 @@ public sealed class SiteChangeTests
         // One that has lost all that it knew by heart.
         Assert.That(await federation.EndAsync("berlin", "KILL"), Is.EqualTo(ProcessFederation.Killed));
         await federation.SaysNextAsync("is committed with 2 hospitals", "hub");
+        // Two hospitals could finish the job before berlin has started. One alone cannot.
+        federation.Signal("madrid", "STOP");
         federation.Start("berlin");
-        await federation.SaysNextAsync("is committed with 3 hospitals", "hub");
+        await federation.WhoSaysAsync("is attached to its hub", "berlin");
+        var isBack = federation.SaysNextAsync("is committed with 3 hospitals", "hub");
+        federation.Signal("madrid", "CONT");
+        await isBack;
 
         await federation.WhoSaysAsync($"is done after {Rounds} rounds", "hub");
         Assert.That(federation.Count("round-committed/1"), Is.EqualTo(Rounds));
