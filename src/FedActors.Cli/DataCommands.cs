@@ -23,7 +23,7 @@ internal static class DataCommands
     {
         var files = new Argument<string[]>("FILE")
         {
-            Description = "CSV, Parquet or JSON files. Several files must have the same columns.",
+            Description = "CSV, Parquet or JSON files, or a folder of CSV files. All must have the same columns.",
             Arity = ArgumentArity.ZeroOrMore,
         };
         var query = Query();
@@ -38,7 +38,7 @@ internal static class DataCommands
             "fedactors data describe patients.csv --write job.conf") { files, query, write };
         command.SetAction((parsed, cancel) =>
         {
-            var names = parsed.GetValue(files) ?? [];
+            string[] names = [.. (parsed.GetValue(files) ?? []).SelectMany(FilesOf)];
             var source = SourceOf(names, parsed.GetValue(query));
             var (table, others) = PatientQuery.ReadAny(source, stop: cancel);
             var marks = table.Columns.SelectMany(column => column.Words).Where(ColumnChecks.IsMissingMark)
@@ -69,6 +69,12 @@ internal static class DataCommands
         });
         return command;
     }
+
+    private static string[] FilesOf(string name) => Directory.Exists(name)
+        && Directory.GetFiles(name, "*", SearchOption.AllDirectories).Where(PatientQuery.IsCsv)
+            .Order(StringComparer.Ordinal).ToArray() is [_, ..] files
+        ? files
+        : [name];
 
     private static void Print(IAnsiConsole console, int rows, List<ColumnProfile> profiles)
     {
@@ -106,9 +112,14 @@ internal static class DataCommands
                     .. hasFileNames ? (string[])["filename = true"] : []])
             : files.Length == 1 ? Sql.Text(relative[0])
             : Csv(relative, marks);
+        // Each hospital has a folder, or a file.
+        var placeOfFile = relative.Select(Path.GetDirectoryName).Distinct().Count() > 1
+            && relative.Select(Path.GetFileName).Distinct().Count() < files.Length
+                ? "parse_filename(parse_dirpath(filename))"
+                : "parse_filename(filename, true)";
         var fileNames = !hasFileNames ? null : PatientQuery.ReadAny(source with
         {
-            Query = "SELECT parse_filename(filename) "
+            Query = $"SELECT {placeOfFile} AS {Sql.Name(placeOfFile)} "
                 + $"FROM {Csv(files.Select(Path.GetFullPath), marks, "filename = true")}",
         }).Table.Columns[0];
         var name = new string(
@@ -128,7 +139,11 @@ internal static class DataCommands
                 $"The job cannot be written: {e.Message.TrimEnd('.')}.", path, "Give a file in another folder."));
         }
         terminal.ProgressText.WriteLine(
-            $"{path} is written. Its model predicts {predicts}. If this is right, run: fedactors simulate {path}"
+            $"{path} is written. Its model predicts {predicts}. "
+            + (job.Contains(JobDraft.MadeUp, StringComparison.Ordinal)
+                ? "No column names the hospitals, so the job makes up three. "
+                : "")
+            + $"If this is right, run: fedactors simulate {path}"
             + (table.Find("file") is { IsText: true } ? " --data FOLDER_OF_THE_IMAGES"
                 // The files of a query are named from the current folder.
                 : files.Length > 0 || folder == Environment.CurrentDirectory ? "" : " --data ."));
@@ -195,6 +210,9 @@ internal static class DataCommands
                     SourceOf([], $"SELECT * FROM {Csv(files.Select(Path.GetFullPath), [], $"types = {{{types}}}")}"));
             }
             List<string> notes = model.Caveat is { } caveat ? [caveat] : [];
+            if (model.Baseline is { } baseline)
+                notes.Add($"A prediction is the risk of the event until '{preparation.Target.Time}' is "
+                    + $"{Core.Numerics.NumberText.Of(baseline.Horizon)}.");
             table = model.Known(table);
             ImmutableArray<string> folders = [.. images.Select(Path.GetFullPath), .. FoldersOf(files)];
             var numbers = model.Model.Network.Length > 0

@@ -8,7 +8,16 @@ namespace FedActors.Cli;
 /// <summary>Writes a first job for a table: a query and a target that can be trained as they are.</summary>
 internal static partial class JobDraft
 {
+    /// <summary>How a query begins the names of hospitals that do not exist.</summary>
+    public const string MadeUp = "'made-up-'";
+
     private const int MostClasses = 10;
+
+    // Below this share of an outcome, gradient steps need hundreds of rounds.
+    private const double Rare = 0.1;
+
+    // Newton's method sends a number for each pair of inputs.
+    private const int MostForNewton = 100;
 
     // A column with fewer different values does not identify patients, whatever its name is.
     private const int MostVisits = 100;
@@ -35,6 +44,10 @@ internal static partial class JobDraft
 
     [GeneratedRegex(@"[_ .-]|[_ .-]?(id|name|no|nr|num|number|nummer|code)$", RegexOptions.IgnoreCase)]
     private static partial Regex Ending();
+
+    // A number and its meaning, as in 1:DECEASED.
+    [GeneratedRegex(@"^(?<number>\d)\s*[-:=.)]\s*(?<word>\p{L}.*)$")]
+    private static partial Regex Labelled();
 
     // The first of these that a column's name contains wins.
     private static readonly string[] Targets =
@@ -74,7 +87,8 @@ internal static partial class JobDraft
     /// <param name="name">The job's name.</param>
     /// <param name="from">The text after FROM in the query.</param>
     /// <param name="fileNames">The name of each row's file, if the query also returns the column filename. Then each
-    /// file is a hospital, unless a column names the hospitals. Else null.</param>
+    /// file is a hospital, unless a column names the hospitals. The column's name is the SQL that computes it. Else
+    /// null.</param>
     /// <param name="points">Columns of numbers of patients or hospitals that the query returns as 7.0.</param>
     /// <returns>The job file, and what its model predicts. Null if no column can be a target.</returns>
     /// <exception cref="FaultException">FA-2005: a column looks like the target, but its values are
@@ -141,7 +155,8 @@ internal static partial class JobDraft
                 $"A network for images learns yes or no, but '{target.Name}' has {values[target].Count} values.",
                 "data describe --write", "Turn the images into numbers first: docs/images.md, With an encoder."));
         var excluded = free.Where(profile => profile != target && profile != time && profile != images
-            && (!profile.IsInput && ColumnChecks.NumberIn(table.Find(profile.Name)!) is null
+            && !IsTick(table, profile) && (!profile.IsInput && ColumnChecks.NumberIn(table.Find(profile.Name)!) is null
+                || ColumnChecks.HasSeveralUnits(table.Find(profile.Name)!)
                 || profile.Remark.Contains("looks like", StringComparison.Ordinal)
                 || profile.Remark.Contains("single value", StringComparison.Ordinal)))
             .Concat(new[] { hospital, patient }.OfType<ColumnProfile>().Where(profile => profile != images))
@@ -169,16 +184,16 @@ internal static partial class JobDraft
             (profile == hospital ? InOneSpelling(table, profile) : Sql.Name(profile.Name))
             + (points.Contains(profile.Name) ? "::BIGINT" : "");
         var place = hospital is not null ? NameOf(hospital)
-            : fileNames is not null ? "parse_filename(filename, true)" : null;
+            : fileNames?.Name;
         if (patient is not null)
             query.Append(CountsAnew(table.Find(patient.Name)!,
                 hospital is null ? fileNames : table.Find(hospital.Name), table.Rows)
                 ? $"{place} || '-' || {NameOf(patient)} AS patient,   -- each hospital counts its own patients\n      "
                 : $"{NameOf(patient)} AS patient,\n      ");
         query.Append(place is not null ? $"{place} AS hospital"
-            : patient is not null ? $"'made-up-' || (dense_rank() OVER (ORDER BY {NameOf(patient)}) % 3 + 1) "
+            : patient is not null ? $"{MadeUp} || (dense_rank() OVER (ORDER BY {NameOf(patient)}) % 3 + 1) "
                 + "AS hospital   -- no column names one, so the patients are dealt to three"
-            : "'made-up-' || (row_number() OVER () % 3 + 1) AS hospital   -- no column names one, "
+            : $"{MadeUp} || (row_number() OVER () % 3 + 1) AS hospital   -- no column names one, "
                 + "so the rows are dealt to three");
         query.Append($"\n    FROM {from}");
         var kind = needsNetwork && IsTwofold(target) && time is null ? "cnn" : time is not null ? "cox"
@@ -192,6 +207,13 @@ internal static partial class JobDraft
                   : $"{{ time = {Hocon(time.Name)}, event = {Hocon(target.Name)} }}")}}
 
             """);
+        if (kind == "logistic-regression" && inputs <= MostForNewton
+            && rows.Count(row => table.Find(target.Name)!.Text(row) == values[target][0]) < Rare * table.Rows)
+            job.Append("""
+                  # The outcome is rare. Newton's method reaches the best fit in far fewer rounds than gradient steps.
+                  training { algorithm = newton, rounds = 15 }
+
+                """);
         if (hospital is not null && values[hospital].Count == 2)
             job.Append("""
                   # Two hospitals cannot hide from each other in a sum.
@@ -227,7 +249,13 @@ internal static partial class JobDraft
         && ColumnChecks.CaseAdvice(profile.Name, table.Find(profile.Name)!.Words) is not null;
 
     private static string ValueOf(Table table, ColumnProfile profile) =>
-        ColumnChecks.NumberIn(table.Find(profile.Name)!) ?? InOneSpelling(table, profile);
+        IsTick(table, profile) ? $"{Sql.Name(profile.Name)} IS NOT NULL"
+        : ColumnChecks.NumberIn(table.Find(profile.Name)!) ?? InOneSpelling(table, profile);
+
+    // A box on a form: yes, or empty.
+    private static bool IsTick(Table table, ColumnProfile profile) => profile.Missing > 0
+        && profile.Remark.Contains("single value", StringComparison.Ordinal)
+        && ValuesOf(table, profile) is [var value] && (IsYes(value) || value is "x" or "X" or "checked" or "Checked");
 
     private static string InOneSpelling(Table table, ColumnProfile profile) =>
         HasSpellings(table, profile) ? $"lower({Sql.Name(profile.Name)})" : Sql.Name(profile.Name);
@@ -260,15 +288,16 @@ internal static partial class JobDraft
     // The value of the patients with the event.
     private static string Positive(Column column, List<string> values)
     {
-        var value = Among(Yes) ?? (Among(No) is { } no ? values.Find(one => one != no) : null) ?? values[0];
+        var value = Among(Yes, "word") ?? (Among(No, "word") is { } no ? values.Find(one => one != no) : null)
+            ?? Among(Yes, "number") ?? values[0];
         // A censored patient has had no event.
         if (IsCensoring(column.Name))
             value = values.Find(one => one != value)!;
         return column.IsText ? Sql.Text(value) : value;
 
-        string? Among(string[] words) =>
-            words.Select(word => values.Find(one => one.Equals(word, StringComparison.OrdinalIgnoreCase)))
-                .FirstOrDefault(one => one is not null);
+        string? Among(string[] words, string part) => words.Select(word => values.Find(one =>
+                word.Equals(Labelled().Replace(one, $"${{{part}}}"), StringComparison.OrdinalIgnoreCase)))
+            .FirstOrDefault(one => one is not null);
     }
 
     private static bool IsCensoring(string name) => name.StartsWith("cens", StringComparison.OrdinalIgnoreCase)

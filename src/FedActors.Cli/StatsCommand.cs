@@ -139,8 +139,10 @@ internal static class StatsCommand
         }
         console.Write(table);
         if (statistics.Survival is { } curve)
-            console.WriteLine($"Survival: {string.Join(", ", Points(curve).Select(point =>
-                $"{FigureText.Percent(point.Share)} after {Text(point.Time)}"))}");
+            console.WriteLine($"Survival: {string.Join(", ", patients.SurvivalTimes.Select(time =>
+                $"{FigureText.Percent(curve.ShareAt(time.At))} after {time.Text}"))} (times as in '{curve.Time}').");
+        if (records.Length > 0)
+            console.WriteLine("Some patients have several records. The table counts records.");
         if (patients.Noise is { Length: > 0 } noise)
             console.WriteLine(noise);
         console.WriteLine("Medians, quartiles and survival are estimated from counts in narrow ranges.");
@@ -152,15 +154,6 @@ internal static class StatsCommand
             [new Text(name), new Text(all),
                 .. groups.Select((_, g) => new Text(byTarget.ElementAtOrDefault(g) ?? "")),
                 new Text(missing)]);
-    }
-
-    private static IEnumerable<(double Time, double Share)> Points(SurvivalCurve curve)
-    {
-        for (var quarter = 1; quarter <= 4; quarter++)
-        {
-            var at = quarter * (curve.Times.Length - 1) / 4;
-            yield return (curve.Times[at], curve.Survival[at]);
-        }
     }
 
     private static string Share(long count, long of) => count < 0 ? FigureText.None : string.Create(

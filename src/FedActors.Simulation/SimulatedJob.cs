@@ -71,6 +71,11 @@ public sealed record SimulatedJob(
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether, "A statistics job trains no model.",
                 $"{path}: job.kind", $"Run 'fedactors stats {path}', or remove the key."));
         var isDecided = plan.Model.IsDecided;
+        if (preparation.Target.Kind is OutcomeKind.Binary or OutcomeKind.Survival
+            && plan.Privacy.Mode == PrivacyMode.Off
+            && HospitalChecks.OwnTarget(cohort.Table.Find(preparation.Target.Name)!, RowsOf(cohort), source.Where)
+                is { } ownTarget)
+            throw new FaultException(ownTarget);
         if (isDecided)
             plan = plan.With(preparation);
         else
@@ -90,15 +95,39 @@ public sealed record SimulatedJob(
         faults.AddRange(PlanCheck.Faults(plan, patients, plan.UpdateLength, path));
         if (faults.Count > 0)
             throw new FaultException(faults);
-        notes.AddRange(DifferencesOf(cohort, WithTime(preparation, data)));
+        notes.AddRange(DifferencesOf(cohort, WithTime(preparation, cohort)));
+        int[] trained = [.. cohort.Hospitals.SelectMany(one => one.Train.Rows)];
+        notes.AddRange(ColumnChecks.UnknownWords(preparation, new Records(cohort.Table, trained, trained)));
+        notes.AddRange(cohort.Hospitals.Select(one => one.Hospital).Except(patients.Keys)
+            .Select(hospital => $"All patients of {hospital} are left out, so {hospital} does not train."));
         var leftOut = data.LeftOut.IsEmpty ? 0 : cohort.Patients - PatientsIn(cohort, preparation);
         return new SimulatedJob(plan, source, cohort, data, [.. notes])
         {
             Start = earlier,
             Program = program,
             LeftOut = leftOut == 0 ? "" : $"{leftOut:#,0} {(leftOut == 1 ? "patient is" : "patients are")} left out: "
-                + $"{string.Join("; ", data.LeftOut.Select(one => one.Reason).Distinct())}.",
+                + $"{string.Join("; ", data.LeftOut.GroupBy(one => one.Reason).Select(ByHospital))}.",
         };
+
+        static string ByHospital(IGrouping<string, PatientsLeftOut> reason) =>
+            $"{reason.Key} ({HospitalChecks.Some([.. reason.GroupBy(one => one.Hospital).Select(at =>
+                $"{at.Sum(one => one.Patients):#,0} at {(at.Key.Length > 0 ? at.Key : "no hospital")}")], 5)})";
+    }
+
+    private static List<(string Hospital, int[] Rows)> RowsOf(Cohort cohort) =>
+        [.. cohort.Hospitals.Select(one => ($"{one.Hospital}", (int[])[.. one.Train.Rows, .. one.Test.Rows]))];
+
+    // Columns that a hospital fills in its own way, and numbers with a unit.
+    private static IEnumerable<string> FormsOf(Cohort cohort, IEnumerable<Column> columns)
+    {
+        var hospitals = RowsOf(cohort);
+        foreach (var column in columns)
+        {
+            if (HospitalChecks.OwnWords(column, hospitals) is { } difference)
+                yield return difference;
+            if (ColumnChecks.UnitAdvice(column) is { } advice)
+                yield return $"'{column.Name}': {advice}";
+        }
     }
 
     private static IEnumerable<string> DifferencesOf(Cohort cohort, Preparation preparation)
@@ -112,11 +141,15 @@ public sealed record SimulatedJob(
     }
 
     // Compares the times of survival as if they were an input.
-    private static Preparation WithTime(Preparation preparation, FederatedData data)
+    private static Preparation WithTime(Preparation preparation, Cohort cohort)
     {
-        if (preparation.Target.Time.Length == 0)
+        double[] times = preparation.Target.Time.Length == 0 ? [] :
+        [
+            .. cohort.Hospitals.SelectMany(one => one.Train.Rows)
+                .Select(cohort.Table.Find(preparation.Target.Time)!.Number).Where(time => time >= 0),
+        ];
+        if (times.Length == 0)
             return preparation;
-        double[] times = [.. data.Hospitals.SelectMany(one => one.Train.Outcomes.Times.ToArray())];
         var mean = times.Average();
         return preparation with
         {
@@ -144,15 +177,24 @@ public sealed record SimulatedJob(
             statistics, SumsOf(PreparationStatistics.Before(statistics), cohort));
         var (described, wanted) =
             (PatientStatistics.Of(counting.Model, SumsOf(counting, cohort)), Preparation.Of(plan.Model));
-        var numbers = wanted.Inputs.Join(described.Columns.Where(column => !column.IsBinary && column.Deviation > 0),
-            input => input.Column, column => column.Column,
-            (input, column) => input with { Centre = column.Mean, Scale = column.Deviation });
+        var numbers = described.Columns.Where(column => !column.IsBinary && column.Deviation > 0).Select(column =>
+            (wanted.Inputs.FirstOrDefault(input => input.Column == column.Column) ?? new InputPlan(column.Column)) with
+            {
+                Kind = ColumnKind.Number,
+                Centre = column.Mean,
+                Scale = column.Deviation,
+            });
         var counted = cohort with
         {
             Hospitals = [.. cohort.Hospitals.Select(one => one with { Train = Records.All([one.Train, one.Test]) })],
             OfNoHospital = new Records(cohort.Table, [], []),
         };
-        notes.AddRange(DifferencesOf(counted, new Preparation([.. numbers], new TargetPlan())));
+        var compared = new Preparation([.. numbers], wanted.Target.Kind == OutcomeKind.Real ? new() : wanted.Target);
+        notes.AddRange(DifferencesOf(counted, WithTime(compared, counted)));
+        notes.AddRange(described.Columns.Select(column =>
+            ColumnChecks.CaseAdvice(column.Column, column.Words.Select(one => one.Word)) is { } advice
+                ? $"'{column.Column}': {advice}"
+                : null).OfType<string>());
         if (cohort.OfNoHospital.Count > 0)
             notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. They are not counted.");
         // The sum counts a patient at each of the patient's hospitals. A simulation knows who is the same person.
@@ -240,6 +282,9 @@ public sealed record SimulatedJob(
                 + "To draw others, leave the column out.");
         var preparation = earlier?.Preparation
             ?? InputsOf(plan.Model, MayDecide(plan, cohort), source.Where, isStatistics ? null : notes);
+        if (plan.Model.Kind != ModelKind.External)
+            notes.AddRange(FormsOf(MayDecide(plan, cohort), preparation.Target.Columns
+                .Concat(preparation.Inputs.Select(input => input.Column)).Select(cohort.Table.Find).OfType<Column>()));
         var start = earlier?.Parameters
             ?? (file.Start is { } given ? [.. given.Model.Parameters] : null);
         return (plan with { Model = preparation.In(plan.Model) }, source, cohort, notes, start, program);
@@ -309,7 +354,7 @@ public sealed record SimulatedJob(
         var free = table.Columns.Where(column =>
             !wanted.Target.Columns.Contains(column.Name, StringComparer.OrdinalIgnoreCase)
             && !(column.IsText && column.Name == "file")).ToList();
-        foreach (var dates in free.FindAll(column => column.HoldsDates))
+        foreach (var dates in free.FindAll(ColumnChecks.LooksLikeDates))
         {
             notes?.Add($"'{dates.Name}' holds dates, so it is not an input. {ColumnChecks.DateAdvice(dates)}");
             free.Remove(dates);
@@ -320,17 +365,6 @@ public sealed record SimulatedJob(
             : free.AsParallel().AsOrdered().Select(column =>
                 ColumnChecks.Suspicion(column, wanted.Target, table, rows, rowsOf)
                     ?? (cohort.HasPatientIds ? null : HospitalChecks.TellsPatients(column, table, rows))).ToList();
-        var hospitals = cohort.Hospitals.Select(one => ($"{one.Hospital}", one.Train.Rows)).ToList();
-        foreach (var column in notes is null ? [] : table.Columns)
-        {
-            if (HospitalChecks.OwnWords(column, hospitals) is { } difference)
-                notes!.Add(difference);
-        }
-        foreach (var column in notes is null ? [] : free)
-        {
-            if (ColumnChecks.UnitAdvice(column) is { } advice)
-                notes!.Add($"'{column.Name}': {advice}");
-        }
         foreach (var (k, column) in free.Index())
         {
             if (listed.Find(input => string.Equals(input.Column, column.Name, StringComparison.OrdinalIgnoreCase))

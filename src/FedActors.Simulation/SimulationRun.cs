@@ -115,8 +115,13 @@ public static class SimulationRun
         var others = compares
             ? await (comparing ?? comparison.TrainOthersAsync(cancel)).WaitAsync(cancel)
             : Baselines.LeftOut(data);
-        var summary = Summary(
-            job, file, answers, threshold, records, model!, others, privacy);
+        // Noise keeps a model away from the best fit on purpose.
+        var warnings = plan.Privacy.Mode == PrivacyMode.Off ? new List<string>() : null;
+        var summary = Summary(job, file, answers, threshold, records, model!, others, privacy) with
+        {
+            Coefficients = Coefficient.Of(file, data, job.Cohort.Table, plan.Training.L2, warnings),
+        };
+        warnings?.ForEach(observer.Note);
         var reversed = summary.Federated.Contradicting(summary.Alone.ByHospital).Union(SwappedTargets(job, file))
             .Select(hospital => $"{hospital}: {HospitalChecks.SwappedTarget}").ToList();
         reversed.ForEach(observer.Note);
@@ -131,6 +136,7 @@ public static class SimulationRun
             HeldOut = answers,
             Images = gallery,
             Notes = [.. job.Notes, .. reversed],
+            Warnings = [.. warnings ?? []],
             Characteristics = Characteristics.Of(
                 job.Cohort, file.Preparation, Capital(words.Case), Capital(story.Plural)),
             L2 = plan.Training.L2,
@@ -308,7 +314,6 @@ public static class SimulationRun
             AtSpecificity = answers is not null && ReportPlots.HasBoth(answers)
                 ? AtSpecificity(answers, plan.Evaluation.Specificity)
                 : null,
-            Coefficients = Coefficient.Of(file, data, job.Cohort.Table, plan.Training.L2),
         };
     }
 

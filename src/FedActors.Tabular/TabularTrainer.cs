@@ -100,6 +100,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
 
     private IEnumerable<string> NotesOn(Preparation preparation, long patients) =>
         PreparationStatistics.Differences(preparation, _records!, patients)
+            .Concat(ColumnChecks.UnknownWords(preparation, _records!))
             .Concat(PreparationStatistics.Suspicions(preparation, _records!));
 
     private Fault? PrepareToCount(JobPlan job)

@@ -80,7 +80,7 @@ public sealed class FederatedNewton(ImmutableArray<ModelTensor> views, double l2
             FaultNumber.Singular,
             "Newton's method has no single solution. Inputs depend on each other, never change, or are not scaled.",
             "job.training.l2",
-            "Scale all inputs. Remove inputs that never change or that follow from other inputs. "
-                + "Or set job.training.l2 above 0."));
+            "Leave out inputs that follow from other inputs, such as 'female' beside 'sex', or set job.training.l2 "
+                + "above 0. If the job gives scales, check them."));
     }
 }

@@ -23,6 +23,9 @@ public sealed record Coefficient(
     // A matrix of more inputs takes too long to invert, and nobody reads a longer table.
     private const int MostInputs = 500;
 
+    // In units of a scaled input. The interval of a ratio then spans more than 17 powers of ten.
+    private const double HugeError = 10;
+
     /// <summary>A typical step of the column: its standard deviation, or 1 for a category.</summary>
     [JsonIgnore]
     public double Step { get; private init; } = 1;
@@ -40,15 +43,18 @@ public sealed record Coefficient(
     public (double Value, Interval Interval) Effect =>
         EffectOf(Estimate * Step, StandardError * Step, Ratio is not null);
 
-    /// <summary>The model's inputs, in order. Empty for a model without a Hessian.</summary>
+    /// <summary>The model's inputs, in order, without those that no patient has. Empty for a model without a
+    /// Hessian.</summary>
     /// <param name="table">The patients' columns.</param>
-    public static ImmutableArray<Coefficient> Of(TrainedModel model, FederatedData data, Table table, double l2)
+    /// <param name="warnings">Receives the reasons not to publish these numbers, one sentence each.</param>
+    public static ImmutableArray<Coefficient> Of(
+        TrainedModel model, FederatedData data, Table table, double l2, ICollection<string>? warnings = null)
     {
         if (model.Model.Kind == ModelKind.External
             || ModelCatalog.Create(model.Model) is not ISecondOrderModel regression
             || regression.Layout.Length > MostInputs
             || StandardErrors.Of(regression, model.Parameters.AsSpan(), data.Hospitals.Select(one => one.Train), l2)
-                is not { } errors)
+                is not { Errors: var errors } found)
             return [];
         var (preparation, all) = (model.Preparation, ImmutableArray.CreateBuilder<Coefficient>());
         var (unit, hasRatio) = (model.Model.Outcome == OutcomeKind.Real ? preparation.Target.Scale!.Value : 1,
@@ -70,7 +76,15 @@ public sealed record Coefficient(
                 });
             }
         }
-        return all.ToImmutable();
+        if (!found.HasConverged)
+            warnings?.Add("The training has not reached the best fit, so do not publish this model's coefficients. "
+                + "For the best fit, add: --set job.training.algorithm=newton.");
+        if (hasRatio && all.Where((_, i) => errors[i] > HugeError).Select(one => $"'{one.Input}'").ToList()
+            is [_, ..] endless)
+            warnings?.Add($"No ratio can be estimated for {string.Join(", ", endless.Take(3))}. Either all patients "
+                + "with this input have the same outcome, or inputs repeat each other. Leave the input out, or set "
+                + "job.training.l2 to 1.");
+        return [.. all.Where(one => !double.IsNaN(one.StandardError))];
     }
 
     private static (double Value, Interval Interval) EffectOf(double estimate, double error, bool isRatio)

@@ -17,7 +17,14 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
     public int Minimum => Plan.Evaluation.MinimumPatients;
 
     /// <summary>The statistics without numbers that tell of a few patients.</summary>
-    public PatientStatistics Shown => Statistics.WithoutSmallCounts(Minimum);
+    public PatientStatistics Shown => Statistics.WithoutSmallCounts(
+        // The counts are counts of records, and a patient can have several.
+        (int)Math.Ceiling(Minimum * Math.Max(1, (double)Statistics.Records / Math.Max(1, Statistics.Patients))));
+
+    /// <summary>A few round times within the survival curve; empty if there is no curve.</summary>
+    public IReadOnlyList<(double At, string Text)> SurvivalTimes => Shown.Survival is { } curve
+        ? [.. Axis.Between("", 0, curve.Times[^1]).Ticks.Where(tick => tick.At > 0)]
+        : [];
 
     /// <summary>Sentences about the noise; empty if the counts are exact.</summary>
     public string Noise => Plan.Privacy.Mode == PrivacyMode.Off ? ""

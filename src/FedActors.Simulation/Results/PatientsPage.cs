@@ -196,7 +196,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
     {
         var @event = _story.Positive.Length > 0 ? _story.Positive : "event";
         var axis = Axis.Between(curve.Time, 0, curve.Times[^1]);
-        var later = axis.Ticks.Where(tick => tick.At > 0).ToList();
+        var later = patients.SurvivalTimes;
         return Html.Of($"""
             <section id="survival">
             <h2>Time until {@event}</h2>

@@ -182,6 +182,7 @@ internal sealed partial class Report
             ? new RowPlot(Axis.Ratios("", ends), 1)
             : new RowPlot(Axis.Around("", ends.Append(0), ticks: 2), 0);
         return Html.Of($"""
+            {Html.Join(extras.Warnings.Select(warning => Html.Of($"""<p class="note">{warning}</p>""")))}
             <p>{meaning} All other inputs stay the same. The strongest inputs come first.</p>
             {Effects(ranked.Take(LongestList / 2))}
             {(ranked.Count <= LongestList / 2 ? Html.Empty : Html.Of($"""
@@ -195,7 +196,7 @@ internal sealed partial class Report
                     + "--set job.training.algorithm=newton --set job.training.l2=0. "
                 : "")}Numbers are compared for one standard deviation. The file summary.json has them for one unit of each
             column.{(summary.Patients.Rows > summary.Patients.Total
-                ? " Several records of one patient count as independent here, so the true intervals are wider."
+                ? " The intervals assume that all records of one patient say the same, so they can be too wide."
                 : "")}{(summary.Privacy.Mode != PrivacySummary.Off
                 ? " The intervals do not include the noise of differential privacy."
                 : "")}</p>

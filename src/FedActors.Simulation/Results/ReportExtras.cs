@@ -16,6 +16,9 @@ public sealed record ReportExtras(
     /// <summary>What the user was told about the patients before round 1, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
+    /// <summary>Why the coefficients should not be published, one sentence each.</summary>
+    public ImmutableArray<string> Warnings { get; init; } = [];
+
     /// <summary>The federated model's predictions for the held-out patients, with the truth.</summary>
     public Predictions? HeldOut { get; init; }
 

@@ -154,7 +154,7 @@ public sealed record PatientStatistics(
         {
             sums = sums[first.Length..];
             (first, questions) = (described, questions[1..]);
-            (_, patients, records) = PatientsQuestion.Read(sums);
+            (hospitals, patients, records) = PatientsQuestion.Read(sums);
         }
         var summaries = PreparationStatistics.SummariesOf(first.Who, sums);
         var at = questions.TakeWhile(question => question is not GroupsQuestion).Sum(question => question.Length);

@@ -25,6 +25,9 @@ public static class PreparationStatistics
 
     private const double Factor = 5;
 
+    // Among fewer patients, an outcome is often absent by chance.
+    private const int EnoughForOutcome = 100;
+
     /// <summary>The statistics job that must run before this job; null if the job leaves nothing open.</summary>
     public static JobPlan? Needed(JobPlan job) => job.Model.Kind == ModelKind.Statistics
         ? job.Model.Sums == 0 && job.Privacy.Mode == PrivacyMode.Off ? Before(job) : null
@@ -102,6 +105,12 @@ public static class PreparationStatistics
         foreach (var input in preparation.Inputs.Where(input => records.Rows.Length >= EnoughToDiffer
             && Array.TrueForAll(records.Rows, records.Table.Find(input.Column)!.IsMissing)))
             yield return $"'{input.Column}' has no value for any patient of this hospital.";
+        var outcome = preparation.Target.Kind is OutcomeKind.Binary or OutcomeKind.Survival
+            ? records.Table.Find(preparation.Target.Name)
+            : null;
+        if (outcome is not null && records.Rows.Length >= EnoughForOutcome
+            && records.Rows.Select(outcome.Number).Where(double.IsFinite).Distinct().Take(2).Count() == 1)
+            yield return $"The target '{outcome.Name}' has the same value for all patients of this hospital.";
         // The target can have another unit too.
         var target = preparation.Target is { Kind: OutcomeKind.Real } real
             ? [new InputPlan(real.Column) { Kind = ColumnKind.Number, Centre = real.Centre, Scale = real.Scale }]
@@ -128,7 +137,9 @@ public static class PreparationStatistics
             if (own.Deviation <= 1e-9 * Math.Abs(own.Mean))
                 yield return $"'{input.Column}' has the same value for all patients of this hospital.";
             else if (isScaled && (Math.Abs(own.Mean - others) > Far * spread || own.Deviation > Far * spread
-                || IsOtherUnit(own.Mean / others, own.Deviation / spread)))
+                || IsOtherUnit(own.Mean / others, own.Deviation / spread)
+                || Math.Abs(own.Mean - others) > 2 * spread
+                    && IsSimilarUnit(own.Mean / others, own.Deviation / spread)))
                 yield return $"The values of '{input.Column}' lie far from those of the other hospitals. "
                     + "Check their unit, and look for single values that are far too large.";
         }
@@ -139,6 +150,10 @@ public static class PreparationStatistics
     private static bool IsOtherUnit(double mean, double deviation) =>
         mean > Factor && deviation > Factor / 2 && deviation < 2 * mean
         || mean is > 0 and < 1 / Factor && deviation < 1 / Factor && mean / deviation is > 0.5 and < 2;
+
+    // For example mmol/l instead of g/dl. Both factors must then agree closely.
+    private static bool IsSimilarUnit(double mean, double deviation) =>
+        mean is > 0 and < 0.7 or > 1.4 && deviation / mean is > 0.75 and < 1.33;
 
     /// <summary>Inputs that seem to repeat the target or to number the patients, one sentence each.</summary>
     /// <param name="records">The hospital's training records.</param>
@@ -179,7 +194,9 @@ public static class PreparationStatistics
         if (input.Kind == ColumnKind.Number || input.Kind == ColumnKind.Auto && summary.Numbers >= summary.Texts)
         {
             if (summary.Deviation <= 1e-9 * Math.Abs(summary.Mean))
-                return LeftOut("has the same value for all patients");
+                return rows - summary.Known >= EnoughPatients
+                    ? Ticks()
+                    : LeftOut("has the same value for all patients");
             var (centre, scale) = summary.IsBinary ? (0, 1) : (summary.Mean, summary.Deviation);
             return input with
             {
@@ -199,11 +216,10 @@ public static class PreparationStatistics
                 " If these are not names, list them: "
                 + $"inputs {{ \"*\" {{}}, \"{input.Column}\" {{ values = [...] }} }}.");
         if (words.Length == 1 && others < EnoughPatients)
-            return LeftOut("has the same value for nearly all patients");
+            return rows - summary.Known >= EnoughPatients
+                ? Ticks()
+                : LeftOut("has the same value for nearly all patients");
         words = [.. words.OrderBy(one => one.Word, StringComparer.Ordinal)];
-        if (others is > 0 and < EnoughPatients)
-            notes?.Add($"Fewer than {EnoughPatients} patients have rare values of '{input.Column}'. These values get no "
-                + $"input, so they count as {(marksMissing ? "missing" : $"'{words[0].Word}'")}.");
         return input with
         {
             Kind = ColumnKind.Category,
@@ -214,6 +230,10 @@ public static class PreparationStatistics
         };
 
         static double Rough(double share) => Math.Round(share, 2);
+
+        InputPlan? Ticks() =>
+            LeftOut("has one value for some patients, and is empty for the others",
+                $" {ColumnChecks.TickAdvice(input.Column)}");
 
         InputPlan? LeftOut(string why, string advice = "")
         {
@@ -229,7 +249,8 @@ public static class PreparationStatistics
                 : throw new FaultException(new Fault(
                     FaultNumber.OneClassOnly, $"'{target.Event}' does not tell who had the event: "
                     + "it is never true, or has other values than true and false.", "job.target.event",
-                    $"Write a condition in the query, for example status = 2 AS \"{target.Event}\"."));
+                    $"Write a condition in the query, for example: "
+                    + $"{Sql.Replacing(target.Event, $"{Sql.Name(target.Event)} = 2")}."));
         var summary = summaries[target.Column];
         var isText = summary.Texts > summary.Numbers;
         var kind = target.Kind
@@ -241,15 +262,16 @@ public static class PreparationStatistics
         if (kind == OutcomeKind.Binary && (isText || !summary.IsBinary))
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                 $"The target '{target.Column}' has other values than true and false, or 1 and 0"
-                    + (summary.Words.Length > 1
+                    + (summary.Words.Any(one => one.Word is not ("0" or "1"))
                         ? $": {string.Join(", ", summary.Words.Take(4).Select(one => one.Word))}."
                         : "."),
                 "job.target",
                 summary.Words.Select(one => one.Word).FirstOrDefault(ColumnChecks.IsMissingMark) is { } mark
                     ? $"If '{mark}' means a missing value, say so in the query: "
                         + $"read_csv('FILE', nullstr = ['', '{mark}'])."
-                    : "Say in the query what is true and what is false. Other values then count as missing: CASE "
-                        + $"\"{target.Column}\" WHEN ... THEN true WHEN ... THEN false END AS \"{target.Column}\"."));
+                    : "Say in the query what is true and what is false. Other values then count as missing: "
+                        + Sql.Replacing(target.Column,
+                            $"CASE {Sql.Name(target.Column)} WHEN ... THEN true WHEN ... THEN false END") + "."));
         return kind switch
         {
             OutcomeKind.Class => target with

@@ -95,7 +95,7 @@ public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) :
 
     public override void Count(Records records, Span<double> into)
     {
-        into[0] = 1;
+        into[0] = Math.Min(1, records.Count);
         Digits.AddCount(into[1..], records.Count);
         Digits.AddCount(into[(1 + Digits.OfCount)..], records.Rows.Length);
     }

@@ -113,6 +113,10 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             && copies > Enough + 10 * CopiesByChance(table))
             notes.Add($"{copies:#,0} rows are exact copies of another row at the same hospital. "
                 + "If these patients were exported twice, write: SELECT DISTINCT.");
+        if (patients < table.Rows && patientOf.CountBy(patient => patient).Select(one => one.Value).OrderDescending()
+            .Take(2).ToList() is [>= Enough and var most, var next] && most > 10 * next)
+            notes.Add($"One id in the column patient has {most:#,0} records, and no other has more than {next:#,0}. "
+                + "If this id stands for unknown patients, give them ids of their own, or leave them out.");
         var (tests, trains) = (new bool[patients], new bool[patients]);
         var isHeldOut = roles.HeldOutColumn is not null ? []
             : roles.PatientColumn is { } ids ? holdout.HoldsOut(ids.Words)
@@ -318,7 +322,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                         $"'{column.Name}' has a value that is infinite or larger than any measurement"
                             + (roles.HospitalColumn?.Text(row) is { } hospital ? $", at hospital {hospital}." : "."),
                         where, "Correct the value, or treat it as missing: "
-                            + $"if(abs(\"{column.Name}\") > 1e15, NULL, \"{column.Name}\") AS \"{column.Name}\".");
+                            + Sql.Replacing(column.Name,
+                                $"if(abs({Sql.Name(column.Name)}) > 1e15, NULL, {Sql.Name(column.Name)})") + ".");
             }
             return null;
         }

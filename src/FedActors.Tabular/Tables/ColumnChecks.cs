@@ -19,11 +19,14 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Finds columns that would ruin a model, and says why.</summary>
 public static partial class ColumnChecks
 {
-    [GeneratedRegex(@"^[<>]?\s*(?<unit>\p{Sc})?\s*-?(?<number>\d+([.,]\d+)?)\s*(?<unit>%|\p{L}[\p{L}/^0-9]*)?$")]
+    [GeneratedRegex(@"^[<>]?\s*(?<unit>\p{Sc})?\s*-?(?<number>\d+([.,]\d+)*)\s*(?<unit>%|\p{L}[\p{L}/^0-9]*)?$")]
     private static partial Regex NumberWithUnit();
 
     [GeneratedRegex(@"^\d+(\.\d+)?\s*/\s*\d+(\.\d+)?$")]
     private static partial Regex TwoNumbers();
+
+    [GeneratedRegex(@"^(\d{4}[-./]\d\d?[-./]\d\d?|\d\d?[-./]\d\d?[-./]\d{4})([ T]\d.*)?$")]
+    private static partial Regex WholeDate();
 
     // With fewer records, chance can make any column look suspicious.
     private const int Enough = 20;
@@ -57,16 +60,18 @@ public static partial class ColumnChecks
 
     /// <summary>Replaces placeholders by missing values, hospital by hospital.</summary>
     /// <param name="rowsOf">The name of each hospital with its rows.</param>
-    /// <param name="notes">Receives one sentence for each column and hospital with placeholders.</param>
+    /// <param name="notes">Receives one sentence for each column with placeholders.</param>
     internal static Table WithoutPlaceholders(
         Table table, IReadOnlyList<(string Hospital, int[] Rows)> rowsOf, ICollection<string> notes)
     {
         var cleaned = table.Columns.AsParallel().AsOrdered().Select(Clean).ToList();
-        foreach (var note in cleaned.SelectMany(one => one.Notes))
-            notes.Add(note);
+        foreach (var (column, found) in cleaned.Where(one => one.Found.Count > 0))
+            notes.Add($"'{column.Name}' has placeholders: values such as 999 or -1 that lie far from all others. "
+                + $"Records with one: {HospitalChecks.Some(found)}. They count as missing. "
+                + "To keep them, write keep-placeholders = on beside the query.");
         return table with { Columns = [.. cleaned.Select(one => one.Column)] };
 
-        (Column Column, List<string> Notes) Clean(Column column)
+        (Column Column, List<string> Found) Clean(Column column)
         {
             var found = new List<string>();
             if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
@@ -74,15 +79,11 @@ public static partial class ColumnChecks
             foreach (var (hospital, rows) in rowsOf)
             {
                 // 888 and 999 can have different meanings.
+                var count = 0;
                 while (PlaceholderIn(column, rows, table.Rows) is { } placeholder)
-                {
-                    var count = 0;
                     column = column.Without(table.Rows, rows, value => value == placeholder, ref count);
-                    var of = hospital.Length > 0 ? $" of {hospital}" : "";
-                    found.Add($"{(count == 1 ? $"1 record{of} has" : $"{count} records{of} share")} a value of "
-                        + $"'{column.Name}' that lies far from all others, such as 999 or -1. It counts as missing. "
-                        + "To keep it, write keep-placeholders = on beside the query.");
-                }
+                if (count > 0)
+                    found.Add(hospital.Length > 0 ? $"{count:#,0} at {hospital}" : $"{count:#,0}");
             }
             return (column, found);
         }
@@ -157,9 +158,18 @@ public static partial class ColumnChecks
                 where, $"{DateAdvice(dates)} Or leave the column out.")
             : null;
 
+    /// <summary>Whether a column holds dates, also as text among years or other words.</summary>
+    public static bool LooksLikeDates(Column column) => column.HoldsDates
+        || 2 * column.Words.Take(Glance).Count(WholeDate().IsMatch) > Math.Min(Glance, column.Words.Length);
+
     /// <summary>What to do about a column of dates.</summary>
-    public static string DateAdvice(Column column) =>
-        $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date).";
+    public static string DateAdvice(Column column) => column.HoldsDates
+        ? $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date)."
+        : "The dates are text. 'fedactors data describe' shows how to convert them.";
+
+    /// <summary>What to do about a column that has one value for some patients, and is empty for the others.</summary>
+    public static string TickAdvice(string column) =>
+        $"If empty means no, write: {Sql.Replacing(column, $"{Sql.Name(column)} IS NOT NULL")}.";
 
     /// <summary>What to do about words that differ only in upper and lower case. Null if there are none.</summary>
     public static string? CaseAdvice(string column, IEnumerable<string> words) =>
@@ -167,7 +177,7 @@ public static partial class ColumnChecks
             .FirstOrDefault(group => group.Count() > 1)?.Take(2).ToList()
             is [var one, var other]
             ? $"'{one}' and '{other}' are different values. To make them one, write: "
-                + $"lower({Sql.Name(column)}) AS {Sql.Name(column)}."
+                + $"{Sql.Replacing(column, $"lower({Sql.Name(column)})")}."
             : null;
 
     /// <summary>
@@ -180,10 +190,13 @@ public static partial class ColumnChecks
         if (column.Words.Length >= Enough && column.Words.Take(Glance).All(TwoNumbers().IsMatch))
             return $"Each cell has two numbers. To take them, write: TRY_CAST(split_part({name}, '/', "
                 + $"1) AS DOUBLE) AS one, TRY_CAST(split_part({name}, '/', 2) AS DOUBLE) AS other.";
+        if (HasSeveralUnits(column))
+            return $"The numbers have different units: {string.Join(", ", UnitsOf(PartsOf(column)).Take(3))}. "
+                + $"Convert them to one unit in the query: CASE WHEN {name} LIKE '%UNIT' THEN ... END.";
         return NumberIn(column) is not { } number ? null
             : (column.Words.FirstOrDefault(word => UnitOf(word).Length > 0) is { } example
                 ? $"The words are numbers with a unit, such as '{example}'." : "The numbers are text.")
-                + $" To take the numbers, write: {number} AS {name}.";
+                + $" To take the numbers, write: {Sql.Replacing(column.Name, number)}.";
     }
 
     /// <summary>
@@ -196,19 +209,42 @@ public static partial class ColumnChecks
         if (column.HoldsWords && words.Length > Enough
             && words.All(word => double.IsFinite(Column.NumberOf(word)) && word is not ['0', >= '0' and <= '9', ..]))
             return $"TRY_CAST(replace(trim({Sql.Name(column.Name)}, chr(160) || ' '), chr(8722), '-') AS FLOAT)";
-        var parts = words.Select(word => NumberWithUnit().Match(word)).Where(match => match.Success).ToList();
-        if (parts.Count < 5 || parts.Count <= 0.8 * words.Length)
-            return null;
-        // Codes such as 12 have no unit, and those such as 2B have many.
-        var units = parts.Select(match => match.Groups["unit"].Value).Where(unit => unit.Length > 0).ToList();
-        var different = units.Distinct().Count();
-        if (different >= parts.Count / 2 || units.Count <= parts.Count / 2 && (different != 1 || units.Count < 10))
+        // Codes such as 12 have no unit, and those such as 2B have several.
+        var parts = PartsOf(column);
+        var withUnit = parts.Count(match => match.Groups["unit"].Length > 0);
+        if (UnitsOf(parts).Count != 1 || withUnit <= parts.Count / 2 && withUnit < 10)
             return null;
         var text = $"regexp_extract({Sql.Name(column.Name)}, '-?[0-9.,]+')";
-        return parts.Exists(match => match.Groups["number"].Value.Contains(',', StringComparison.Ordinal))
-            ? $"TRY_CAST(replace({text}, ',', '.') AS FLOAT)"
-            : $"TRY_CAST({text.Replace(",]", "]", StringComparison.Ordinal)} AS FLOAT)";
+        var numbers = new Column("", [], [.. parts.Select(match => match.Groups["number"].Value).Distinct()]);
+        if (numbers.Words.Zip(numbers.NumbersOfWords).FirstOrDefault(one => one.First.Contains(','))
+            is not ({ } word, var value))
+            return $"TRY_CAST({text.Replace(",]", "]", StringComparison.Ordinal)} AS FLOAT)";
+        // The same rule as for numbers without a unit decides what 7,500 means.
+        return double.IsNaN(value) ? null
+            : value == Column.NumberOf(word.Replace(",", "", StringComparison.Ordinal))
+                ? $"TRY_CAST(replace({text}, ',', '') AS FLOAT)"
+            : numbers.Words.Any(one => one.Contains('.') && one.Contains(','))
+                ? $"TRY_CAST(replace(replace({text}, '.', ''), ',', '.') AS FLOAT)"
+            : $"TRY_CAST(replace({text}, ',', '.') AS FLOAT)";
     }
+
+    /// <summary>Whether the words are measurements such as 84 kg and 202 lb. Codes such as 2B have fewer
+    /// values.</summary>
+    public static bool HasSeveralUnits(Column column) => PartsOf(column) is { Count: > Enough } parts
+        && UnitsOf(parts).Count is > 1 and var units && units < parts.Count / 10
+        && 2 * parts.Count(match => match.Groups["unit"].Length > 0) > parts.Count;
+
+    // Empty unless most words are numbers, with or without a unit.
+    private static List<Match> PartsOf(Column column) =>
+        column.Words.Take(Glance).Select(word => NumberWithUnit().Match(word)).Where(match => match.Success).ToList()
+            is { Count: >= 5 } parts && parts.Count > 0.8 * Math.Min(Glance, column.Words.Length) ? parts : [];
+
+    // "Years" and "year" are one unit.
+    private static List<string> UnitsOf(List<Match> parts) =>
+    [
+        .. parts.Select(match => match.Groups["unit"].Value).Where(unit => unit.Length > 0)
+            .DistinctBy(unit => (unit.Length > 2 ? unit.TrimEnd('s') : unit).ToLowerInvariant()),
+    ];
 
     private static string UnitOf(string word) => NumberWithUnit().Match(word).Groups["unit"].Value;
 
@@ -272,7 +308,10 @@ public static partial class ColumnChecks
                 !column.IsMissing(row) && double.IsNaN(column.Number(row)));
             if (words > 0)
                 yield return $"{words:#,0} values of '{input.Column}' are words. "
-                    + "The job needs numbers, so they count as missing.";
+                    + "The job needs numbers, so they count as missing."
+                    + (!column.Words.Any(word => word is ['<' or '>', ..]) ? ""
+                        : " Some begin with < or >. To take the limit as the value, write: " + Sql.Replacing(
+                            column.Name, $"TRY_CAST(ltrim({Sql.Name(column.Name)}, '<>= ') AS DOUBLE)") + ".");
         }
     }
 
@@ -284,8 +323,7 @@ public static partial class ColumnChecks
             var column = records.Table.Find(input.Column)!;
             if (!input.MarksMissing && records.Rows.Count(column.IsMissing) is > 0 and var empty)
                 yield return $"Empty cells in '{input.Column}': {empty:#,0}. They count as '{input.Values[0]}'.";
-            var unknown = records.Rows.Count(row => column.Text(row) is { } word && !input.Values.Contains(word));
-            if (unknown > 0 && !input.HasOthers)
+            if (!input.HasOthers && records.Rows.Count(PreparedTable.IsUnlisted(input, column)) is > 0 and var unknown)
                 yield return $"Words in '{input.Column}' that the model does not know: {unknown:#,0}. They count as "
                     + (input.MarksMissing ? "missing." : $"'{input.Values[0]}'.");
         }
@@ -357,7 +395,7 @@ public static partial class ColumnChecks
             : null;
         if (code is not null)
             return $"In '{column.Name}', {code} counts as an answer. If it means a missing value, write in the query: "
-                + $"nullif({Sql.Name(column.Name)}, {code}).";
+                + $"{Sql.Replacing(column.Name, $"nullif({Sql.Name(column.Name)}, {code})")}.";
         var inner = values.FindAll(value => value > values[0] && value < values[^1]);
         if (inner.Count < 5 * Enough || 2 * inner.Count < values.Count || inner[0] == inner[^1])
             return null;

@@ -62,11 +62,12 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         var remark = most >= Rounded
                 ? "Such long numbers are rounded. If they are ids, read them as text: "
                     + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}})."
-            : least == most ? "It has a single value."
+            : least == most ? SingleValue(column, missing)
             : ColumnChecks.PlaceholderIn(column, rows, rows.Length) is { } placeholder
                 ? $"{NumberText.Of(placeholder)} lies far from all other values. It probably means a missing value."
             : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)
                 ? "It differs for every row, so it looks like a number of a person."
+            : isWhole && HospitalChecks.IsPatientName(column.Name) ? "Its name looks like that of an id."
             : !column.IsText ? ColumnChecks.FarValues(column, rows.Length) ?? ""
             : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList()
                 is { Count: > 0 } others
@@ -84,10 +85,12 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
     {
         var words = column.Words;
         var known = rows.Length - missing;
-        if (words.Length > 0 && words.Count(word => Date().IsMatch(word)) >= 0.9 * words.Length)
+        if (words.Length > 0 && words.Count(word => Date().IsMatch(word)) >= 0.9 * words.Length
+            || ColumnChecks.LooksLikeDates(column))
             return new ColumnProfile(column.Name, "date", missing, Frequent(column, rows),
                 FormatOf(words) is { } format
-                    ? $"The dates are text. Convert them: strptime({Sql.Name(column.Name)}, {format})."
+                    ? $"The dates are text. Convert them: {(words.All(Date().IsMatch) ? "" : "try_")}"
+                        + $"strptime({Sql.Name(column.Name)}, {format})."
                     : "The dates are text. "
                         + "Some begin with the day and others with the month, so convert them hospital by hospital.");
         var isUnique = known >= 20 && words.Length >= 0.9 * known;
@@ -96,9 +99,12 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             $"{words.Length:#,0} value{(words.Length == 1 ? "" : "s")}: {Frequent(column, rows)}",
             ColumnChecks.UnitAdvice(column) is { } advice ? advice
                 : isUnique ? "Nearly every row has another value, so it looks like a name or a free text."
-                : words.Length == 1 ? "It has a single value."
+                : words.Length == 1 ? SingleValue(column, missing)
                 : ColumnChecks.CaseAdvice(column.Name, words) ?? "");
     }
+
+    private static string SingleValue(Column column, int missing) =>
+        $"It has a single value.{(missing > 0 ? $" {ColumnChecks.TickAdvice(column.Name)}" : "")}";
 
     // How strptime writes these dates: one form, or a list of forms. Null if some begin with the month and others with
     // the day.
@@ -140,5 +146,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         return line.Length <= 24 ? line : line[..23] + "…";
     }
 
-    private static string Text(double value) => NumberText.Of(value, 5);
+    private static string Text(double value) => Math.Abs(value) is >= 1e5 and < 1e15
+        ? value.ToString("0", CultureInfo.InvariantCulture)
+        : NumberText.Of(value, 5);
 }

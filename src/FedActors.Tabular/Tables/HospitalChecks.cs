@@ -6,7 +6,9 @@
 
 using System.Text.RegularExpressions;
 using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
 
 namespace FedActors.Tabular.Tables;
 
@@ -21,6 +23,8 @@ public static partial class HospitalChecks
 
     // A column with more words holds names or free text.
     private const int FewWords = 20;
+
+    private const int FewNumbers = 4;
 
     [GeneratedRegex("""
         ^(patient|subject|usubjid|participant|mrn|nhc|pid|ssn)$
@@ -79,9 +83,11 @@ public static partial class HospitalChecks
     /// Which hospitals fill a column in their own way, and what to do about it. Null if there are none.
     /// </summary>
     /// <param name="hospitals">The rows of each hospital.</param>
-    public static string? OwnWords(Column column, IEnumerable<(string Hospital, int[] Rows)> hospitals)
+    public static string? OwnWords(Column column, IReadOnlyList<(string Hospital, int[] Rows)> hospitals)
     {
-        if (!column.IsText || column.Words.Length < 2)
+        if (!column.IsText)
+            return OwnNumbers(column, hospitals);
+        if (column.Words.Length < 2)
             return null;
         var codes = hospitals.Where(one => one.Rows.Length >= Enough)
             .Select(one => (one.Hospital, Codes: one.Rows.Select(column.Code).Where(code => code >= 0).ToHashSet()))
@@ -106,11 +112,44 @@ public static partial class HospitalChecks
         int HospitalsWith(int code) => codes.Count(one => one.Codes.Contains(code));
 
         static string Names(List<(string Hospital, HashSet<int> Codes)> some) =>
-            string.Join(", ", some.Take(3).Select(one => one.Hospital))
-            + (some.Count > 3 ? $" and {some.Count - 3} more" : "");
+            Some([.. some.Select(one => one.Hospital)], 3);
+    }
+
+    /// <summary>The first entries of a list, and how many more there are.</summary>
+    public static string Some(IReadOnlyList<string> all, int most = 10) =>
+        string.Join(", ", all.Take(most)) + (all.Count > most ? $" and {all.Count - most:#,0} more" : "");
+
+    /// <summary>The refusal of a target that is yes or no at some hospitals, or for nearly all patients, but not for
+    /// all. Else null.</summary>
+    /// <param name="hospitals">The rows of each hospital.</param>
+    public static Fault? OwnTarget(Column target, IReadOnlyList<(string Hospital, int[] Rows)> hospitals, string where)
+    {
+        var odd = hospitals.Select(one => (one.Hospital, Count: one.Rows.Count(row =>
+            !target.IsMissing(row) && target.Number(row) is not (0 or 1)))).Where(one => one.Count > 0).ToList();
+        var isEverywhere = odd.Count == hospitals.Count(one => one.Rows.Length > 0)
+            && odd.Sum(one => one.Count) > hospitals.Sum(one => one.Rows.Length) / 50;
+        return odd.Count == 0 || isEverywhere ? null : new Fault(FaultNumber.ValueNotAllowed,
+            $"The target '{target.Name}' has other values than true and false, or 1 and 0. Records with such a value: "
+            + $"{Some([.. odd.Select(one => $"{one.Count:#,0} at {one.Hospital}")])}.", where,
+            "'fedactors data describe' shows the values. If a line of the file is not a patient, remove the line. If a "
+            + "hospital has its own codes, translate them in the query: "
+            + $"{Sql.Replacing(target.Name, "CASE hospital WHEN ... THEN ... ELSE ... END")}.");
+    }
+
+    // Few different numbers are codes, such as 1 and 2 for sex. They are compared like words.
+    private static string? OwnNumbers(Column column, IReadOnlyList<(string Hospital, int[] Rows)> hospitals)
+    {
+        var sample = hospitals.SelectMany(one =>
+            one.Rows.Take(Sample).Select(row => (one.Hospital, Value: column.Number(row))));
+        var values = sample.Select(one => one.Value).Where(double.IsFinite).Distinct().Take(FewNumbers + 1).ToList();
+        return values.Count > FewNumbers ? null : OwnWords(
+            new Column(column.Name, [.. sample.Select(one => values.IndexOf(one.Value))],
+                [.. values.Select(value => NumberText.Of(value))]),
+            [.. sample.Index().GroupBy(one => one.Item.Hospital, one => one.Index)
+                .Select(rows => (rows.Key, rows.ToArray()))]);
     }
 
     private static string Advice(Column column) =>
-        $"If they mean the same, give them one form in the query: CASE {Sql.Name(column.Name)} WHEN ... THEN ... "
-        + $"END AS {Sql.Name(column.Name)}.";
+        "If they mean the same, give them one form in the query: "
+        + $"{Sql.Replacing(column.Name, $"CASE {Sql.Name(column.Name)} WHEN ... THEN ... END")}.";
 }

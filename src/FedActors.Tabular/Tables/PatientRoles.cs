@@ -42,6 +42,10 @@ internal sealed partial class PatientRoles
                 "The column patient has numbers such as 4.5E+15. "
                 + "A spreadsheet has rounded them, so several people can have the same one.",
                 where, "Export the patients again, with this column as text."));
+        if (PatientColumn?.Words.FirstOrDefault(id => id.Length <= 4 && ColumnChecks.IsMissingMark(id)) is { } mark)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"The column patient has the value '{mark}'. All records with it would count as one person.", where,
+                $"Fill in the patients, or leave the rows out: WHERE patient <> {Sql.Text(mark)}."));
         for (var row = 0; PatientColumn is not null && row < table.Rows; row++)
         {
             if (PatientColumn.IsMissing(row))

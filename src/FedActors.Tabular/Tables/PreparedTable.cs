@@ -195,6 +195,14 @@ public static class PreparedTable
         };
     }
 
+    /// <summary>Finds the rows with a value that the input does not list.</summary>
+    internal static Func<int, bool> IsUnlisted(InputPlan input, Column column)
+    {
+        var codes = CodesOf(input, column);
+        return row => !column.IsMissing(row)
+            && (column.IsText ? codes[column.Code(row)] : IndexOf(input, column.Number(row))) == input.Values.Length;
+    }
+
     // For each word of the column, its place among the input's values. Another word gets the place after the last one.
     private static int[] CodesOf(InputPlan input, Column column) =>
     [
@@ -254,6 +262,6 @@ public static class PreparedTable
             "List all classes: target { column = ..., classes = [...] }."),
         _ => new Fault(FaultNumber.ValueNotAllowed,
             $"The target '{column.Name}' has other values than true and false, or 1 and 0.", where,
-            $"Write a condition in the query: \"{column.Name}\" = VALUE AS \"{column.Name}\"."),
+            $"Write a condition in the query: {Sql.Replacing(column.Name, $"{Sql.Name(column.Name)} = VALUE")}."),
     };
 }

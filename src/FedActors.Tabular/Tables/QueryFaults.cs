@@ -48,7 +48,7 @@ internal static partial class QueryFaults
                 "The file is not in UTF-8. Name its encoding: read_csv('FILE', encoding = 'latin-1').",
             _ when Has("not latin-1") => "Leave out the encoding. FedActors then reads the file as Windows-1252.",
             _ when Has("Table with name") =>
-                "Name a file with its ending, in single quotes. For a folder, write: FROM 'FOLDER/*.csv'.",
+                "Name a file with its ending, in single quotes. For a folder, write: FROM 'FOLDER/**/*.csv'.",
             _ when Has("Schema mismatch") =>
                 "The files have different columns. If a column has another name in one file, correct the name. "
                 + "If it is missing there, write read_csv('FILES', union_by_name = true).",

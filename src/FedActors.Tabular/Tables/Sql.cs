@@ -12,6 +12,9 @@ public static class Sql
     /// <summary>The name of a column in quotes. Without them, a name could be a word of SQL, such as end.</summary>
     public static string Name(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
+    /// <summary>The start of a query that gives a column another value, for advice.</summary>
+    public static string Replacing(string column, string value) => $"SELECT * REPLACE ({value} AS {Name(column)})";
+
     /// <summary>DuckDB allows expressions with 1,000 levels. Each takes up to three levels of JSON.</summary>
     internal static JsonDocumentOptions DeepTree => new() { MaxDepth = 3000 };
 

@@ -34,7 +34,7 @@ public sealed class OwnTablesTests
         var job = Load("sentinel-999999-advice-raise-range-makes-it-worse", Files);
         var crp = Preparation.Of(job.Plan.Model).Inputs.Single(input => input.Column == "CRP");
         Assert.That(crp.Scale, Is.InRange(1, 100));
-        Assert.That(job.Notes, Has.Some.StartsWith("5 records of bergen share a value of 'CRP'"));
+        Assert.That(job.Notes, Has.Some.Match("'CRP' has placeholders.*: 5 at bergen"));
     }
 
     [Test]
@@ -78,7 +78,7 @@ public sealed class OwnTablesTests
         const string Data = "sentinel-999999-advice-raise-range-makes-it-worse";
         Load(Data, Files, "row_number() OVER () % 100 AS patient, 1 + row_number() OVER () % 3 AS stage");
         var described = SimulatedJob.Describe(OptionsOf(Data), CancellationToken.None);
-        Assert.That(described.Notes, Has.Some.Contain("share a value of 'CRP'"));
+        Assert.That(described.Notes, Has.Some.Contain("'CRP' has placeholders"));
         Assert.That(described.Statistics.Patients, Is.EqualTo(100));
         Assert.That(described.Statistics.Columns.Single(column => column.Column == "stage").Quantiles,
             Is.EqualTo(new[] { 1, 1, 2, 3, 3 }));
@@ -95,7 +95,7 @@ public sealed class OwnTablesTests
     [TestCase("if(hospital = 'h1', NULL, range % 17)", "h1: 'x' has no value for any patient")]
     [TestCase("if(range % 13 = 0, 9, range % 2)", "9 counts as an answer")]
     [TestCase("if(range % 2 = 0, 'M', if(hospital = 'h1', 'W', 'F'))", "At h1, 'x' has a value that no other hospital has")]
-    [TestCase("if(range < 5, 'IV', if(range % 2 = 0, 'I', 'II'))", "they count as 'I'")]
+    [TestCase("if(range < 5, 'IV', if(range % 2 = 0, 'I', 'II'))", "They count as 'I'")]
     [TestCase("if(range % 10 = 0, NULL, (5 + range % 17) * if(hospital = 'h1', 10, 1))", "h1: The values of 'x' lie far")]
     public void A_column_that_would_mislead_the_model_is_named_before_round_1(string column, string says) =>
         Assert.That(SimulatedJob.Load(MadeUp($"range % 5 = 0 AS died, range % 7 AS age, {column} AS x"), default).Notes,
@@ -134,6 +134,50 @@ public sealed class OwnTablesTests
         }, new Silence(), default);
         Assert.That(run.Warning, Is.Null);
         Assert.That(run.Rounds[^1].Loss, Is.LessThan(Math.Log(2) - 0.02), "The model is no better than a coin.");
+    }
+
+    [TestCase("(13 + hash(range, 1) % 50 / 10) * if(range % 3 = 1, 0.62, 1) AS hb", "h1: The values of 'hb' lie far")]
+    [TestCase("hash(range, 1) % 2 + (range % 3 = 1)::int AS sex", "At h1, 'sex' has a value that no other hospital has")]
+    [TestCase("if(range % 3 = 1, 'w', 'F') || range // 3 % 2 AS sex", "No other hospital has the values of 'sex' at h1")]
+    public void Training_and_statistics_name_a_hospital_with_its_own_unit_or_codes(string column, string says)
+    {
+        var options = MadeUp($"hash(range) % 2 = 0 AS died, {column}");
+        Assert.That(SimulatedJob.Load(options, default).Notes, Has.Exactly(1).Contains(says));
+        Assert.That(SimulatedJob.Describe(options, default).Notes, Has.Exactly(1).Contains(says));
+    }
+
+    [TestCase("if(range % 5 = 0, 'x', NULL) AS box", "If empty means no")]
+    [TestCase("if(range % 5 = 0, 1, NULL) AS box", "If empty means no")]
+    [TestCase("(1950 + range % 9) || if(range % 7 = 0, '', '-0' || (1 + range % 2) || '-15') AS born", "'born' holds dates")]
+    [TestCase("if(range % 50 = 0, '<5', (5 + range % 97)::text) AS crp", "To take the limit as the value")]
+    public void A_column_that_cannot_be_used_as_it_is_gets_advice_that_fits(string column, string says) => Assert.That(
+        SimulatedJob.Load(MadeUp($"hash(range) % 2 = 0 AS died, range % 47 AS age, {column}"), default).Notes,
+        Has.Some.Contains(says));
+
+    [Test]
+    public void A_hospital_without_outcomes_or_with_its_own_codes_for_them_is_named()
+    {
+        SimulationOptions Job(string atOne) => MadeUp($"if(range % 3 = 1, {atOne}, range % 2) AS died, range % 47 AS age") with
+        {
+            Overrides = [new("job.cohort.minimum", "2"), new("job.secure-aggregation.enabled", "off")],
+        };
+        Assert.That(SimulatedJob.Load(Job("0"), default).Notes, Has.Some.StartsWith("h1: The target 'died' has the same value"));
+        Assert.That(SimulatedJob.Load(Job("NULL"), default).LeftOut, Does.Contain("300 at h1"));
+        Assert.That(SimulatedJob.Describe(Job("NULL"), default).Statistics.Hospitals, Is.EqualTo(2));
+        Assert.That(() => SimulatedJob.Load(Job("1 + range % 2"), default),
+            Throws.TypeOf<FaultException>().With.Message.Match(@"such a value: \d+ at h1\."));
+    }
+
+    [TestCase("fedavg", true)]
+    [TestCase("newton", false)]
+    public async Task The_report_warns_if_the_training_ended_before_the_best_fit(string algorithm, bool warns)
+    {
+        var options = MadeUp("range % 47 AS age, hash(range) % 1000 < range % 47 * 2 AS died");
+        await SimulationRun.RunAsync(
+            options with { Overrides = [new("job.training.algorithm", algorithm), new("job.training.rounds", "8")] },
+            new Silence(), default);
+        Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")).Contains("not reached the best fit"),
+            Is.EqualTo(warns));
     }
 
     private SimulationOptions MadeUp(string columns)

@@ -157,6 +157,17 @@ public class CohortTests
         Throws.TypeOf<FaultException>().With.Message.Contain("is repeated among the patients"));
 
     [Test]
+    public void A_mark_for_a_missing_id_is_not_a_patient() => AssertFault(
+        new Table([MadeUpColumns.Words("hospital", "berlin", "berlin"), MadeUpColumns.Words("patient", "p1", "NA")], 2),
+        FaultNumber.ValueNotAllowed, "would count as one person");
+
+    [Test]
+    public void An_id_with_far_more_records_than_all_others_is_mentioned() => Assert.That(Cohort.Of(new Table([
+            MadeUpColumns.Words("hospital", Enumerable.Repeat("berlin", 90)),
+            MadeUpColumns.Words("patient", Enumerable.Range(0, 90).Select(i => i < 30 ? "unknown" : $"p{i}"))], 90),
+        null, Holdout, true, "the query").Notes, Has.Some.Contains("has 30 records"));
+
+    [Test]
     public void Roles_have_a_value_in_every_row()
     {
         var hospital = MadeUpColumns.Words("hospital", "berlin", "paris");

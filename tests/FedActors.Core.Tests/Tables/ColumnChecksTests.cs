@@ -24,7 +24,7 @@ public class ColumnChecksTests
         double[] values = [.. Enumerable.Range(0, Rows).Select(i => i % 20 == 7 ? placeholder : 0.6 + i % 11 / 10.0)];
         var (table, notes) = Checked(values);
         Assert.That(Enumerable.Range(0, Rows).Where(table.Columns[0].IsMissing), Is.EqualTo(new[] { 7, 27, 47 }));
-        Assert.That(notes.Single(), Does.StartWith("3 records of berlin share a value of 'x'"));
+        Assert.That(notes.Single(), Does.StartWith("'x' has placeholders").And.Contain("3 at berlin"));
     }
 
     [Test]
@@ -64,7 +64,7 @@ public class ColumnChecksTests
     {
         var (table, notes) = Checked([.. Enumerable.Range(0, Rows).Select(i => i % 20 == 7 ? one : i % 20 == 9 ? other : 40 + i % 11)]);
         Assert.That(Enumerable.Range(0, Rows).Where(table.Columns[0].IsMissing), Is.EqualTo(new[] { 7, 9, 27, 29, 47, 49 }));
-        Assert.That(notes, Has.Count.EqualTo(2));
+        Assert.That(notes.Single(), Does.Contain("6 at berlin"));
     }
 
     [Test]
@@ -115,6 +115,22 @@ public class ColumnChecksTests
     [TestCase("mild,moderate,severe,dead,other", null)]
     public void Numbers_with_a_unit_are_told_with_a_way_to_use_them(string words, string? says) =>
         Assert.That(ColumnChecks.UnitAdvice(MadeUpColumns.Words("x", words.Split(','))), says is null ? Is.Null : Does.Contain(says));
+
+    [TestCase("{0} kg", "{0}1 lb", "different units: kg, lb")]
+    [TestCase("{0} year", "{0}1 years", "TRY_CAST(regexp_extract")]
+    [TestCase("{0},500 copies", "{0},000 copies", "',', '')")]
+    [TestCase("{0},500 mg", "{0},5 mg", "',', '.')")]
+    [TestCase("{0}.100,5 EUR", "{0},5 EUR", "'.', ''), ',', '.')")]
+    public void Numbers_are_taken_from_words_only_if_their_unit_and_their_commas_are_clear(string one, string other, string says)
+    {
+        var column = MadeUpColumns.Words("x", Enumerable.Range(1, 60).Select(i => string.Format(null, i % 2 == 1 ? one : other, i)));
+        Assert.That(ColumnChecks.UnitAdvice(column), Does.Contain(says));
+        Assert.That(ColumnChecks.NumberIn(column), says.Contains("units") ? Is.Null : Is.Not.Null);
+    }
+
+    [Test]
+    public void Stages_with_a_letter_are_not_numbers_with_a_unit() =>
+        Assert.That(ColumnChecks.UnitAdvice(MadeUpColumns.Words("stage", "1A", "1B", "2A", "2B", "3A", "3B")), Is.Null);
 
     [Test]
     public void Words_that_differ_only_in_upper_and_lower_case_are_told()

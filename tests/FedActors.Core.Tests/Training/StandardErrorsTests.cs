@@ -18,7 +18,7 @@ public sealed class StandardErrorsTests
     {
         var (model, hospitals) = (ModelOf(outcome, 3), ReferencePatients.Hospitals(outcome));
         var weights = NewtonFit.Run(model, PatientTable.Concat(hospitals), l2: 0);
-        var errors = StandardErrors.Of(model, weights, hospitals, l2: 0)!;
+        var errors = StandardErrors.Of(model, weights, hospitals, l2: 0)!.Errors;
         foreach (var (i, name) in ReferencePatients.Inputs.Index())
         {
             var (value, error) = ReferencePatients.Of(what, name);
@@ -26,6 +26,19 @@ public sealed class StandardErrorsTests
             Assert.That(errors[i], Is.EqualTo(error).Within(1e-7), name);
             Assert.That(Math.Exp(weights[i]), Is.EqualTo(Math.Exp(value)).Within(1e-6), name);
         }
+    }
+
+    [TestCase(0)]
+    [TestCase(30)]
+    public void Only_weights_near_the_minimum_have_converged(double l2)
+    {
+        var (model, hospitals) = (ModelOf(OutcomeKind.Binary, 3), ReferencePatients.Hospitals(OutcomeKind.Binary));
+        var weights = NewtonFit.Run(model, PatientTable.Concat(hospitals), l2);
+        var best = StandardErrors.Of(model, weights, hospitals, l2)!;
+        Assert.That(best.HasConverged, Is.True);
+        Assert.That(best.Steps, Is.All.EqualTo(0).Within(1e-8));
+        weights[^1] += 2 * best.Errors[^1];
+        Assert.That(StandardErrors.Of(model, weights, hospitals, l2)!.HasConverged, Is.False);
     }
 
     [Test]
@@ -44,8 +57,8 @@ public sealed class StandardErrorsTests
         var thrice = new PatientTable(["age"], [.. ages.SelectMany(age => Enumerable.Repeat(age, 3))],
             Outcomes.Binary([.. ill.SelectMany(label => Enumerable.Repeat(label, 3))]), [.. Enumerable.Range(0, 18).Select(row => row / 3)]);
         var model = new LogisticRegression(1);
-        Assert.That(StandardErrors.Of(model, [0, 0], [thrice], l2: 0),
-            Is.EqualTo(StandardErrors.Of(model, [0, 0], [once], l2: 0)).Within(1e-12));
+        Assert.That(StandardErrors.Of(model, [0, 0], [thrice], l2: 0)!.Errors,
+            Is.EqualTo(StandardErrors.Of(model, [0, 0], [once], l2: 0)!.Errors).Within(1e-12));
     }
 
     [Test]
@@ -55,6 +68,9 @@ public sealed class StandardErrorsTests
         var without = new PatientTable(["age"], [1, 2, 3, 4, 5, 6], [0.0, 1, 0, 1, 0, 1]);
         var (all, one) = (NewtonFit.Run(new LogisticRegression(2), patients, l2: 0), NewtonFit.Run(new LogisticRegression(1), without, l2: 0));
         Assert.That(all, Is.EqualTo((double[])[one[0], 0, one[1]]).Within(1e-12));
+        var errors = StandardErrors.Of(new LogisticRegression(1), one, [without], l2: 0)!.Errors;
+        Assert.That(StandardErrors.Of(new LogisticRegression(2), all, [patients], l2: 0)!.Errors,
+            Is.EqualTo((double[])[errors[0], double.NaN, errors[1]]).Within(1e-12));
     }
 
     [TestCase("100")]

@@ -11,6 +11,9 @@ public sealed class JobDraftTests
     [TestCase("died", "yes,yes,no", "target = died", "\"died\" = 'yes'")]
     [TestCase("status", "1,2,2", "target = status", "\"status\" = '2'")]
     [TestCase("status", "lebend,verstorben,verstorben", "target = status", "\"status\" = 'verstorben'")]
+    [TestCase("os_status", "0:LIVING,1:DECEASED,1:DECEASED", "= '1:DECEASED'")]
+    [TestCase("dfs_status", "0:DiseaseFree,1:Recurred,1:Recurred", "= '1:Recurred'")]
+    [TestCase("status", "0 = dead,0 = dead,1 = alive", "= '0 = dead'")]
     [TestCase("censored", "1,0,0", "target = censored", "\"censored\" = '0'")]
     [TestCase("outcome", "cured,dead,moved", "kind = softmax", "target = outcome")]
     [TestCase("end", "a,b,b", "target = end", "AS \"end\"")]
@@ -98,6 +101,18 @@ public sealed class JobDraftTests
             Does.Contain("\"ward\" || '-' || \"id\" AS patient"));
         Assert.That(Draft(ward, died, new Column("id", [.. Enumerable.Range(0, 30).Select(i => i + 1.0)])),
             Does.Contain(" \"id\" AS patient").And.Not.Contain("||"));
+    }
+
+    [Test]
+    public void A_box_that_is_ticked_or_empty_becomes_yes_or_no() => Assert.That(
+        Draft(Words("died", "yes,no,no"), MarkedOrEmpty("smokes")), Does.Contain("\"smokes\" IS NOT NULL AS \"smokes\""));
+
+    [Test]
+    public void A_rare_outcome_is_learnt_with_Newtons_method()
+    {
+        Column Died(int every) => new("died", [.. Enumerable.Range(0, 30).Select(i => i % every == 0 ? 1.0 : 0)]);
+        Assert.That(Draft(Numbers("age"), Died(15)), Does.Contain("algorithm = newton"));
+        Assert.That(Draft(Numbers("age"), Died(3)), Does.Not.Contain("newton"));
     }
 
     private static string Draft(params Column[] columns)
