@@ -1,4 +1,5 @@
 using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Transport;
 
@@ -38,10 +39,12 @@ public sealed class Outbox(bool keepsLast, int limit)
             (entry.Number, entry.IsHeard) = (send(entry.Conversation, entry.Message), false);
     }
 
-    /// <summary>Ends a conversation. Its confirmed messages are not repeated any more.</summary>
+    /// <summary>Ends a conversation. Its confirmed messages are not repeated any more. Neither is its offer of a
+    /// round, because the round is over.</summary>
     public void Close(long conversation)
     {
         _closed.Add(conversation);
+        _entries.RemoveAll(entry => entry.Conversation == conversation && entry.Message is RoundProtocol.RoundOffered);
         Prune();
     }
 

@@ -18,7 +18,8 @@ namespace FedActors.Actors.Tests.Transport;
 /// A whole job between a hub and its hospitals, over connections that lose questions, repeat them and lose their answers.
 /// Only the test moves the time.
 /// </summary>
-public sealed class DisturbedLineTests : VirtualTimeTest
+// Time does not wait for the journal, so a slow recovery must not time out.
+public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faulty-journal.recovery-event-timeout = 2h")
 {
     private static readonly TimeSpan Rhythm = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan Patience = TimeSpan.FromHours(1);
