@@ -89,7 +89,7 @@ public sealed class SimulationTests
             folder.PathOf("job.conf"), Path.Combine(TestFolder.Samples, "own-trainer"), null, [], Fresh: true), default);
 
         Assert.That((job.Plan.Patients, job.Data.Test.Rows), Is.EqualTo((400, 200)));
-        Assert.That(job.LeftOut, Does.StartWith("2 patients are left out: no readable image ("));
+        Assert.That(job.LeftOut, Is.EqualTo("2 patients are left out: no readable image (2 at berlin)."));
         Assert.That(job.Notes, Has.Some.Contain("damaged.pgm").And.Some.Contain("missing.pgm")
             .And.Some.StartsWith("Files without a label: 1, for example 'unlisted.pgm'."));
     }
