@@ -116,12 +116,12 @@ internal static class StatsCommand
             table.AddColumn(new TableColumn(new Text($"{statistics.Target} {group.Name}")));
         table.AddColumn("Missing");
         if (!groups.IsEmpty)
-            Row(records.Length > 0 ? "records" : "patients", $"{statistics.Records:#,0}",
-                [.. groups.Select(group => Share(group.Records, statistics.Records))], "");
+            Row("patients", $"{statistics.Patients:#,0}",
+                [.. groups.Select(group => Share(group.Patients, statistics.Patients))], "");
         foreach (var column in statistics.Columns)
         {
             var unit = column.Unit.Length > 0 ? $" ({column.Unit})" : "";
-            var missing = column.Missing == 0 ? "" : Share(column.Missing, statistics.Records);
+            var missing = column.Missing == 0 ? "" : Share(column.Missing, statistics.Patients);
             if (column.IsBinary || !column.Quantiles.IsEmpty)
             {
                 Row(column.Column + unit, column.IsBinary
@@ -134,15 +134,15 @@ internal static class StatsCommand
             }
             Row(column.Column + unit, "", [], missing);
             foreach (var word in column.Words)
-                Row($"  {word.Word}", Share(word.Records, column.Known),
+                Row($"  {word.Word}", Share(word.Patients, column.Known),
                     [.. word.ByTarget.Zip(column.KnownByTarget, Share)], "");
         }
         console.Write(table);
         if (statistics.Survival is { } curve)
             console.WriteLine($"Survival: {string.Join(", ", patients.SurvivalTimes.Select(time =>
                 $"{FigureText.Percent(curve.ShareAt(time.At))} after {time.Text}"))} (times as in '{curve.Time}').");
-        if (records.Length > 0)
-            console.WriteLine("Some patients have several records. The table counts records.");
+        if (patients.SeveralRecords is { Length: > 0 } several)
+            console.WriteLine(several);
         if (patients.Noise is { Length: > 0 } noise)
             console.WriteLine(noise);
         console.WriteLine("Medians, quartiles and survival are estimated from counts in narrow ranges.");

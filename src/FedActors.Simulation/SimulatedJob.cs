@@ -173,10 +173,16 @@ public sealed record SimulatedJob(
                 "This command shows exact sums, but the job asks for noise.", $"{options.JobFile}: job.privacy.mode",
                 "Set mode = off. With --node, the hospitals of a federation add the noise and charge their ledgers."));
         var statistics = StatisticsJob.Of(plan, StatisticsJob.NameFor(plan), plan.Model.Meaning, 0);
-        var counting = PreparationStatistics.Complete(
-            statistics, SumsOf(PreparationStatistics.Before(statistics), cohort));
-        var (described, wanted) =
-            (PatientStatistics.Of(counting.Model, SumsOf(counting, cohort)), Preparation.Of(plan.Model));
+        var (first, wanted) = (SumsOf(PreparationStatistics.Before(statistics), cohort), Preparation.Of(plan.Model));
+        // A federation counts a patient at each of the patient's hospitals. A simulation knows who is the same person.
+        var everybody = cohort.Together(cohort.Hospitals.SelectMany(one => (Records[])[one.Train, one.Test]));
+        var counting = PatientStatistics.Complete(statistics, first, everybody.HasSeveralRows);
+        var sums = new double[counting.Model.Sums];
+        Question.Answer(Question.In(counting.Model), everybody, sums);
+        var described = PatientStatistics.Of(counting.Model, sums) with
+        {
+            Hospitals = PatientsQuestion.Read(first).Hospitals,
+        };
         var numbers = described.Columns.Where(column => !column.IsBinary && column.Deviation > 0).Select(column =>
             (wanted.Inputs.FirstOrDefault(input => input.Column == column.Column) ?? new InputPlan(column.Column)) with
             {
@@ -197,10 +203,6 @@ public sealed record SimulatedJob(
                 : null).OfType<string>());
         if (cohort.OfNoHospital.Count > 0)
             notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. They are not counted.");
-        // The sum counts a patient at each of the patient's hospitals. A simulation knows who is the same person.
-        var patients = PatientsIn(counted, wanted);
-        var all = cohort.PatientsOf(counted.Hospitals.Select(one => one.Train));
-        described = described with { Patients = patients, LeftOut = all - patients };
         return new DescribedPatients(described, counting, source.Story, IsSimulation: true) { Notes = notes };
     }
 
@@ -413,7 +415,8 @@ public sealed record SimulatedJob(
         return said == 0 || said == counted
             ? counted
             : throw new FaultException(new Fault(FaultNumber.ValueOutOfRange,
-                $"The job file says {said} patients, but the hospitals train on {counted}.",
+                $"The job file says {said} patients, but the hospitals train on {counted}"
+                    + (counted > data.Hospitals.Sum(hospital => (long)hospital.Train.Units) ? " records." : "."),
                 $"{file}: job.patients", $"Write {counted}, or remove the key: a simulation counts its patients."));
     }
 }

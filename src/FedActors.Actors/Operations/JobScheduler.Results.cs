@@ -59,7 +59,8 @@ public sealed partial class JobScheduler
     }
 
     private SchedulerEvent.JobPrepared Prepared(JobPlan plan) => new(
-        _hub.Clock.GetUtcNow(), plan.Name, string.Join('\n', plan.Model.Meaning), plan.Model.Sums, plan.Patients);
+        _hub.Clock.GetUtcNow(), plan.Name, string.Join('\n', plan.Model.Meaning), plan.Model.Sums, plan.Patients,
+        plan.DistinctPatients);
 
     private JobPlan Completed(JobPlan open, ImmutableArray<double> statistics)
     {
@@ -85,7 +86,8 @@ public sealed partial class JobScheduler
     {
         var plan = FederationJob.Parse(job.Text, job.Name);
         if (job.Prepared is { } decided)
-            return plan.Decided(job.Name, [.. decided.Meaning.Split('\n')], decided.Sums, decided.Patients);
+            return (plan with { Patients = decided.Patients, DistinctPatients = decided.DistinctPatients })
+                .Decided(job.Name, [.. decided.Meaning.Split('\n')], decided.Sums);
         if (_hub.Trainers is not { } trainers)
             return plan;
         return trainers.Needed(plan) is not { } statistics ? trainers.Complete(plan, [], [])

@@ -28,7 +28,8 @@ internal static class JournalSchema
         Message<SchedulerEvent.HospitalSuspended>("hospital-suspended/1", "At", "Hospital", "Reason"),
         Message<SchedulerEvent.HospitalResumed>("hospital-resumed/1", "At", "Hospital"),
         Message<SchedulerEvent.StartChosen>("start-chosen/1", "At", "Job", "Start"),
-        Message<SchedulerEvent.JobPrepared>("job-prepared/1", "At", "Job", "Meaning", "Sums", "Patients"),
+        Message<SchedulerEvent.JobPrepared>(
+            "job-prepared/1", "At", "Job", "Meaning", "Sums", "Patients", "DistinctPatients"),
         Message<SchedulerEvent.JobEnded>("job-ended/1", "At", "Job", "Stage", "Reason"),
 
         Message<RoundEvent.Opened>("round-opened/1", "At", "Id", "PlanHash", "Model", "Cohort", "Deadline"),

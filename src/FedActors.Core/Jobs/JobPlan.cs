@@ -18,9 +18,9 @@ public sealed record JobPlan(
     [Setting("Seed for the choice of hospitals, the batch order and the first weights. Never for keys, masks or "
         + "noise.", Default = "1")]
     long Seed,
-    [Setting("Training patients at all hospitals together. The hospitals agree to share this number. It scales the l2 "
-        + "penalty of a local step. A federation needs this number. 0: not given; a simulation counts the patients "
-        + "itself.", Default = "0", Maximum = 1L << 40)]
+    [Setting("Training patients at all hospitals together; in a job without noise, their records. The hospitals agree "
+        + "to share this number. It scales the l2 penalty of a local step. 0: not given; a simulation or a secure sum "
+        + "counts them.", Default = "0", Maximum = 1L << 40)]
     long Patients,
     ModelPlan Model,
     TrainingPlan Training,
@@ -39,6 +39,10 @@ public sealed record JobPlan(
     /// Hospitals accept other parameters only if their policy lists them or if other hospitals computed them.
     /// </summary>
     public Digest? Start { get; init; }
+
+    /// <summary>The number of training patients, if <see cref="Patients"/> counts records and some patients have
+    /// several; else 0. Only a hospital's policy reads this number, so the plan's hash leaves it out.</summary>
+    public long DistinctPatients { get; init; }
 
     /// <summary>The plan with the inputs and the target that this preparation makes. Chooses the metric if the job
     /// leaves it open.</summary>
@@ -59,13 +63,10 @@ public sealed record JobPlan(
     /// <param name="name">The job's own name, or the name of the statistics job that completes its model.</param>
     /// <param name="meaning">As <see cref="ModelPlan.Meaning"/>.</param>
     /// <param name="sums">As <see cref="ModelPlan.Sums"/>.</param>
-    public JobPlan Decided(string name, ImmutableArray<string> meaning, int sums, long patients)
-    {
-        var plan = this with { Patients = patients };
-        return Model.Kind == ModelKind.Statistics || name != Name
-            ? StatisticsJob.Of(plan, name, meaning, sums)
-            : plan.With(Preparation.Of(Model with { Meaning = meaning }));
-    }
+    public JobPlan Decided(string name, ImmutableArray<string> meaning, int sums) =>
+        Model.Kind == ModelKind.Statistics || name != Name
+            ? StatisticsJob.Of(this, name, meaning, sums)
+            : With(Preparation.Of(Model with { Meaning = meaning }));
 
     /// <summary>Count of numbers in one hospital's update.</summary>
     public int UpdateLength => Training.UpdateLength(Model.Layout);

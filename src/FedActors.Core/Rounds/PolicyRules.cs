@@ -74,8 +74,9 @@ public static class PolicyRules
         var hospitals = Math.Min(committed, cohort ?? int.MaxValue);
         Rule("minimum-cohort", hospitals >= policy.MinimumCohort, FaultNumber.CohortBelowPolicy,
             $"rounds with {hospitals} hospitals", $"at least {policy.MinimumCohort}");
-        Rule("minimum-patients", plan.Patients >= policy.MinimumPatients, FaultNumber.PatientsBelowPolicy,
-            $"{plan.Patients} patients in all", $"at least {policy.MinimumPatients}");
+        var patients = plan.DistinctPatients > 0 ? plan.DistinctPatients : plan.Patients;
+        Rule("minimum-patients", patients >= policy.MinimumPatients, FaultNumber.PatientsBelowPolicy,
+            $"{patients} patients in all", $"at least {policy.MinimumPatients}");
         var isSecure = plan.SecureAggregation.Enabled;
         Rule("secure-aggregation-required", isSecure || !policy.SecureAggregationRequired,
             FaultNumber.SecureSumsRequired, isSecure ? "secure sums" : "plain sums",

@@ -29,7 +29,9 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// <param name="Meaning">The lines of <see cref="ModelPlan.Meaning"/>, one a line.</param>
     /// <param name="Sums">As <see cref="ModelPlan.Sums"/>.</param>
     /// <param name="Patients">As <see cref="JobPlan.Patients"/>.</param>
-    public sealed record JobPrepared(DateTimeOffset At, string Job, string Meaning, int Sums, long Patients)
+    /// <param name="DistinctPatients">As <see cref="JobPlan.DistinctPatients"/>.</param>
+    public sealed record JobPrepared(
+        DateTimeOffset At, string Job, string Meaning, int Sums, long Patients, long DistinctPatients = 0)
         : SchedulerEvent(At);
 
     /// <summary>Rounds do not invite this hospital until an operator resumes it.</summary>

@@ -33,37 +33,37 @@ internal sealed record Characteristics(
             ("all", [.. hospitals.SelectMany(one => one.Records)]),
             .. hospitals.Count <= MostHospitals + 1 ? hospitals : [],
         ];
-        // A column is read from front to back several times as fast as in another order.
-        int[][] rows =
-            [.. groups.Select(group => (int[])[.. group.Records.SelectMany(records => records.Rows).Order()])];
+        Records[] together = [.. groups.Select(group => cohort.Together(group.Records))];
         var lines = new List<CharacteristicsLine>
         {
-            new(cases, [.. groups.Select(group => FigureText.Count(cohort.PatientsOf(group.Records)))]),
+            new(cases, [.. together.Select(records => FigureText.Count(records.Count))]),
         };
         foreach (var name in preparation.Target.Columns)
         {
             var isWords = preparation.Target.Kind == OutcomeKind.Class;
             lines.AddRange(LinesOf(
-                new InputPlan(name) { Kind = isWords ? ColumnKind.Category : ColumnKind.Number }, cohort.Table, rows,
+                new InputPlan(name) { Kind = isWords ? ColumnKind.Category : ColumnKind.Number }, together,
                 name == preparation.Target.Name && target.Length > 0 ? target : name));
         }
         foreach (var input in preparation.Inputs.Take(mostColumns))
-            lines.AddRange(LinesOf(input, cohort.Table, rows, input.Column));
+            lines.AddRange(LinesOf(input, together, input.Column));
         return new Characteristics([.. groups.Select(group => group.Name)], [.. lines])
         {
             ColumnsLeftOut = Math.Max(0, preparation.Inputs.Length - mostColumns),
         };
     }
 
-    private static IEnumerable<CharacteristicsLine> LinesOf(InputPlan input, Table table, int[][] groups, string name)
+    private static IEnumerable<CharacteristicsLine> LinesOf(InputPlan input, Records[] groups, string name)
     {
+        var table = groups[0].Table;
         var (column, plain) = (table.Find(input.Column)!, input with { Transform = Transform.None });
         var isMissing = input.Kind == ColumnKind.Category
             ? column.IsMissing
             : (Func<int, bool>)(row => double.IsNaN(NumberAt(row)));
+        var known = Array.ConvertAll(groups, records => PatientsWith(records, row => !isMissing(row)));
         if (input.Kind == ColumnKind.Category)
         {
-            var values = Categories(column, groups).ToList();
+            var values = Categories(column, groups, known).ToList();
             // If there are only two values, it is enough to show the rarer one.
             if (values.Count == 2)
                 yield return values[1] with { Name = $"{name} = {values[1].Name}", IsPart = false };
@@ -73,38 +73,49 @@ internal sealed record Characteristics(
                 yield return line;
         }
         else if (Coefficient.IsYesOrNo(column, table.Rows))
-            yield return new CharacteristicsLine(name, [.. groups.Select(rows =>
-                CountText(rows.Count(row => NumberAt(row) == 1), rows.Count(row => !isMissing(row))))]);
+            yield return new CharacteristicsLine(name, [.. groups.Select((records, g) =>
+                CountText(PatientsWith(records, row => NumberAt(row) == 1), known[g]))]);
         else
             yield return new CharacteristicsLine(
                 input.Unit.Length > 0 ? $"{name} ({input.Unit})" : name,
-                [.. groups.Select(rows => MeanText(rows, NumberAt))]);
-        if (groups[0].Any(isMissing))
-            yield return new CharacteristicsLine(
-                "missing", [.. groups.Select(rows => CountText(rows.Count(isMissing), rows.Length))], IsPart: true);
+                [.. groups.Select(records => MeanText(records.Rows, NumberAt))]);
+        if (groups.Where((records, g) => known[g] < records.Count).Any())
+            yield return new CharacteristicsLine("missing",
+                [.. groups.Select((records, g) => CountText(records.Count - known[g], records.Count))], IsPart: true);
 
         double NumberAt(int row) => PreparedTable.NumberOf(plain, column, row);
     }
 
-    private static IEnumerable<CharacteristicsLine> Categories(Column column, int[][] groups)
+    private static IEnumerable<CharacteristicsLine> Categories(Column column, Records[] groups, int[] known)
     {
-        var counts = groups.Select(rows => rows.Where(row => !column.IsMissing(row))
-            .CountBy(row => column.IsText ? column.Code(row) : column.Number(row)).ToDictionary()).ToArray();
-        var known = counts.Select(group => group.Values.Sum()).ToArray();
-        var values = counts[0].OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key)
-            .Select(pair => pair.Key).ToList();
+        var values = groups[0].Rows.Where(row => !column.IsMissing(row)).CountBy(ValueAt)
+            .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Select(pair => pair.Key).ToList();
         // A last single value takes no more room than the word "other".
         var shown = values.Count <= MostValues + 1 ? values : values[..MostValues];
         foreach (var value in shown)
-        {
-            var text = column.IsText ? column.Words[(int)value] : value.ToString(CultureInfo.InvariantCulture);
-            yield return new CharacteristicsLine(text, [.. counts.Select((group, g) =>
-                CountText(group.GetValueOrDefault(value), known[g]))], IsPart: true);
-        }
+            yield return Line(column.IsText ? column.Words[(int)value] : value.ToString(CultureInfo.InvariantCulture),
+                row => ValueAt(row) == value);
         if (shown.Count < values.Count)
-            yield return new CharacteristicsLine(
-                $"{values.Count - shown.Count:#,0} others", [.. counts.Select((group, g) =>
-                    CountText(known[g] - shown.Sum(value => group.GetValueOrDefault(value)), known[g]))], IsPart: true);
+            yield return Line(
+                $"{values.Count - shown.Count:#,0} others",
+                row => !column.IsMissing(row) && !shown.Contains(ValueAt(row)));
+
+        double ValueAt(int row) => column.IsText ? column.Code(row) : column.Number(row);
+
+        CharacteristicsLine Line(string name, Func<int, bool> fits) => new(
+            name, [.. groups.Select((records, g) => CountText(PatientsWith(records, fits), known[g]))], IsPart: true);
+    }
+
+    // The patients with at least one row that fits.
+    private static int PatientsWith(Records records, Func<int, bool> fits)
+    {
+        var (count, last) = (0, -1);
+        for (var i = 0; i < records.Rows.Length; i++)
+        {
+            if (records.Patients[i] != last && fits(records.Rows[i]))
+                (count, last) = (count + 1, records.Patients[i]);
+        }
+        return count;
     }
 
     private static string CountText(int count, int of) =>

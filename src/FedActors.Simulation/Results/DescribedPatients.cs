@@ -17,9 +17,13 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
     public int Minimum => Plan.Evaluation.MinimumPatients;
 
     /// <summary>The statistics without numbers that tell of a few patients.</summary>
-    public PatientStatistics Shown => Statistics.WithoutSmallCounts(
-        // The counts are counts of records, and a patient can have several.
-        (int)Math.Ceiling(Minimum * Math.Max(1, (double)Statistics.Records / Math.Max(1, Statistics.Patients))));
+    public PatientStatistics Shown => Statistics.WithoutSmallCounts(Minimum);
+
+    /// <summary>How to read the table if patients have several records; else empty.</summary>
+    public string SeveralRecords => Statistics.Records == Statistics.Patients ? ""
+        : "Some patients have several records. Counts and shares are of patients: a patient counts once for each value "
+            + "that the patient has, so shares can add up to more than 100 %. Means and medians are over records."
+            + (Statistics.Survival is null ? "" : " Survival ends at a patient's first event.");
 
     /// <summary>A few round times within the survival curve; empty if there is no curve.</summary>
     public IReadOnlyList<(double At, string Text)> SurvivalTimes => Shown.Survival is { } curve
@@ -33,6 +37,7 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
             + (Plan.Privacy.Epsilon is { } epsilon ? $", ε ≤ {FigureText.Bound(epsilon)}" : "")
             + ")."
             + (Statistics.Noise > 0 ? $" One count is off by roughly {Statistics.Noise:#,0}, a total by more." : "")
+            + " If a patient has several records, they share one count."
             + " A dash also stands for a mean or a deviation that the noise makes unreliable.";
 
     /// <summary>A sentence about patients that no number covers; empty if there are none.</summary>

@@ -26,8 +26,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
 
     private string Cases => _story.Case.Length > 0 ? _story.Case : "patients";
 
-    // Some patients have several records. Shares are then over records.
-    private string Counted => _shown.Records == _shown.Patients ? Cases : "records";
+    // Some patients have several records. Medians are then over records.
+    private string Measured => _shown.Records == _shown.Patients ? Cases : "records";
 
     // The places of the target's groups in the order of the table: yes comes before no.
     private IEnumerable<int> Sides => _shown.Positives is null ? Enumerable.Range(0, _shown.Groups.Length) : [1, 0];
@@ -75,8 +75,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
             return _shown.Groups.IsEmpty ? "" : $", in {_shown.Groups.Length} groups by “{_shown.Target}”";
         if (positives < 0)
             return "";
-        var (some, others) = (FigureText.Count(positives), FigureText.Count(_shown.Records - positives));
-        var share = Share(ShareOf(positives, _shown.Records));
+        var (some, others) = (FigureText.Count(positives), FigureText.Count(_shown.Patients - positives));
+        var share = Share(ShareOf(positives, _shown.Patients));
         return _story.Plural.Length > 0
             ? $": {some} {_story.Plural} ({share}) and {others} others"
             : $": {some} with “{_shown.Target}” ({share}) and {others} without";
@@ -91,8 +91,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
 
     // For yes and no, the first sentence gives these counts.
     private Html GroupSizes(bool hasMissing) => _shown.Groups.IsEmpty || _shown.Positives is not null ? Html.Empty
-        : Row("", Counted, Html.Of($"<b>{_shown.Records:#,0}</b>"),
-            [.. _shown.Groups.Select(group => (double)group.Records)],
+        : Row("", Cases, Html.Of($"<b>{_shown.Patients:#,0}</b>"),
+            [.. _shown.Groups.Select(group => (double)group.Patients)],
             count => count < 0 ? FigureText.None : FigureText.Count(count),
             NotDrawn, hasMissing ? Html.Of($"<td></td>") : Html.Empty);
 
@@ -103,26 +103,27 @@ internal sealed class PatientsPage(DescribedPatients patients)
         var hasShares = _shown.Columns.Any(column => column.Quantiles.IsEmpty);
         return Html.Of($"""
             {(hasNumbers ? Html.Of($"""
-                <p>For a measured number, the table shows the <b>median</b>: half of the {Counted} have a smaller value, half a larger
-                one. Below it stands the <b>middle half</b>: a quarter of the {Counted} have a smaller value than this range, and a
+                <p>For a measured number, the table shows the <b>median</b>: half of the {Measured} have a smaller value, half a larger
+                one. Below it stands the <b>middle half</b>: a quarter of the {Measured} have a smaller value than this range, and a
                 quarter a larger one.</p>
                 """) : Html.Empty)}
             {(hasShares ? Html.Of($"""
-                <p>A percentage is the share of the {Counted} with this property. If a column has only the values 0 and 1, it is the
+                <p>A percentage is the share of the {Cases} with this property. If a column has only the values 0 and 1, it is the
                 share with the value 1.</p>
                 """) : Html.Empty)}
             <p class="picture">{(HasDots
                 ? "In the pictures, each dot is one of the groups. If the dots are far apart, the groups differ. The grey bar is "
                 : "In the pictures, the grey bar is ")}{(hasNumbers && hasShares ? "the middle half, or the share, of all"
                     : hasNumbers ? "the middle half of all"
-                    : "the share of all")} {Counted}.</p>
+                    : "the share of all")} {Cases}.</p>
+            {(patients.SeveralRecords is { Length: > 0 } several ? Html.Of($"<p>{several}</p>") : Html.Empty)}
             <div class="wide"><table class="described">
             <thead><tr><th scope="col"></th><th scope="col">All</th>{Html.Join(Sides.Select((side, place) =>
                 Html.Of($"""<th scope="col">{Key(place)}{NameOf(side)}</th>""")))}{new RowPlot(Shares, double.NaN).Head()}{(hasMissing ? Html.Of($"""<th scope="col">Not known</th>""") : Html.Empty)}</tr></thead>
             <tbody>
             {GroupSizes(hasMissing)}{Html.Join(_shown.Columns.SelectMany(column => RowsOf(column, hasMissing)))}
             </tbody></table></div>
-            <p class="small">{(hasMissing ? "" : $"All values are known for all {Counted}. ")}A dash stands for a number that does not
+            <p class="small">{(hasMissing ? "" : $"All {Cases} have a value in every column. ")}A dash stands for a number that does not
             exist, that a few extreme values make unreliable, or that is hidden because it tells of fewer than {patients.Minimum:#,0} patients.</p>
             """);
     }
@@ -131,7 +132,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
     {
         var name = column.Unit.Length > 0 ? $"{column.Column} ({column.Unit})" : column.Column;
         var missing = !hasMissing ? Html.Empty : Html.Of($"""
-            <td>{(column.Missing == 0 ? "" : Share(ShareOf(column.Missing, _shown.Records)))}</td>
+            <td>{(column.Missing == 0 ? "" : Share(ShareOf(column.Missing, _shown.Patients)))}</td>
             """);
         if (column.Known == 0)
             yield return Heading("", name, missing);
@@ -152,7 +153,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
             yield return Heading("", name, missing);
             var noneMissing = hasMissing ? Html.Of($"<td></td>") : Html.Empty;
             foreach (var word in column.Words.Take(MostWords))
-                yield return ShareRow("part", word.Word, ShareOf(word.Records, column.Known),
+                yield return ShareRow("part", word.Word, ShareOf(word.Patients, column.Known),
                     [.. word.ByTarget.Zip(column.KnownByTarget, ShareOf)], noneMissing);
             if (column.Words.Length > MostWords)
                 yield return Heading("part", $"and {column.Words.Length - MostWords:#,0} more", noneMissing);

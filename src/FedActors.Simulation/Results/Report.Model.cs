@@ -246,7 +246,8 @@ internal sealed partial class Report
     private Html CharacteristicsTable(Characteristics table) => Html.Of($"""
         <div class="wide"><table class="patients">
         <caption>Number (share), or mean ± standard deviation{(summary.Patients.Rows > summary.Patients.Total
-            ? ". Shares and means are over records, because some patients have several" : "")}.</caption>
+            ? ". Some patients have several records. A patient counts once for each value that the patient has. "
+                + "Means are over records" : "")}.</caption>
         <thead><tr><th scope="col"></th>{Html.Join(table.Groups.Select(group => Html.Of($"""<th scope="col">{group}</th>""")))}</tr></thead>
         <tbody>
         {Html.Join(table.Lines.Select(line => Html.Of($"""

@@ -45,7 +45,8 @@ public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
     /// <summary>Whether the counts get noise. A cell is then one number, which need not be whole.</summary>
     public bool IsNoisy { get; init; }
 
-    /// <summary>With noise: whether the axes are an event and its time.</summary>
+    /// <summary>Whether the axes are an event and its time, and each patient counts once: at the first event, or else
+    /// at the latest time.</summary>
     public bool IsSurvival { get; init; }
 
     private int Width => IsNoisy ? 1 : Digits.OfCount;
@@ -59,8 +60,17 @@ public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
     public override void Count(Records records, Span<double> into)
     {
         var (cellOf, counts) = (CellsOf(records.Table), new long[Cells]);
-        foreach (var row in records.Rows)
-            counts[cellOf(row)]++;
+        var own = new List<int>();
+        for (var i = 0; i < records.Rows.Length; i++)
+        {
+            own.Add(cellOf(records.Rows[i]));
+            if (i + 1 < records.Rows.Length && records.Patients[i + 1] == records.Patients[i])
+                continue;
+            KeepCounted(own);
+            foreach (var cell in own)
+                counts[cell]++;
+            own.Clear();
+        }
         for (var cell = 0; cell < counts.Length; cell++)
             Digits.AddCount(into[(cell * Width)..], counts[cell]);
     }
@@ -76,6 +86,27 @@ public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
                 cell = cell * Axes[k].Groups + Axes[k].GroupOf(columns[k], row);
             return cell;
         };
+    }
+
+    /// <summary>Removes the cells that do not count from the cells of one patient's records. At least one cell
+    /// stays.</summary>
+    internal void KeepCounted(List<int> cells)
+    {
+        if (cells.Count > 1 && Axes is [var target, var axis])
+            KeepCounted(cells, target.Groups, axis.Groups);
+    }
+
+    private void KeepCounted(List<int> cells, int lines, int width)
+    {
+        // The last line has no target. In a survival question, the last cell of a line has no time.
+        bool IsUnknown(int cell) => cell / width == lines - 1 || IsSurvival && cell % width == width - 1;
+        if (!cells.TrueForAll(IsUnknown))
+            cells.RemoveAll(IsUnknown);
+        if (!IsSurvival)
+            return;
+        var counted = cells.Where(cell => cell / width == 1).DefaultIfEmpty(cells.Max()).Min();
+        cells.Clear();
+        cells.Add(counted);
     }
 
     /// <summary>The counts over all hospitals, in the order of the cells. Noise can make a count negative.</summary>

@@ -1,7 +1,7 @@
 //  Statistics with differential privacy
-//      Each record adds 1 to one cell of each question. So a patient's numbers have a length of at most sqrt(questions)
-//      if the patient has one record. Those of a patient with more records are shortened to this length. The hospitals
-//      share the noise, as in training: PrivateTraining.md. Means and quantiles follow from the noisy counts.
+//      Each patient adds 1 to the cells of each question. The records of a patient share this 1 equally. So a patient's
+//      numbers have a length of at most sqrt(questions). The hospitals share the noise, as in training:
+//      PrivateTraining.md. Means and quantiles follow from the noisy counts.
 //  Groups:   a number has 20 equal parts between the minimum and the maximum that the job gives. A category has one
 //            group for each value.
 //            A time of survival needs a maximum too, so the job must list it among the inputs.
@@ -24,7 +24,7 @@ internal static class NoisyStatistics
     // A survival curve ends where fewer patients are observed than this many deviations of the noise.
     private const int EnoughAtRisk = 20;
 
-    /// <summary>The job that counts records in the groups that its inputs name.</summary>
+    /// <summary>The job that counts patients in the groups that its inputs name.</summary>
     public static JobPlan Complete(JobPlan job)
     {
         var preparation = Preparation.Of(job.Model);
@@ -56,21 +56,25 @@ internal static class NoisyStatistics
     {
         sum.Clear();
         var cells = questions.Select(question => question.CellsOf(records.Table)).ToArray();
-        var (own, next) = (new Dictionary<int, int>(), 0);
+        var (own, counted, next) = (new Dictionary<int, double>(), new List<int>(), 0);
         foreach (var patient in patients)
         {
             own.Clear();
             while (records.Patients[next] < patient)
                 next++;
-            for (; next < records.Rows.Length && records.Patients[next] == patient; next++)
+            var first = next;
+            while (next < records.Rows.Length && records.Patients[next] == patient)
+                next++;
+            for (var (k, offset) = (0, 0); k < cells.Length; offset += questions[k].Length, k++)
             {
-                for (var (k, offset) = (0, 0); k < cells.Length; offset += questions[k].Length, k++)
-                {
-                    var cell = offset + cells[k](records.Rows[next]);
-                    own[cell] = own.GetValueOrDefault(cell) + 1;
-                }
+                counted.Clear();
+                for (var i = first; i < next; i++)
+                    counted.Add(cells[k](records.Rows[i]));
+                questions[k].KeepCounted(counted);
+                foreach (var cell in counted)
+                    own[offset + cell] = own.GetValueOrDefault(offset + cell) + 1.0 / counted.Count;
             }
-            var length = Math.Sqrt(own.Values.Sum(count => (double)count * count));
+            var length = Math.Sqrt(own.Values.Sum(count => count * count));
             var factor = NormClipping.Factor(length, clip, Math.Max(1, own.Count));
             foreach (var (cell, count) in own)
                 sum[cell] += count * factor;
@@ -91,21 +95,21 @@ internal static class NoisyStatistics
             var rows = question.ByTarget(counts);
             ImmutableArray<long>[] by = [.. rows.Select(row => row.Counts)];
             var all = by.Length == 0 ? counts : PatientStatistics.SumOf(by);
-            // Every question counts every record. The one with the fewest groups has the least noise.
+            // Every question counts every patient. The one with the fewest groups has the least noise.
             if (question.Length < fewest)
             {
                 fewest = question.Length;
-                var (records, leftOut) = (Math.Max(0, all.Sum()), counts.Sum() - all.Sum());
+                var (patients, leftOut) = (Math.Max(0, all.Sum()), counts.Sum() - all.Sum());
                 var isDivided = by.Length > 0 && !question.IsSurvival;
                 statistics = statistics with
                 {
-                    Patients = records,
-                    Records = records,
+                    Patients = patients,
+                    Records = patients,
                     Groups = isDivided
                         ? [.. rows.Select(row => new TargetGroup(row.Name, Math.Max(0, row.Counts.Sum())))]
                         : [],
                     Target = isDivided ? question.Axes[0].Input.Column : "",
-                    // As without noise, records without a target do not count. A smaller number may be only noise.
+                    // As without noise, patients without a target do not count. A smaller number may be only noise.
                     LeftOut = leftOut > 3 * noise * Math.Sqrt(counts.Length - by.Length * all.Length) ? leftOut : 0,
                     Needed = by.Length > 0 ? [question.Axes[0].Input.Column] : [],
                 };

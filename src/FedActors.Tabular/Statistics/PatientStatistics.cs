@@ -1,7 +1,8 @@
 //  Statistics that describe the patients of all hospitals
 //      Two secure sums. The first gives means, deviations and the frequent words. The second counts records in groups
 //      that follow from the first: a histogram for each number, a count for each word, each also by the target, and the
-//      times of a survival curve.
+//      times of a survival curve. If patients have several records, the second sum also counts patients. Then only
+//      means, deviations and quantiles are over records.
 //  Error:    quantiles are read from a histogram with 60 equal bins between mean ± 3 deviations, so they are off by at
 //            most a twentieth of a deviation near the middle. If values near 0 are possible, further bins there grow by
 //            a quarter each, because most values of a skewed column lie in few equal bins. Survival is a life table
@@ -16,14 +17,14 @@ using FedActors.Core.Jobs;
 
 namespace FedActors.Tabular.Statistics;
 
-/// <summary>A word of a column, and how many records have it.</summary>
+/// <summary>A word of a column, and how many patients have it in at least one record.</summary>
 /// <param name="ByTarget">The same count in each of <see cref="PatientStatistics.Groups"/>.</param>
-public sealed record WordCount(string Word, long Records, ImmutableArray<long> ByTarget);
+public sealed record WordCount(string Word, long Patients, ImmutableArray<long> ByTarget);
 
 /// <summary>A column of all hospitals together.</summary>
-/// <param name="Known">Records with a value.</param>
-/// <param name="Missing">Records without one.</param>
-/// <param name="Mean">NaN for words.</param>
+/// <param name="Known">Patients with a value.</param>
+/// <param name="Missing">Patients without a value in any of their records.</param>
+/// <param name="Mean">Over records. NaN for words.</param>
 /// <param name="Deviation">The standard deviation of a sample, with n - 1 as in journals. NaN for words.</param>
 /// <param name="Quantiles">The 5th, 25th, 50th, 75th and 95th percentile; empty for words, and for numbers that are all
 /// 0 or 1.</param>
@@ -34,10 +35,10 @@ public sealed record ColumnDescription(
     string Column, string Unit, long Known, long Missing, double Mean, double Deviation,
     ImmutableArray<double> Quantiles, ImmutableArray<double> MediansByTarget, ImmutableArray<WordCount> Words)
 {
-    /// <summary>Whether all numbers are 0 or 1. The mean is then a share.</summary>
+    /// <summary>Whether all numbers are 0 or 1. The mean is then the share of patients with a 1.</summary>
     public bool IsBinary { get; init; }
 
-    /// <summary>Records with a value in each of <see cref="PatientStatistics.Groups"/>.</summary>
+    /// <summary>Patients with a value in each of <see cref="PatientStatistics.Groups"/>.</summary>
     [JsonIgnore]
     public ImmutableArray<long> KnownByTarget { get; init; } = [];
 }
@@ -45,7 +46,7 @@ public sealed record ColumnDescription(
 /// <summary>A survival curve as a life table.</summary>
 /// <param name="Times">The ends of the intervals.</param>
 /// <param name="Survival">The estimated share that lives beyond each time.</param>
-/// <param name="AtRisk">Records under observation at the start of each interval.</param>
+/// <param name="AtRisk">Patients under observation at the start of each interval.</param>
 public sealed record SurvivalCurve(
     ImmutableArray<double> Times, ImmutableArray<double> Survival, ImmutableArray<long> AtRisk)
 {
@@ -55,12 +56,12 @@ public sealed record SurvivalCurve(
     /// <summary>The estimated share that lives beyond any time.</summary>
     public double ShareAt(double time) => At(time, [1, .. Survival]);
 
-    /// <summary>About how many records are under observation at a time; NaN from the end of the curve on.</summary>
+    /// <summary>About how many patients are under observation at a time; NaN from the end of the curve on.</summary>
     public double AtRiskAt(double time) =>
         time < Times[^1] ? Math.Round(At(time, [.. AtRisk.Select(count => (double)count)])) : double.NaN;
 
-    /// <summary>The part of the curve with at least <paramref name="minimum"/> records under observation; null if there
-    /// is none.</summary>
+    /// <summary>The part of the curve with at least <paramref name="minimum"/> patients under observation; null if
+    /// there is none.</summary>
     public SurvivalCurve? Until(int minimum) =>
         AtRisk.TakeWhile(count => count >= minimum).Count() is > 0 and var length
             ? this with { Times = Times[..length], Survival = Survival[..length], AtRisk = AtRisk[..length] }
@@ -78,8 +79,9 @@ public sealed record SurvivalCurve(
     }
 }
 
-/// <summary>The records with one value of the target: a column of the cross-table.</summary>
-public sealed record TargetGroup(string Name, long Records);
+/// <summary>The patients with one value of the target: a column of the cross-table. A patient with several records
+/// can be in several groups.</summary>
+public sealed record TargetGroup(string Name, long Patients);
 
 /// <summary>A statistics job's description of the patients of all hospitals.</summary>
 /// <param name="Groups">"no" and "yes", or the classes of the target. Empty if the target does not divide the
@@ -88,8 +90,8 @@ public sealed record PatientStatistics(
     int Hospitals, long Patients, long Records, ImmutableArray<TargetGroup> Groups,
     ImmutableArray<ColumnDescription> Columns, SurvivalCurve? Survival)
 {
-    /// <summary>Records whose target is yes; null unless the target is yes or no.</summary>
-    public long? Positives => Groups is [{ Name: "no" }, { Name: "yes" } yes] ? yes.Records : null;
+    /// <summary>Patients whose target is yes; null unless the target is yes or no.</summary>
+    public long? Positives => Groups is [{ Name: "no" }, { Name: "yes" } yes] ? yes.Patients : null;
 
     /// <summary>The column that divides the patients; empty if there is none.</summary>
     public string Target { get; init; } = "";
@@ -115,8 +117,12 @@ public sealed record PatientStatistics(
     /// <summary>The job that counts records in groups.</summary>
     /// <param name="job">A statistics job with the columns that it describes.</param>
     /// <param name="sums">The result of <see cref="PreparationStatistics.Before"/>.</param>
-    public static JobPlan Complete(JobPlan job, ReadOnlySpan<double> sums)
+    /// <param name="hasSeveralRecords">Whether a patient has several records, even if the sums do not show it. Only a
+    /// simulation knows the patients of several hospitals.</param>
+    public static JobPlan Complete(JobPlan job, ReadOnlySpan<double> sums, bool hasSeveralRecords = false)
     {
+        var (_, patients, records) = PatientsQuestion.Read(sums);
+        hasSeveralRecords |= patients < records;
         var preparation = Preparation.Of(job.Model);
         var summaries = PreparationStatistics.SummariesOf(preparation, sums);
         var target = TargetAxis(preparation.Target, summaries);
@@ -134,15 +140,22 @@ public sealed record PatientStatistics(
         {
             var axis = AxisOf(input, summaries[input.Column]);
             questions.Add(new GroupsQuestion(target is null ? [axis] : [target, axis]));
+            if (hasSeveralRecords)
+                questions.Add(new CrossTableQuestion(
+                    target, axis.Edges.IsDefaultOrEmpty ? axis : axis with { Edges = [0.5] }));
         }
         if (preparation.Target is { Time.Length: > 0 } survival)
             questions.Add(
-                new GroupsQuestion([Axis.YesOrNo(survival.Event), TimeAxis(survival.Time, summaries[survival.Time])]));
+                new GroupsQuestion([Axis.YesOrNo(survival.Event), TimeAxis(survival.Time, summaries[survival.Time])])
+                {
+                    IsSurvival = hasSeveralRecords,
+                });
         return Question.JobOf(job, job.Name, questions.ToImmutable());
     }
 
     /// <summary>Reads the result of a completed statistics job.</summary>
     /// <param name="plan">The plan of that job.</param>
+    /// <exception cref="FaultException">Patients have several records, but the job counted only records.</exception>
     public static PatientStatistics Of(ModelPlan plan, ReadOnlySpan<double> sums)
     {
         var questions = Question.In(plan);
@@ -157,24 +170,32 @@ public sealed record PatientStatistics(
             (hospitals, patients, records) = PatientsQuestion.Read(sums);
         }
         var summaries = PreparationStatistics.SummariesOf(first.Who, sums);
-        var at = questions.TakeWhile(question => question is not GroupsQuestion).Sum(question => question.Length);
+        if (patients < records
+            && !questions.Any(question => question is CrossTableQuestion or GroupsQuestion { IsSurvival: true }))
+            throw new FaultException(new Fault(FaultNumber.ResultUnreadable,
+                "Some patients have several records, but these statistics count only records.", "job.name",
+                "Give the job another name, and run the command again with a hub of this version."));
         var columns = ImmutableArray.CreateBuilder<ColumnDescription>();
         SurvivalCurve? survival = null;
         ImmutableArray<TargetGroup> groups = [];
-        foreach (var question in questions.OfType<GroupsQuestion>())
+        for (var k = 0; k < questions.Length; sums = sums[questions[k++].Length..])
         {
-            var counts = question.Read(sums.Slice(at, question.Length));
-            at += question.Length;
-            if (question.Axes[^1].Input.Column == first.Who.Target.Time)
-                survival = CurveOf(question, counts);
-            else
+            if (questions[k] is not GroupsQuestion question)
+                continue;
+            var (axis, counts) = (question.Axes[^1], question.Read(sums));
+            if (axis.Input.Column == first.Who.Target.Time)
             {
-                var (name, rows) = (question.Axes[^1].Input.Column, question.ByTarget(counts));
-                var input = first.Who.Inputs.FirstOrDefault(one => one.Column == name) ?? new InputPlan(name);
-                groups = [.. rows.Select(row => new TargetGroup(row.Name, row.Counts.Sum()))];
-                columns.Add(Describe(
-                    input, summaries[name], records, question.Axes[^1], counts, [.. rows.Select(row => row.Counts)]));
+                survival = CurveOf(question, counts);
+                continue;
             }
+            var rows = question.ByTarget(counts);
+            ImmutableArray<long>[] byTarget = [.. rows.Select(row => row.Counts)];
+            var all = byTarget.Length == 0 ? counts : SumOf(byTarget);
+            var lines = questions.ElementAtOrDefault(k + 1) is CrossTableQuestion table
+                ? table.Read(sums[question.Length..])
+                : [.. byTarget.Append(all).Select(CrossTableLine.Of)];
+            groups = [.. rows.Zip(lines, (row, line) => new TargetGroup(row.Name, line.Patients))];
+            columns.Add(Describe(axis, summaries[axis.Input.Column], all, byTarget, lines[^1], lines[..rows.Length]));
         }
         return new PatientStatistics(hospitals, patients, records, groups, columns.ToImmutable(), survival)
         {
@@ -204,10 +225,10 @@ public sealed record PatientStatistics(
     /// <param name="minimum">The smallest count that people may see, except 0.</param>
     public PatientStatistics WithoutSmallCounts(int minimum)
     {
-        var smallGroups = SmallOf(Groups.Select(group => group.Records));
+        var smallGroups = SmallOf(Groups.Select(group => group.Patients), Patients);
         return this with
         {
-            Groups = [.. Groups.Select((group, g) => smallGroups.Contains(g) ? group with { Records = -1 } : group)],
+            Groups = [.. Groups.Select((group, g) => smallGroups.Contains(g) ? group with { Patients = -1 } : group)],
             LeftOut = IsSmall(LeftOut) ? -1 : LeftOut,
             Columns = [.. Columns.Select(Shown)],
             Survival = Survival?.Until(minimum),
@@ -217,22 +238,27 @@ public sealed record PatientStatistics(
         {
             var isHidden = IsSmall(column.Known)
                 || column.IsBinary && IsPartSmall(column.Mean * column.Known, column.Known);
-            var groups = SmallOf(column.KnownByTarget).Union(smallGroups).ToHashSet();
+            var groups = SmallOf(column.KnownByTarget, column.Known).Union(smallGroups).ToHashSet();
             if (column.IsBinary)
             {
                 long[] ones = [.. column.MediansByTarget.Zip(column.KnownByTarget, (share, known) =>
                     known == 0 ? 0 : (long)Math.Round(share * known))];
-                groups.UnionWith(SmallOf(ones).Union(SmallOf(column.KnownByTarget.Zip(ones, (all, one) => all - one))));
+                var all = (long)Math.Round(column.Mean * column.Known);
+                groups.UnionWith(SmallOf(ones, all));
+                groups.UnionWith(
+                    SmallOf(column.KnownByTarget.Zip(ones, (known, one) => known - one), column.Known - all));
             }
             // The total tells the sum of the hidden groups. So this sum must not be small either.
-            var hidden = SmallOf(column.Words.Select(word => word.Records));
+            var hidden = SmallOf(column.Words.Select(word => word.Patients), column.Known);
             var inGroups = Enumerable.Range(0, column.KnownByTarget.Length).Except(groups)
-                .SelectMany(g => SmallOf(column.Words.Select(word => word.ByTarget[g])))
-                .Concat(SmallOf(column.Words.Select(word => groups.Sum(g => word.ByTarget[g]))))
+                .SelectMany(g => SmallOf(column.Words.Select(word => word.ByTarget[g]), column.KnownByTarget[g]))
+                .Concat(column.Words.Index().Where(word => IsSmall(word.Item.Patients
+                    - word.Item.ByTarget.Where((_, g) => !groups.Contains(g)).Sum())).Select(word => word.Index))
                 .Concat(hidden).ToHashSet();
             return column with
             {
-                Missing = IsSmall(column.Missing) ? -1 : column.Missing,
+                Known = IsSmall(column.Known) ? -1 : column.Known,
+                Missing = IsSmall(column.Missing) || IsSmall(column.Known) ? -1 : column.Missing,
                 Mean = isHidden ? double.NaN : column.Mean,
                 Deviation = isHidden ? double.NaN : column.Deviation,
                 Quantiles = isHidden ? [.. column.Quantiles.Select(_ => double.NaN)] : column.Quantiles,
@@ -240,7 +266,7 @@ public sealed record PatientStatistics(
                     isHidden || groups.Contains(g) ? double.NaN : median)],
                 Words = [.. column.Words.Select((word, place) => word with
                 {
-                    Records = hidden.Contains(place) ? -1 : word.Records,
+                    Patients = hidden.Contains(place) ? -1 : word.Patients,
                     ByTarget = [.. word.ByTarget.Select((count, g) =>
                         inGroups.Contains(place) || groups.Contains(g) ? -1 : count)],
                 })],
@@ -252,16 +278,17 @@ public sealed record PatientStatistics(
         bool IsPartSmall(double part, long all) => IsSmall(part) || IsSmall(all - part);
 
         // The places of small counts. The total would tell a count that is hidden alone, so the next larger one is
-        // hidden, too.
-        HashSet<int> SmallOf(IEnumerable<long> counts)
+        // hidden, too. If a patient is in several counts, the total is smaller than their sum.
+        HashSet<int> SmallOf(IEnumerable<long> counts, long total)
         {
-            var (hidden, sum) = (new HashSet<int>(), 0L);
-            foreach (var (place, count) in counts.Index().Where(one => one.Item > 0).OrderBy(one => one.Item))
+            var ascending = counts.Index().Where(one => one.Item > 0).OrderBy(one => one.Item).ToList();
+            var (hidden, rest) = (new HashSet<int>(), total - ascending.Sum(one => one.Item));
+            foreach (var (place, count) in ascending)
             {
-                if (count >= minimum && (sum == 0 || sum >= minimum))
-                    break;
+                if (!IsPartSmall(count, total) && !IsSmall(rest))
+                    continue;
                 hidden.Add(place);
-                sum += count;
+                rest += count;
             }
             return hidden;
         }
@@ -311,27 +338,42 @@ public sealed record PatientStatistics(
             [.. Enumerable.Range(1, Bins).Select(k => last * k * k / (Bins * Bins))]);
     }
 
+    // Quantiles come from the counts of records. All counts and shares come from the counts of patients.
     private static ColumnDescription Describe(
-        InputPlan input, ColumnSummary summary, long records, Axis axis, ImmutableArray<long> counts,
-        ImmutableArray<long>[] byTarget)
+        Axis axis, ColumnSummary summary, ImmutableArray<long> records, ImmutableArray<long>[] recordsByTarget,
+        CrossTableLine all, CrossTableLine[] byTarget)
     {
-        var all = byTarget.Length == 0 ? counts : SumOf(byTarget);
-        var isText = axis.Edges.IsDefaultOrEmpty;
-        return new ColumnDescription(
-            input.Column, input.Unit, summary.Known, records - summary.Known, isText ? double.NaN : summary.Mean,
-            isText ? double.NaN : summary.Deviation * Math.Sqrt(summary.Known / Math.Max(1.0, summary.Known - 1)),
-            isText || summary.IsBinary ? [] : QuantilesOf(axis, all),
-            isText ? [] : [.. byTarget.Select(one =>
-                summary.IsBinary ? one[1] / (double)(one[0] + one[1]) : Quantile(axis, one, .5))],
-            !isText ? [] :
-            [
-                .. axis.Input.Values.Append("other").Select((word, g) =>
-                    new WordCount(word, all[g], [.. byTarget.Select(one => one[g])])).Where(one => one.Records > 0),
-            ])
+        var column = new ColumnDescription(
+            axis.Input.Column, axis.Input.Unit, all.Known, all.Patients - all.Known, double.NaN, double.NaN, [], [], [])
         {
-            IsBinary = !isText && summary.IsBinary,
-            KnownByTarget = [.. byTarget.Select(one => one[..^1].Sum())],
+            KnownByTarget = [.. byTarget.Select(line => line.Known)],
         };
+        if (axis.Edges.IsDefaultOrEmpty)
+            return column with
+            {
+                Words = [.. axis.Input.Values.Append("other").Select((word, place) =>
+                        new WordCount(word, all.Values[place], [.. byTarget.Select(line => line.Values[place])]))
+                    .Where(word => word.Patients > 0)],
+            };
+        if (!summary.IsBinary)
+            return column with
+            {
+                Mean = summary.Mean,
+                Deviation = summary.Deviation * Correction(summary.Known),
+                Quantiles = QuantilesOf(axis, records),
+                MediansByTarget = [.. recordsByTarget.Select(counts => Quantile(axis, counts, .5))],
+            };
+        var share = all.Values[1] / Math.Max(1.0, all.Known);
+        return column with
+        {
+            IsBinary = true,
+            Mean = share,
+            Deviation = Math.Sqrt(share * (1 - share)) * Correction(all.Known),
+            MediansByTarget = [.. byTarget.Select(line => line.Values[1] / (double)line.Known)],
+        };
+
+        // The deviation of a sample divides by n - 1.
+        static double Correction(long count) => Math.Sqrt(count / Math.Max(1.0, count - 1));
     }
 
     internal static ImmutableArray<long> SumOf(ImmutableArray<long>[] rows) =>

@@ -2,7 +2,7 @@
 //      number:    centre = mean, scale = standard deviation over all hospitals. Columns of 0 and 1 stay as they are. A
 //                 column with one value is left out.
 //      category:  the values that enough patients have. The model compares each with the first in alphabetical order.
-//      missing:   the mean stands for the value. An input marks the gap if enough patients have one.
+//      missing:   the mean stands for the value. An input marks the gap if enough records have one.
 
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
@@ -90,8 +90,12 @@ public static class PreparationStatistics
                 notes?.Add($"'{column}': {advice}");
         }
         var counted = job.Privacy.Mode == PrivacyMode.Off ? rows : patients;
-        return (job with { Patients = job.Patients > 0 ? job.Patients : counted })
-            .With(new Preparation(inputs, target));
+        job = job with
+        {
+            Patients = job.Patients > 0 ? job.Patients : counted,
+            DistinctPatients = patients < counted ? patients : 0,
+        };
+        return job.With(new Preparation(inputs, target));
     }
 
     /// <summary>What a hospital should check before a job begins: columns that differ from those of the other

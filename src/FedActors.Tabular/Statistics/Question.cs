@@ -15,6 +15,7 @@ namespace FedActors.Tabular.Statistics;
 [JsonDerivedType(typeof(PatientsQuestion), "patients")]
 [JsonDerivedType(typeof(ColumnQuestion), "column")]
 [JsonDerivedType(typeof(GroupsQuestion), "groups")]
+[JsonDerivedType(typeof(CrossTableQuestion), "cross-table")]
 [JsonDerivedType(typeof(BaselineQuestion), "baseline")]
 public abstract record Question
 {

@@ -54,19 +54,21 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     {
         get
         {
-            var rows = Hospitals.SelectMany(one => one.Test.Rows).Concat(OfNoHospital.Rows)
-                .OrderBy(row => PatientOf[row])
-                .ToArray();
+            var tests = Together(Hospitals.Select(one => one.Test).Append(OfNoHospital));
             var none = new Records(Table, [], []);
             return this with
             {
-                Hospitals = [new HospitalRecords(new HospitalId("tests"), Records.Of(Table, rows, PatientOf), none)],
+                Hospitals = [new HospitalRecords(new HospitalId("tests"), tests, none)],
                 OfNoHospital = none,
             };
         }
     }
 
     private int[] PatientOf { get; init; } = [];
+
+    /// <summary>The records as if one hospital had them all. A patient of several hospitals is one patient.</summary>
+    public Records Together(IEnumerable<Records> records) =>
+        Records.Of(Table, [.. records.SelectMany(one => one.Rows).OrderBy(row => PatientOf[row])], PatientOf);
 
     /// <summary>How many patients these records belong to. A patient of several hospitals counts once.</summary>
     public int PatientsOf(IEnumerable<Records> records)

@@ -10,6 +10,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using Google.Protobuf;
+using Google.Protobuf;
 
 namespace FedActors.Actors.Tests.Transport;
 
@@ -74,10 +75,42 @@ public sealed class WireSerializerTests : ActorTest
             {
                 var (manifest, bytes) = (line.Split(' ')[0], line.Split(' ')[1]);
                 var again = WireSerializer.Write(WireSerializer.Read(manifest, Convert.FromHexString(bytes)));
-                // New properties have the highest field numbers, so they come last.
-                Assert.That(Convert.ToHexStringLower(again), Does.StartWith(bytes), manifest);
+                Assert.That(KeepsEachField(Convert.FromHexString(bytes), again), $"{manifest} {Convert.ToHexStringLower(again)}");
             }
         });
+    }
+
+    [TestCase("0a020801", "0a0408011002", true, TestName = "A part of a message may get a new field")]
+    [TestCase("0a020801", "0a0408021002", false, TestName = "A field of a part may not change")]
+    [TestCase("08011001", "0801", false, TestName = "A field may not get lost")]
+    [TestCase("0a0141", "0a0142", false, TestName = "A text may not change")]
+    public void The_comparison_with_earlier_messages_allows_only_new_fields(string before, string now, bool isKept) =>
+        Assert.That(KeepsEachField(Convert.FromHexString(before), Convert.FromHexString(now)), Is.EqualTo(isKept));
+
+    // New properties have the highest field numbers, so they come last in a message and in each of its parts.
+    private static bool KeepsEachField(byte[] before, byte[] now)
+    {
+        using CodedInputStream earlier = new(before), later = new(now);
+        try
+        {
+            while (earlier.ReadTag() is not 0 and var tag)
+            {
+                if (later.ReadTag() != tag || !(WireFormat.GetTagWireType(tag) switch
+                {
+                    WireFormat.WireType.Varint => earlier.ReadUInt64() == later.ReadUInt64(),
+                    WireFormat.WireType.Fixed64 => earlier.ReadFixed64() == later.ReadFixed64(),
+                    WireFormat.WireType.LengthDelimited => (earlier.ReadBytes(), later.ReadBytes()) is var (one, other)
+                        && (one == other || one.Length < other.Length && KeepsEachField(one.ToByteArray(), other.ToByteArray())),
+                    _ => false,
+                }))
+                    return false;
+            }
+            return true;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return false;
+        }
     }
 
     [Test]

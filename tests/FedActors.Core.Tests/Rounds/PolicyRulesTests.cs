@@ -66,6 +66,7 @@ public sealed class PolicyRulesTests
             FaultNumber.SurvivorsBelowPolicy),
         new(Policy, Plan with { Cohort = Plan.Cohort with { Minimum = 3 } }, "minimum-cohort",
             FaultNumber.CohortBelowPolicy),
+        new(Policy, Plan with { DistinctPatients = 499 }, "minimum-patients", FaultNumber.PatientsBelowPolicy),
         new(Policy, Plan with { Patients = 499 }, "minimum-patients", FaultNumber.PatientsBelowPolicy),
         new(Policy, Plan with { SecureAggregation = Plan.SecureAggregation with { Enabled = false } },
             "secure-aggregation-required",

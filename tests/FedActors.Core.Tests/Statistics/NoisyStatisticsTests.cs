@@ -41,6 +41,11 @@ public class NoisyStatisticsTests
         Assert.That(sum.Where(count => count > 0), Is.EqualTo(new double[] { 3, 1, 1, 1 }).Within(1e-12));
     }
 
+    [Test]
+    public void A_patient_counts_once_in_each_column_however_many_records_there_are() =>
+        Gen.Select(Gen.Double[-10, 110], Gen.Int[-1, 1]).Array[1, 30].Sample(records =>
+            Assert.That(Sum([.. records], [.. records.Select(_ => 0)]).Sum(), Is.EqualTo(2).Within(1e-12)));
+
     [TestCase(500, false)]
     [TestCase(500_000, true)]
     public void A_mean_is_shown_only_if_the_noise_hardly_moves_it(int patients, bool isShown)

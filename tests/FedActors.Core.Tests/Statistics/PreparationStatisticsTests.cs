@@ -202,6 +202,78 @@ public class PreparationStatisticsTests
             Is.EqualTo((long[][])[[30, 15, 15, 1], [0, 15, 15, 1]]));
     }
 
+    [Test]
+    public void Each_count_is_of_patients_also_if_they_have_several_records() =>
+        Gen.Select(Gen.Int[0, 60], Gen.Int[0, 2].Select(k => k == 0 ? null : $"word {k}"), Gen.Bool).Array[150, 300].Sample(visits =>
+        {
+            visits = [.. visits.OrderBy(visit => visit.Item1)];
+            var described = Describe(Ill, Visits([.. visits.Select(visit => visit.Item1)],
+                MadeUpColumns.Words("x", visits.Select(visit => visit.Item2)),
+                new Column("ill", [.. visits.Select(visit => visit.Item3 ? 1.0 : 0)])));
+            long Patients(Func<string?, bool, bool> fits) =>
+                visits.Where(visit => fits(visit.Item2, visit.Item3)).DistinctBy(visit => visit.Item1).Count();
+            var column = described.Columns.Single();
+            Assert.That(described.Positives, Is.EqualTo(Patients((_, isIll) => isIll)));
+            Assert.That(column.Missing, Is.EqualTo(Patients((_, _) => true) - Patients((x, _) => x is not null)));
+            Assert.That(column.KnownByTarget[0], Is.EqualTo(Patients((x, isIll) => x is not null && !isIll)));
+            Assert.That(column.Words, Has.Length.EqualTo(2));
+            foreach (var word in column.Words)
+                Assert.That((word.Patients, word.ByTarget[1]),
+                    Is.EqualTo((Patients((x, _) => x == word.Word), Patients((x, isIll) => x == word.Word && isIll))));
+        }, iter: 20);
+
+    [TestCase(1, TestName = "A yes in 30 records of one patient is hidden")]
+    [TestCase(77, TestName = "A number in 30 records of one patient is hidden")]
+    public void The_values_of_one_patient_with_many_records_are_hidden(double value)
+    {
+        int[] patients = [.. Enumerable.Range(0, 130).Select(i => Math.Max(0, i - 29))];
+        var others = value == 1 ? 0 : double.NaN;
+        var column = Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => one == 0 ? value : others)]),
+            new Column("ill", [.. patients.Select(one => one % 2.0)]))).WithoutSmallCounts(10).Columns.Single();
+        Assert.That((double[])[column.Mean, column.MediansByTarget[0], .. column.Quantiles], Is.All.NaN);
+    }
+
+    [Test]
+    public void A_survival_curve_follows_each_patient_to_the_first_event_or_the_latest_visit()
+    {
+        // 100 patients come on days 10, 50 and 90. Every fourth has an event on day 50, and another one on day 90.
+        var visits = Enumerable.Range(0, 300).ToList();
+        var curve = Describe(new TargetPlan { Time = "day", Event = "fell", Kind = OutcomeKind.Survival }, Visits(
+            [.. visits.Select(i => i / 3)], new Column("x", [.. visits.Select(i => (double)i)]),
+            new Column("day", [.. visits.Select(i => 10.0 + 40 * (i % 3))]),
+            new Column("fell", [.. visits.Select(i => i / 3 % 4 == 0 && i % 3 > 0 ? 1.0 : 0)]))).Survival!;
+        Assert.That((curve.AtRiskAt(30), curve.AtRiskAt(70)), Is.EqualTo((100, 75)));
+        Assert.That((curve.ShareAt(30), curve.ShareAt(99)), Is.EqualTo((1, 0.75)));
+    }
+
+    // A hub of an earlier version made such statistics.
+    [Test]
+    public void Statistics_that_count_only_the_records_of_patients_with_several_are_refused()
+    {
+        var (single, job) = (RecordsOf(1, 2, 3, 4), Plan with { Model = new Preparation([new InputPlan("x")], Ill).In(Plan.Model) });
+        var first = StatisticsJob.Of(job, "description", job.Model.Meaning, 0);
+        var second = PreparationStatistics.Complete(first, SumOf(PreparationStatistics.Before(first), [single]));
+        Assert.That(() => PatientStatistics.Of(second.Model, SumOf(second, [single with { Patients = [0, 0, 1, 2] }])),
+            Throws.TypeOf<FaultException>().With.Message.Contain("count only records"));
+    }
+
+    [Test]
+    public void A_plan_tells_the_policy_how_many_patients_its_records_belong_to_and_keeps_its_hash()
+    {
+        var job = Plan with { Model = new Preparation([new InputPlan("x")], Ill).In(Plan.Model) };
+        var plan = PreparationStatistics.Complete(
+            job, SumOf(PreparationStatistics.Before(job), [RecordsOf(1, 2, 3, 4) with { Patients = [0, 0, 1, 2] }]));
+        Assert.That((plan.Patients, plan.DistinctPatients), Is.EqualTo((4, 3)));
+        Assert.That(PlanHash.Of(plan), Is.EqualTo(PlanHash.Of(plan with { DistinctPatients = 0 })));
+    }
+
+    /// <param name="patients">The patient of each row, ascending.</param>
+    private static Records Visits(int[] patients, params Column[] columns)
+    {
+        var records = MadeUpColumns.RecordsOf(patients.Length, columns);
+        return Records.Of(records.Table, records.Rows, patients);
+    }
+
     private static PatientStatistics Describe(double[] values, Func<int, double>? ill = null) =>
         Describe(Ill, MadeUpColumns.RecordsOf(values.Length, new Column("x", values),
             new Column("ill", [.. Enumerable.Range(0, values.Length).Select(ill ?? (i => i % 2))])));

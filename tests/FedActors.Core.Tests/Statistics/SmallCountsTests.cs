@@ -9,11 +9,18 @@ public sealed class SmallCountsTests
 {
     [Test]
     public void A_hidden_word_does_not_follow_from_the_others() =>
-        Assert.That(Shown(Words(50, 30, 4)).Words.Select(word => word.Records), Is.EqualTo((long[])[50, -1, -1]));
+        Assert.That(Shown(Words(50, 30, 4)).Words.Select(word => word.Patients), Is.EqualTo((long[])[50, -1, -1]));
 
     [Test]
     public void Two_hidden_words_hide_each_other() =>
-        Assert.That(Shown(Words(50, 30, 8, 7)).Words.Select(word => word.Records), Is.EqualTo((long[])[50, 30, -1, -1]));
+        Assert.That(Shown(Words(50, 30, 8, 7)).Words.Select(word => word.Patients), Is.EqualTo((long[])[50, 30, -1, -1]));
+
+    // Most of the 100 patients have several words.
+    [TestCase(new long[] { 60, 55, 4 }, new long[] { 60, 55, -1 })]
+    [TestCase(new long[] { 97, 55, 20 }, new long[] { -1, 55, 20 })]
+    [TestCase(new long[] { 60, 35, 8, 7 }, new long[] { 60, -1, -1, -1 })]
+    public void The_total_tells_no_small_count_if_patients_have_several_words(long[] counts, long[] shown) =>
+        Assert.That(Shown(Words([.. counts]) with { Known = 100 }).Words.Select(word => word.Patients), Is.EqualTo(shown));
 
     [TestCase(0.3, 0.29, 0.31, 0.3, 0.29, TestName = "Large groups are shown")]
     [TestCase(0.3, 0.05, 0.55, 0.3, double.NaN, TestName = "A small part of one group hides both groups")]
@@ -33,13 +40,14 @@ public sealed class SmallCountsTests
     {
         var column = Shown(new ColumnDescription("x", "", 9, 191, 5, 1, [3, 4, 5, 6, 7], [5, 5], []) { KnownByTarget = [4, 5] });
         Assert.That((double[])[column.Mean, column.Deviation, .. column.Quantiles, .. column.MediansByTarget], Is.All.NaN);
+        Assert.That((column.Known, column.Missing), Is.EqualTo((-1, -1)));
     }
 
     [Test]
     public void A_small_group_and_the_next_larger_one_are_hidden_but_the_others_are_shown()
     {
         var shown = CrossTable([[50, 40], [30, 35], [12, 14], [2, 1]]);
-        Assert.That(shown.Groups.Select(group => group.Records), Is.EqualTo((long[])[90, 65, -1, -1]));
+        Assert.That(shown.Groups.Select(group => group.Patients), Is.EqualTo((long[])[90, 65, -1, -1]));
         Assert.That(shown.Columns[0].Words.Select(word => word.ByTarget), Is.EqualTo((long[][])[[50, 30, -1, -1], [40, 35, -1, -1]]));
     }
 
@@ -51,8 +59,8 @@ public sealed class SmallCountsTests
             {
                 var shown = CrossTable(cells);
                 var words = shown.Columns[0].Words;
-                var rows = words.Select(word => (Total: word.Records, Cells: word.ByTarget.ToArray()));
-                var columns = shown.Groups.Select((group, g) => (Total: group.Records, Cells: words.Select(word => word.ByTarget[g]).ToArray()));
+                var rows = words.Select(word => (Total: word.Patients, Cells: word.ByTarget.ToArray()));
+                var columns = shown.Groups.Select((group, g) => (Total: group.Patients, Cells: words.Select(word => word.ByTarget[g]).ToArray()));
                 return rows.Concat(columns).All(line => line.Cells.Append(line.Total - line.Cells.Sum(cell => Math.Max(0, cell)))
                     .All(count => count is <= 0 or >= 10));
             });

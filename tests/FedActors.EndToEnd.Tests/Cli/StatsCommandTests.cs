@@ -37,6 +37,22 @@ public sealed class StatsCommandTests
         Assert.That(Fedactors.RunHere("stats", job, "--out", _folder).Output, Does.Match(@"300 \(75 %\) +150 \(75 %\) +150 \(75 %\)"));
     }
 
+    [TestCase("patient % 3", TestName = "A word in 30 records of one patient is hidden")]
+    [TestCase("range % 12", TestName = "A word of one patient at twelve hospitals is hidden")]
+    public void A_word_of_one_patient_is_hidden(string hospital)
+    {
+        var job = Path.Combine(_folder, "job.conf");
+        File.WriteAllText(job, $$"""
+            job {
+              name = drugs, kind = statistics
+              data.query = "SELECT {{hospital}} AS hospital, patient, drug FROM (SELECT range, if(range < 30, 0, range) AS patient, if(range < 30, 'X', if(range < 630, 'A', 'B')) AS drug FROM range(900))"
+            }
+            """);
+        var (exit, output, error) = Fedactors.RunHere("stats", job, "--out", _folder);
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(output, Does.Contain("871 patients with 900 records").And.Match(@"A +600 \(68.9 %\)\s+B +–\s+other +–"));
+    }
+
     [Test]
     public void With_json_only_the_document_is_printed_and_the_page_is_written_all_the_same()
     {

@@ -124,7 +124,7 @@ internal static class RoundReport
         $"Out:      {(record.Dropped.IsEmpty ? "none"
             : string.Join(", ", record.Dropped.Select(drop => $"{drop.Hospital} ({drop.Reason})")))}",
         $"Loss:     {(Loss(record) is { Length: > 0 } loss ? loss : "unknown")}",
-        $"Patients: {record.TotalWeight}",
+        $"Records:  {record.TotalWeight}",
         $"Up:       {record.BytesUp} bytes",
         $"Down:     {record.BytesDown} bytes",
         $"Took:     {record.Duration.TotalSeconds.ToString("F1", CultureInfo.InvariantCulture)} s",
@@ -138,7 +138,7 @@ internal static class RoundReport
         ["included"] = List(record.Included.AsEnumerable()),
         ["dropped"] = new JsonArray([.. record.Dropped.Select(Document)]),
         ["loss"] = double.IsFinite(record.Loss) ? record.Loss : null,
-        ["patients"] = record.TotalWeight,
+        ["records"] = record.TotalWeight,
         ["bytesUp"] = record.BytesUp,
         ["bytesDown"] = record.BytesDown,
         ["durationMs"] = record.Duration.TotalMilliseconds,
