@@ -91,7 +91,9 @@ internal static class StatsCommand
                     "Correct the cause, then run the command again."));
             if (stage == "done")
                 break;
-            if ((string?)shown["reason"] is { Length: > 0 } reason && reason != last)
+            // After the count, the reason is only the hash of the sums.
+            if ((int?)shown["committed"] is null or 0 && (string?)shown["reason"] is { Length: > 0 } reason
+                && reason != last)
                 terminal.ProgressText.WriteLine(last = reason);
             await Task.Delay(TimeSpan.FromSeconds(1), terminal.Clock, cancel);
         }
@@ -110,6 +112,8 @@ internal static class StatsCommand
         console.WriteLine($"{statistics.Patients:#,0} patients{records}{hospitals}");
         if (patients.LeftOut("patients") is { Length: > 0 } leftOut)
             console.WriteLine(leftOut);
+        if (patients.Shared is { Length: > 0 } shared)
+            console.WriteLine(shared);
         var groups = statistics.Groups;
         var table = new Table().Border(TableBorder.Simple).AddColumns("", "All");
         foreach (var group in groups)
@@ -137,16 +141,20 @@ internal static class StatsCommand
                 Row($"  {word.Word}", Share(word.Patients, column.Known),
                     [.. word.ByTarget.Zip(column.KnownByTarget, Share)], "");
         }
-        console.Write(table);
+        if (!statistics.Columns.IsEmpty)
+            console.Write(table);
         if (statistics.Survival is { } curve)
             console.WriteLine($"Survival: {string.Join(", ", patients.SurvivalTimes.Select(time =>
                 $"{FigureText.Percent(curve.ShareAt(time.At))} after {time.Text}"))} (times as in '{curve.Time}').");
-        if (patients.SeveralRecords is { Length: > 0 } several)
+        if (!statistics.Columns.IsEmpty && patients.SeveralRecords is { Length: > 0 } several)
             console.WriteLine(several);
         if (patients.Noise is { Length: > 0 } noise)
             console.WriteLine(noise);
-        console.WriteLine("Medians, quartiles and survival are estimated from counts in narrow ranges.");
-        console.WriteLine($"A dash hides a number that tells of fewer than {patients.Minimum} patients.");
+        if (!statistics.Columns.IsEmpty)
+        {
+            console.WriteLine("Medians, quartiles and survival are estimated from counts in narrow ranges.");
+            console.WriteLine($"A dash hides a number that tells of fewer than {patients.Minimum} patients.");
+        }
         console.WriteLine();
         console.WriteLine($"Report: {page}");
 

@@ -172,7 +172,9 @@ public sealed record SimulatedJob(
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
                 "This command shows exact sums, but the job asks for noise.", $"{options.JobFile}: job.privacy.mode",
                 "Set mode = off. With --node, the hospitals of a federation add the noise and charge their ledgers."));
-        var statistics = StatisticsJob.Of(plan, StatisticsJob.NameFor(plan), plan.Model.Meaning, 0);
+        // A simulation finds the patients of several hospitals without pseudonyms.
+        var statistics = StatisticsJob.Of(
+            plan with { FindSharedPatients = false }, StatisticsJob.NameFor(plan), plan.Model.Meaning, 0);
         var (first, wanted) = (SumsOf(PreparationStatistics.Before(statistics), cohort), Preparation.Of(plan.Model));
         // A federation counts a patient at each of the patient's hospitals. A simulation knows who is the same person.
         var everybody = cohort.Together(cohort.Hospitals.SelectMany(one => (Records[])[one.Train, one.Test]));

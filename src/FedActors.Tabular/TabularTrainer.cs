@@ -51,8 +51,9 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     /// <summary>For nodes whose patients are in tables.</summary>
     public static TrainerKind Kind { get; } = new(
         Load, PreparationStatistics.Needed,
-        (job, sums, notes) => PreparationStatistics.Complete(job, sums.AsSpan(), notes), BaselineQuestion.After,
-        (result, sums) => result["baseline"] = BaselineQuestion.Read(sums.AsSpan()).ToJson(), ProgramFiles.DigestOf);
+        (job, sums, notes) => PreparationStatistics.Complete(job, sums.AsSpan(), notes),
+        (job, result) => BaselineQuestion.After(job, result) ?? SharedPatientsNotice.After(job, result),
+        BaselineQuestion.AddTo, ProgramFiles.DigestOf);
 
     /// <summary>Reads a hospital's patients. See <see cref="TrainerFactory"/>.</summary>
     /// <exception cref="FaultException">FA-20nn: the query or its result cannot be used.</exception>
@@ -87,7 +88,11 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         _element = job.Model.Element;
         _counts = null;
         if (job.Model.Kind == ModelKind.Statistics)
-            return ValueTask.FromResult(new Readiness(PrepareToCount(job), 1));
+            return ValueTask.FromResult(new Readiness(PrepareToCount(job), 1)
+            {
+                Notes = Question.In(job.Model) is [SharedPatientsNotice notice]
+                    && notice.NoteOn(_records!.Table) is { } note ? [note] : [],
+            });
         var misfit = Misfit(job.Model, job.Privacy.Mode != PrivacyMode.Off);
         if (misfit is not null)
             return ValueTask.FromResult(new Readiness(misfit, 0));

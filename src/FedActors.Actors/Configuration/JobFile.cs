@@ -185,6 +185,10 @@ public sealed class JobFile
             job.Section("privacy").Report(FaultNumber.NotAllowedTogether,
                 "Statistics protect patients with noise that the hospitals share.", "mode",
                 "Set mode = patient-distributed, or off for exact sums.");
+        if (plan.FindSharedPatients && privacy.Mode != PrivacyMode.Off)
+            job.Report(FaultNumber.NotAllowedTogether,
+                "The search for shared patients tells about single patients, so no noise can protect them.",
+                "find-shared-patients", "Remove the key, or search in another job with privacy.mode = off.");
         plan = StatisticsJob.Of(plan, plan.Name, [], 0, privacy.Mode == PrivacyMode.Off ? null : privacy);
         plan = plan with { Model = InputSection.Read(job, ModelKind.Statistics).In(plan.Model) };
         Finish(job, faults);

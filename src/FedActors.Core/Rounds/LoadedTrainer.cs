@@ -30,7 +30,8 @@ public sealed record LoadedTrainer(ITrainer Trainer, int Trained, int HeldOut)
 /// <param name="Complete">The job with everything decided, from the result of its statistics job, or from nothing if it
 /// needs none. Adds a sentence to the list for each column that it leaves out. Throws a
 /// <see cref="Faults.FaultException"/> if the patients cannot be used.</param>
-/// <param name="After">The statistics job that completes a trained model; null if its parameters are enough.</param>
+/// <param name="After">The statistics job that follows a job, for example to complete its model; null if none
+/// follows.</param>
 /// <param name="AddTo">Adds the result of that job to the model's result file.</param>
 /// <param name="VersionOf">The SHA-256 that identifies the files of a hospital's own program.</param>
 public sealed record TrainerKind(

@@ -23,7 +23,31 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
     public string SeveralRecords => Statistics.Records == Statistics.Patients ? ""
         : "Some patients have several records. Counts and shares are of patients: a patient counts once for each value "
             + "that the patient has, so shares can add up to more than 100 %. Means and medians are over records."
-            + (Statistics.Survival is null ? "" : " Survival ends at a patient's first event.");
+            + (Statistics.Survival is null ? "" : " Survival ends at a patient's first event.")
+            + (GroupsOverlap ? $" '{Statistics.Target}' changes between the records of a patient, so a patient can be "
+                + "in several groups. A group with more records for each patient gets higher shares. To compare the "
+                + "groups, use one record of each patient." : "");
+
+    /// <summary>Whether a patient is in several groups of the target.</summary>
+    public bool GroupsOverlap => Statistics.Records > Statistics.Patients
+        && Statistics.Groups.Sum(group => group.Patients) > Statistics.Patients;
+
+    /// <summary>Sentences about the patients of several hospitals; empty if the job did not search for them.</summary>
+    public string Shared => Shown.Shared switch
+    {
+        null => "",
+        { Hospitals: < 2 } => "The search for patients of several hospitals did not run. It needs hospitals with a "
+            + "column 'patient' and the same holdout key.",
+        var shared => "Patients with records at several hospitals: "
+            + (shared.Patients switch { < 0 => "a few.", 0 => "none.", var count => $"{count:#,0}." })
+            + (shared.Patients == 0 ? ""
+                : " All other numbers count them at each hospital. The log of each hospital names their rows.")
+            + (shared.Hospitals >= Statistics.Hospitals ? ""
+                : $" There can be more, because only {shared.Hospitals:#,0} of {Statistics.Hospitals:#,0} hospitals "
+                    + "have a column 'patient' and the same holdout key.")
+            + (shared.IsComplete ? ""
+                : " Some patients were not compared. Run the search again under another job name."),
+    };
 
     /// <summary>A few round times within the survival curve; empty if there is no curve.</summary>
     public IReadOnlyList<(double At, string Text)> SurvivalTimes => Shown.Survival is { } curve

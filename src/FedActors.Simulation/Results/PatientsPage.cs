@@ -43,11 +43,9 @@ internal sealed class PatientsPage(DescribedPatients patients)
             <h1>{title}</h1>
             <p class="answer">{Answer()}</p>
             <p>This page describes the {Cases} of all hospitals together. No patient record left a hospital.</p>
+            {(patients.Shared is { Length: > 0 } shared ? Html.Of($"<p>{shared}</p>") : Html.Empty)}
             </header>
-            <section id="description">
-            <h2>What the {Cases} are like</h2>
-            {Description()}
-            </section>
+            {(_shown.Columns.IsEmpty ? Html.Empty : Description())}
             {(_shown.Survival is { } curve ? Survival(curve) : Html.Empty)}
             <section id="origin">
             <h2>How these numbers were made</h2>
@@ -90,7 +88,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
     private Html Key(int place) => HasDots ? Html.Of($"""<i class="key {Colours[place]}"></i>""") : Html.Empty;
 
     // For yes and no, the first sentence gives these counts.
-    private Html GroupSizes(bool hasMissing) => _shown.Groups.IsEmpty || _shown.Positives is not null ? Html.Empty
+    private Html GroupSizes(bool hasMissing) =>
+        _shown.Groups.IsEmpty || _shown.Positives is not null && !patients.GroupsOverlap ? Html.Empty
         : Row("", Cases, Html.Of($"<b>{_shown.Patients:#,0}</b>"),
             [.. _shown.Groups.Select(group => (double)group.Patients)],
             count => count < 0 ? FigureText.None : FigureText.Count(count),
@@ -102,6 +101,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
         var hasNumbers = _shown.Columns.Any(column => !column.Quantiles.IsEmpty);
         var hasShares = _shown.Columns.Any(column => column.Quantiles.IsEmpty);
         return Html.Of($"""
+            <section id="description">
+            <h2>What the {Cases} are like</h2>
             {(hasNumbers ? Html.Of($"""
                 <p>For a measured number, the table shows the <b>median</b>: half of the {Measured} have a smaller value, half a larger
                 one. Below it stands the <b>middle half</b>: a quarter of the {Measured} have a smaller value than this range, and a
@@ -125,6 +126,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
             </tbody></table></div>
             <p class="small">{(hasMissing ? "" : $"All {Cases} have a value in every column. ")}A dash stands for a number that does not
             exist, that a few extreme values make unreliable, or that is hidden because it tells of fewer than {patients.Minimum:#,0} patients.</p>
+            </section>
             """);
     }
 
@@ -235,7 +237,10 @@ internal sealed class PatientsPage(DescribedPatients patients)
             <li>Medians and middle halves are close estimates. The hospitals count how many values lie in narrow ranges, and never
             send a single value.</li>
             {(patients.LeftOut(Cases) is { Length: > 0 } leftOut ? Html.Of($"<li>{leftOut}</li>") : Html.Empty)}
-            <li>In a real federation, a patient of several hospitals counts at each of them, because no hospital knows the patients of another.</li>
+            <li>{(patients.Shared.Length > 0 ? "To find patients of several hospitals, the hospitals replaced each id with a code. "
+                    + "The coordinator compared these codes. It cannot turn them back into ids."
+                : "In a real federation, a patient of several hospitals counts at each of them, because no hospital knows the "
+                    + "patients of another.")}</li>
             <li>Patients without a hospital are not counted, nor are hospitals whose patients all only test a model.</li>
             {(patients.IsSimulation
                 ? Html.Of($"<li>This was a simulation: all hospitals ran on one computer.</li>")

@@ -67,6 +67,14 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
             ? JobOf(job, $"{job.Name}.baseline", [new BaselineQuestion(Preparation.Of(job.Model), weights)])
             : null;
 
+    /// <summary>Adds the baseline to the result file of a survival model. Other results stay as they are.</summary>
+    /// <param name="sums">The result of the job that followed.</param>
+    public static void AddTo(JsonNode result, ImmutableArray<double> sums)
+    {
+        if ((string?)result["kind"] == "cox")
+            result["baseline"] = Read(sums.AsSpan()).ToJson();
+    }
+
     public override void Count(Records records, Span<double> into) =>
         Count(PreparedTable.Of(Model, records.Usable(Model), "the hospital's query"), into);
 

@@ -107,6 +107,9 @@ public sealed record PatientStatistics(
     /// </summary>
     public double Noise { get; init; }
 
+    /// <summary>Patients of several hospitals; null if the job did not search for them.</summary>
+    public SharedPatients? Shared { get; init; }
+
     /// <summary>A target with more classes does not divide the patients, because nobody reads a wider table.</summary>
     public const int MostClasses = 8;
 
@@ -121,7 +124,7 @@ public sealed record PatientStatistics(
     /// simulation knows the patients of several hospitals.</param>
     public static JobPlan Complete(JobPlan job, ReadOnlySpan<double> sums, bool hasSeveralRecords = false)
     {
-        var (_, patients, records) = PatientsQuestion.Read(sums);
+        var (hospitals, patients, records) = PatientsQuestion.Read(sums);
         hasSeveralRecords |= patients < records;
         var preparation = Preparation.Of(job.Model);
         var summaries = PreparationStatistics.SummariesOf(preparation, sums);
@@ -150,6 +153,8 @@ public sealed record PatientStatistics(
                 {
                     IsSurvival = hasSeveralRecords,
                 });
+        if (job.FindSharedPatients)
+            questions.Add(PseudonymsQuestion.For(job.Name, hospitals, patients));
         return Question.JobOf(job, job.Name, questions.ToImmutable());
     }
 
@@ -170,7 +175,7 @@ public sealed record PatientStatistics(
             (hospitals, patients, records) = PatientsQuestion.Read(sums);
         }
         var summaries = PreparationStatistics.SummariesOf(first.Who, sums);
-        if (patients < records
+        if (patients < records && questions.Any(question => question is GroupsQuestion)
             && !questions.Any(question => question is CrossTableQuestion or GroupsQuestion { IsSurvival: true }))
             throw new FaultException(new Fault(FaultNumber.ResultUnreadable,
                 "Some patients have several records, but these statistics count only records.", "job.name",
@@ -178,6 +183,7 @@ public sealed record PatientStatistics(
         var columns = ImmutableArray.CreateBuilder<ColumnDescription>();
         SurvivalCurve? survival = null;
         ImmutableArray<TargetGroup> groups = [];
+        var shared = questions[^1] is PseudonymsQuestion last ? last.Read(sums[^last.Length..]).Result : null;
         for (var k = 0; k < questions.Length; sums = sums[questions[k++].Length..])
         {
             if (questions[k] is not GroupsQuestion question)
@@ -201,6 +207,7 @@ public sealed record PatientStatistics(
         {
             Target = groups.IsEmpty ? "" : first.Who.Target.Column,
             LeftOut = everybody - patients,
+            Shared = shared,
             Needed = [.. first.Who.Target.Columns,
                 .. first.Who.Inputs.Where(input => input.Missing == MissingRule.Drop).Select(input => input.Column)],
         };
@@ -230,6 +237,7 @@ public sealed record PatientStatistics(
         {
             Groups = [.. Groups.Select((group, g) => smallGroups.Contains(g) ? group with { Patients = -1 } : group)],
             LeftOut = IsSmall(LeftOut) ? -1 : LeftOut,
+            Shared = Shared is not null && IsSmall(Shared.Patients) ? Shared with { Patients = -1 } : Shared,
             Columns = [.. Columns.Select(Shown)],
             Survival = Survival?.Until(minimum),
         };

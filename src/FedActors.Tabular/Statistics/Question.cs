@@ -16,6 +16,8 @@ namespace FedActors.Tabular.Statistics;
 [JsonDerivedType(typeof(ColumnQuestion), "column")]
 [JsonDerivedType(typeof(GroupsQuestion), "groups")]
 [JsonDerivedType(typeof(CrossTableQuestion), "cross-table")]
+[JsonDerivedType(typeof(PseudonymsQuestion), "pseudonyms")]
+[JsonDerivedType(typeof(SharedPatientsNotice), "shared-patients")]
 [JsonDerivedType(typeof(BaselineQuestion), "baseline")]
 public abstract record Question
 {
@@ -116,7 +118,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     private const int WordsAt = SquaresAt + Digits.OfReal;
 
     // A column of numbers has no words, which saves most of the answer.
-    public override int Length => Input.Kind == ColumnKind.Number ? WordsAt : WordsAt + WordSums.Length;
+    public override int Length => Input.Kind == ColumnKind.Number ? WordsAt : WordsAt + WordSums.OfColumn.Length;
 
     internal override IEnumerable<string> Columns => [Input.Column];
 
@@ -151,7 +153,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         Digits.AddReal(into[SumAt..], sum);
         Digits.AddReal(into[SquaresAt..], squares);
         if (!asNumber && into.Length > WordsAt)
-            WordSums.Add(words, into[WordsAt..]);
+            WordSums.OfColumn.AddFrequent(words, into[WordsAt..]);
     }
 
     /// <summary>The summary over all hospitals.</summary>
@@ -163,7 +165,8 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         var others = Digits.Count(sums[OthersAt..]);
         return new ColumnSummary(
             Input.Column, (int)sums[TextsAt], (int)sums[NumbersAt], known, others == 0, mean,
-            Math.Sqrt(Math.Max(0, variance)), sums.Length > WordsAt ? [.. WordSums.Read(sums[WordsAt..])] : [])
+            Math.Sqrt(Math.Max(0, variance)),
+            sums.Length > WordsAt ? [.. WordSums.OfColumn.Read(sums[WordsAt..])] : [])
         {
             PatientsOfWords = others,
         };

@@ -5,8 +5,8 @@
 //            single word shows it. Taking this word out of its other cells leaves more cells with a single word.
 //  Source:   Goodrich, Mitzenmacher, "Invertible Bloom lookup tables", Allerton 2011.
 //  Size:     192 cells hold about 150 different words.
-//  Privacy:  a hospital adds a word only if at least SmallestGroup of its patients have it. So no name of a person
-//            leaves.
+//  Privacy:  a hospital adds a word of a column only if at least SmallestGroup of its patients have it. So no name of a
+//            person leaves.
 
 using System.Buffers.Binary;
 using System.Security.Cryptography;
@@ -14,8 +14,10 @@ using System.Text;
 
 namespace FedActors.Tabular.Statistics;
 
-/// <summary>Counts the patients of each word of a column.</summary>
-internal static class WordSums
+/// <summary>Counts the hospitals and the patients of each word.</summary>
+/// <param name="cellsInPart">A quarter of the table's cells.</param>
+/// <param name="longestWord">Bytes in UTF-8; even.</param>
+internal sealed class WordSums(int cellsInPart, int longestWord)
 {
     /// <summary>A word that fewer patients of a hospital have never leaves the hospital.</summary>
     public const int SmallestGroup = 5;
@@ -24,24 +26,29 @@ internal static class WordSums
     public const int MostWords = 64;
 
     private const int Parts = 4;
-    private const int CellsInPart = 48;
-    private const int LongestWord = 64;                                         // bytes in UTF-8
     private const int MostInCell = 15;                                          // keeps each number below the limit
     private const int HospitalsAt = 0, PatientsAt = 1, CheckAt = 3, LettersAt = 4;
-    private const int Cell = LettersAt + LongestWord / 2;
+
+    /// <summary>The table for the words of a column.</summary>
+    public static WordSums OfColumn { get; } = new(cellsInPart: 48, longestWord: 64);
 
     /// <summary>Numbers in a table.</summary>
-    public const int Length = Parts * CellsInPart * Cell;
+    public int Length => checked(Parts * cellsInPart * Cell);
+
+    private int Cell => LettersAt + longestWord / 2;
+
+    /// <summary>Adds the words of a column that enough of a hospital's patients have.</summary>
+    /// <inheritdoc cref="Add" path="/param"/>
+    public void AddFrequent(IEnumerable<(string Word, int Patients)> words, Span<double> into) => Add(words
+        .Where(one => one.Patients >= SmallestGroup && Encoding.UTF8.GetByteCount(one.Word) <= longestWord)
+        .OrderByDescending(one => one.Patients).ThenBy(one => one.Word, StringComparer.Ordinal).Take(MostWords), into);
 
     /// <summary>Adds a hospital's words.</summary>
     /// <param name="words">Each word with its number of patients.</param>
     /// <param name="into">Length <see cref="Length"/>, all zeros; overwritten.</param>
-    public static void Add(IEnumerable<(string Word, int Patients)> words, Span<double> into)
+    public void Add(IEnumerable<(string Word, int Patients)> words, Span<double> into)
     {
-        var frequent = words
-            .Where(one => one.Patients >= SmallestGroup && Encoding.UTF8.GetByteCount(one.Word) <= LongestWord)
-            .OrderByDescending(one => one.Patients).ThenBy(one => one.Word, StringComparer.Ordinal).Take(MostWords);
-        foreach (var (word, patients) in frequent)
+        foreach (var (word, patients) in words)
         {
             var hasRoom = true;
             foreach (var cell in CellsOf(word))
@@ -53,13 +60,13 @@ internal static class WordSums
 
     /// <summary>All words in the sum, the most frequent first.</summary>
     /// <param name="sums">Length <see cref="Length"/>.</param>
-    public static List<(string Word, int Hospitals, long Patients)> Read(ReadOnlySpan<double> sums)
+    public List<(string Word, int Hospitals, long Patients)> Read(ReadOnlySpan<double> sums)
     {
         var (left, found) = (sums.ToArray(), new List<(string Word, int Hospitals, long Patients)>());
         for (var isProgress = true; isProgress;)
         {
             isProgress = false;
-            for (var cell = 0; cell < Parts * CellsInPart; cell++)
+            for (var cell = 0; cell < Parts * cellsInPart; cell++)
             {
                 if (WordIn(left.AsSpan(cell * Cell, Cell)) is not { } word || !CellsOf(word).Contains(cell))
                     continue;
@@ -74,13 +81,13 @@ internal static class WordSums
     }
 
     // The only word of a cell; null if the cell is empty or holds several words.
-    private static string? WordIn(ReadOnlySpan<double> cell)
+    private string? WordIn(ReadOnlySpan<double> cell)
     {
         var hospitals = cell[HospitalsAt];
         if (hospitals < 1)
             return null;
-        Span<byte> letters = stackalloc byte[LongestWord];
-        for (var k = 0; k < LongestWord / 2; k++)
+        Span<byte> letters = stackalloc byte[longestWord];
+        for (var k = 0; k < longestWord / 2; k++)
         {
             var pair = cell[LettersAt + k] / hospitals;
             if (pair != Math.Floor(pair) || pair is < 0 or > 0xFFFF)
@@ -91,28 +98,31 @@ internal static class WordSums
         return cell[CheckAt] == hospitals * CheckOf(word) ? word : null;
     }
 
-    private static void AddTo(Span<double> table, string word, int hospitals, long patients)
+    private void AddTo(Span<double> table, string word, int hospitals, long patients)
     {
-        Span<byte> letters = stackalloc byte[LongestWord];
+        Span<byte> letters = stackalloc byte[longestWord];
         letters.Clear();
         Encoding.UTF8.GetBytes(word, letters);
+        var check = CheckOf(word);
         foreach (var at in CellsOf(word))
         {
             var cell = table.Slice(at * Cell, Cell);
             cell[HospitalsAt] += hospitals;
             cell[PatientsAt] += Math.Sign(patients) * (Math.Abs(patients) & 0xFFFF);
             cell[PatientsAt + 1] += Math.Sign(patients) * (Math.Abs(patients) >> 16);
-            cell[CheckAt] += hospitals * CheckOf(word);
-            for (var k = 0; k < LongestWord / 2; k++)
+            cell[CheckAt] += hospitals * check;
+            for (var k = 0; k < longestWord / 2; k++)
                 cell[LettersAt + k] += hospitals * ((letters[2 * k] << 8) + letters[2 * k + 1]);
         }
     }
 
-    private static int[] CellsOf(string word)
+    private int[] CellsOf(string word)
     {
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(word));
-        return [.. Enumerable.Range(0, Parts).Select(part =>
-            part * CellsInPart + BinaryPrimitives.ReadUInt16LittleEndian(hash.AsSpan(2 * part)) % CellsInPart)];
+        // 16 bits spread words evenly only over a few cells.
+        return [.. Enumerable.Range(0, Parts).Select(part => part * cellsInPart + (int)((cellsInPart <= byte.MaxValue
+            ? BinaryPrimitives.ReadUInt16LittleEndian(hash.AsSpan(2 * part))
+            : BinaryPrimitives.ReadUInt32LittleEndian(hash.AsSpan(4 * part))) % cellsInPart))];
     }
 
     private static int CheckOf(string word)

@@ -4,6 +4,7 @@ using Akka.Actor;
 using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Site;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
@@ -135,6 +136,32 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That(simulated.Patients, Is.EqualTo(24));
         Assert.That(JsonSerializer.Serialize(Described("small"), ResultJson.Indented),
             Is.EqualTo(JsonSerializer.Serialize(simulated, ResultJson.Indented)));
+    }
+
+    [Test]
+    public async Task Hospitals_with_a_common_key_find_their_shared_patients_and_name_the_rows()
+    {
+        File.WriteAllText(_federation.Office.PathOf("hub", "overlap.conf"),
+            "job { name = overlap, kind = statistics, find-shared-patients = on }");
+        var (key, named) = (HoldoutKeyFile.Draw(), new List<Task>());
+        var hub = await _federation.StartHub("");
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            var (file, state) = (_federation.WriteHospital(hospital), _federation.Office.PathOf(hospital, "state"));
+            // The patients in rows 3 and 6 are at every hospital.
+            File.WriteAllText(file, File.ReadAllText(file).Replace(
+                "SELECT x,", $"SELECT if(nr % 3 = 2, '', '{hospital}') || nr AS patient, x,", StringComparison.Ordinal));
+            HoldoutKeyFile.Write(Path.Combine(Directory.CreateDirectory(state).FullName, "holdout-key"), key);
+            named.Add(LogLine.Of((await _federation.StartAsync(file)).Systems[0],
+                "Patients who also have records at another hospital: 2. Their first rows in the query: 3, 6."));
+        }
+
+        await Submit(hub, _federation.Office.PathOf("hub", "overlap.conf"));
+
+        var ended = await EndOf(hub);
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        await Task.WhenAll(named);
+        Assert.That(Described("overlap").Shared, Is.EqualTo(new SharedPatients(2, 3, IsComplete: true)));
     }
 
     [Test]

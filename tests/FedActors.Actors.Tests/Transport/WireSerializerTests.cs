@@ -10,7 +10,6 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using Google.Protobuf;
-using Google.Protobuf;
 
 namespace FedActors.Actors.Tests.Transport;
 
