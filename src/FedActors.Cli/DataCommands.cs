@@ -117,15 +117,14 @@ internal static class DataCommands
             && relative.Select(Path.GetFileName).Distinct().Count() < files.Length
                 ? "parse_filename(parse_dirpath(filename))"
                 : "parse_filename(filename, true)";
-        var fileNames = !hasFileNames ? null : PatientQuery.ReadAny(source with
+        (Column, string)? fileNames = !hasFileNames ? null : (PatientQuery.ReadAny(source with
         {
-            Query = $"SELECT {placeOfFile} AS {Sql.Name(placeOfFile)} "
-                + $"FROM {Csv(files.Select(Path.GetFullPath), marks, "filename = true")}",
-        }).Table.Columns[0];
+            Query = $"SELECT {placeOfFile} AS f FROM {Csv(files.Select(Path.GetFullPath), marks, "filename = true")}",
+        }).Table.Columns[0], placeOfFile);
         var name = new string(
             [.. Path.GetFileNameWithoutExtension(path).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')]);
-        var (job, predicts) = JobDraft.Of(HospitalId.IsPlain(name) ? name : "job", from, table, profiles, fileNames,
-            isCsv ? [] : points) ?? throw new FaultException(
+        var (job, predicts, makesUpHospitals) = JobDraft.Of(HospitalId.IsPlain(name) ? name : "job", from, table,
+            profiles, fileNames, isCsv ? [] : points) ?? throw new FaultException(
                 new Fault(FaultNumber.OneClassOnly,
                     "No column has exactly two values, so none can be the target of a first job.",
                     path, "Write a condition in a query: --query \"SELECT *, stage > 2 AS late FROM 'FILE'\"."));
@@ -140,9 +139,7 @@ internal static class DataCommands
         }
         terminal.ProgressText.WriteLine(
             $"{path} is written. Its model predicts {predicts}. "
-            + (job.Contains(JobDraft.MadeUp, StringComparison.Ordinal)
-                ? "No column names the hospitals, so the job makes up three. "
-                : "")
+            + (makesUpHospitals ? "No column names the hospitals, so the job makes up three. " : "")
             + $"If this is right, run: fedactors simulate {path}"
             + (table.Find("file") is { IsText: true } ? " --data FOLDER_OF_THE_IMAGES"
                 // The files of a query are named from the current folder.
@@ -217,7 +214,7 @@ internal static class DataCommands
             ImmutableArray<string> folders = [.. images.Select(Path.GetFullPath), .. FoldersOf(files)];
             var numbers = model.Model.Network.Length > 0
                 ? await NetworkPrediction.PredictAsync(model, table, folders, notes, cancel)
-                : model.Predict(ColumnChecks.WithoutPlaceholders(table, preparation, notes));
+                : model.Predict(Placeholders.Remove(table, preparation, notes));
             var answers = AnswersOf(model, numbers, table.Rows);
             if (page is not null)
             {

@@ -8,8 +8,8 @@ namespace FedActors.Cli;
 /// <summary>Writes a first job for a table: a query and a target that can be trained as they are.</summary>
 internal static partial class JobDraft
 {
-    /// <summary>How a query begins the names of hospitals that do not exist.</summary>
-    public const string MadeUp = "'made-up-'";
+    // How a query begins the names of hospitals that do not exist.
+    private const string MadeUp = "'made-up-'";
 
     private const int MostClasses = 10;
 
@@ -86,16 +86,16 @@ internal static partial class JobDraft
 
     /// <param name="name">The job's name.</param>
     /// <param name="from">The text after FROM in the query.</param>
-    /// <param name="fileNames">The name of each row's file, if the query also returns the column filename. Then each
-    /// file is a hospital, unless a column names the hospitals. The column's name is the SQL that computes it. Else
-    /// null.</param>
+    /// <param name="files">The name of each row's file, and the SQL that computes this name from the query's column
+    /// filename. Each file is a hospital, unless a column names the hospitals. Null if there is only one file.</param>
     /// <param name="points">Columns of numbers of patients or hospitals that the query returns as 7.0.</param>
-    /// <returns>The job file, and what its model predicts. Null if no column can be a target.</returns>
+    /// <returns>The job file, what its model predicts, and whether the job makes up its hospitals. Null if no column
+    /// can be a target.</returns>
     /// <exception cref="FaultException">FA-2005: a column looks like the target, but its values are
     /// unclear.</exception>
-    public static (string Job, string Predicts)? Of(
-        string name, string from, Table table, IReadOnlyList<ColumnProfile> profiles, Column? fileNames,
-        IReadOnlyList<string> points)
+    public static (string Job, string Predicts, bool MakesUpHospitals)? Of(
+        string name, string from, Table table, IReadOnlyList<ColumnProfile> profiles,
+        (Column Names, string Sql)? files, IReadOnlyList<string> points)
     {
         var values = profiles.ToDictionary(profile => profile, profile => ValuesOf(table, profile));
         var hospital = Hospitals.Select(word => profiles.FirstOrDefault(profile => IsHospital(profile.Name, word)
@@ -155,15 +155,15 @@ internal static partial class JobDraft
                 $"A network for images learns yes or no, but '{target.Name}' has {values[target].Count} values.",
                 "data describe --write", "Turn the images into numbers first: docs/images.md, With an encoder."));
         var excluded = free.Where(profile => profile != target && profile != time && profile != images
-            && !IsTick(table, profile) && (!profile.IsInput && ColumnChecks.NumberIn(table.Find(profile.Name)!) is null
-                || ColumnChecks.HasSeveralUnits(table.Find(profile.Name)!)
+            && !IsTick(table, profile) && (!profile.IsInput && Units.NumberIn(table.Find(profile.Name)!) is null
+                || Units.AreMixed(table.Find(profile.Name)!)
                 || profile.Remark.Contains("looks like", StringComparison.Ordinal)
                 || profile.Remark.Contains("single value", StringComparison.Ordinal)))
             .Concat(new[] { hospital, patient }.OfType<ColumnProfile>().Where(profile => profile != images))
             // The query gives these names to other columns.
             .Concat(profiles.Where(profile => profile.Name.ToLowerInvariant() is "hospital" or "patient")).Distinct()
             .Select(profile => Sql.Name(profile.Name))
-            .Concat(fileNames is not null ? ["filename"] : []).ToList();
+            .Concat(files is not null ? ["filename"] : []).ToList();
         var query = new StringBuilder("SELECT *");
         if (excluded.Count > 0)
             query.Append($" EXCLUDE ({string.Join(", ", excluded)})");
@@ -183,11 +183,10 @@ internal static partial class JobDraft
         string NameOf(ColumnProfile profile) =>
             (profile == hospital ? InOneSpelling(table, profile) : Sql.Name(profile.Name))
             + (points.Contains(profile.Name) ? "::BIGINT" : "");
-        var place = hospital is not null ? NameOf(hospital)
-            : fileNames?.Name;
+        var place = hospital is not null ? NameOf(hospital) : files?.Sql;
         if (patient is not null)
             query.Append(CountsAnew(table.Find(patient.Name)!,
-                hospital is null ? fileNames : table.Find(hospital.Name), table.Rows)
+                hospital is null ? files?.Names : table.Find(hospital.Name), table.Rows)
                 ? $"{place} || '-' || {NameOf(patient)} AS patient,   -- each hospital counts its own patients\n      "
                 : $"{NameOf(patient)} AS patient,\n      ");
         query.Append(place is not null ? $"{place} AS hospital"
@@ -208,7 +207,7 @@ internal static partial class JobDraft
 
             """);
         if (kind == "logistic-regression" && inputs <= MostForNewton
-            && rows.Count(row => table.Find(target.Name)!.Text(row) == values[target][0]) < Rare * table.Rows)
+            && rows.Select(table.Find(target.Name)!.Text).Count(values[target][0].Equals) < Rare * table.Rows)
             job.Append("""
                   # The outcome is rare. Newton's method reaches the best fit in far fewer rounds than gradient steps.
                   training { algorithm = newton, rounds = 15 }
@@ -233,7 +232,8 @@ internal static partial class JobDraft
             : $"  data.query = \"\"\"\n    {query}\n  \"\"\"\n}}\n");
         var predicts = $"{(time is null ? "" : "the time until ")}{condition ?? Sql.Name(target.Name)}";
         var ignoresFiles = kind != "cnn" && inputs <= MostBesideImages && table.Find("file") is { IsText: true };
-        return (job.ToString(), predicts + (ignoresFiles ? ", without opening the files in the column 'file'" : ""));
+        return (job.ToString(), predicts + (ignoresFiles ? ", without opening the files in the column 'file'" : ""),
+            place is null);
 
         bool IsTwofold(ColumnProfile profile) => profile.IsInput
             && (values[profile].Count == 2 || profile.Kind == "category" && IsMixed(values[profile]));
@@ -250,7 +250,7 @@ internal static partial class JobDraft
 
     private static string ValueOf(Table table, ColumnProfile profile) =>
         IsTick(table, profile) ? $"{Sql.Name(profile.Name)} IS NOT NULL"
-        : ColumnChecks.NumberIn(table.Find(profile.Name)!) ?? InOneSpelling(table, profile);
+        : Units.NumberIn(table.Find(profile.Name)!) ?? InOneSpelling(table, profile);
 
     // A box on a form: yes, or empty.
     private static bool IsTick(Table table, ColumnProfile profile) => profile.Missing > 0

@@ -125,7 +125,7 @@ public sealed record SimulatedJob(
         {
             if (HospitalChecks.OwnWords(column, hospitals) is { } difference)
                 yield return difference;
-            if (ColumnChecks.UnitAdvice(column) is { } advice)
+            if (Units.Advice(column) is { } advice)
                 yield return $"'{column.Name}': {advice}";
         }
     }

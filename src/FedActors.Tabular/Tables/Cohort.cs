@@ -104,12 +104,12 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 "The line with the names of the columns is repeated among the patients.", where,
                 "Remove this line from the file."));
         if (cleans)
-            table = ColumnChecks.WithoutPlaceholders(table, only is not null
+            table = Placeholders.Remove(table, only is not null
                 ? [("", [.. Enumerable.Range(0, table.Rows)])]
                 : [.. Enumerable.Range(0, table.Rows).ToLookup(HospitalAt).Select(rows =>
                     (rows.Key < 0 ? "" : $"{hospitals[rows.Key]}", rows.ToArray()))], notes);
         notes.AddRange(table.Columns.AsParallel().AsOrdered()
-            .Select(column => ColumnChecks.FarValues(column, table.Rows)).OfType<string>());
+            .Select(column => Placeholders.FarValues(column, table.Rows)).OfType<string>());
         var (patientOf, patients, rowKeys) = Identify(table, roles);
         if (roles.PatientColumn is null && TellApart(rowKeys!, HospitalAt) is var copies && copies > table.Rows / 50
             && copies > Enough + 10 * CopiesByChance(table))

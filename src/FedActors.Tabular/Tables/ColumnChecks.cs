@@ -1,14 +1,11 @@
 //  Columns that look right and are not
-//      placeholder:  77, 88, 99, 777, 998, 999.9, ... or -1, -9, -99, ..., far from all other values. A short one must
-//                    occur twice. It stands for a missing value, and becomes one. A mean with it would scale the
-//                    column wrongly for all hospitals. Any other value that lies so far away is only named.
 //      copy:         a column that alone tells the target without an error. Most often the target was made from it.
 //      number of a person: whole numbers, all different, though chance would repeat some of them in their range. That
 //                    is the birthday problem: n numbers out of R all differ with probability exp(-n*n / 2R).
 //      thousands:    numbers such as 1.234 in a table with decimal commas. The point probably separates thousands.
 //      No sentence contains a patient's value, because a node writes these sentences to its log. Only the advice about
-//      units and about upper and lower case quotes words. People get this advice for tables that they can see, or for
-//      words in the job's plan.
+//      upper and lower case quotes words. People get this advice for tables that they can see, or for words in the
+//      job's plan.
 
 using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
@@ -19,20 +16,11 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Finds columns that would ruin a model, and says why.</summary>
 public static partial class ColumnChecks
 {
-    [GeneratedRegex(@"^[<>]?\s*(?<unit>\p{Sc})?\s*-?(?<number>\d+([.,]\d+)*)\s*(?<unit>%|\p{L}[\p{L}/^0-9]*)?$")]
-    private static partial Regex NumberWithUnit();
-
-    [GeneratedRegex(@"^\d+(\.\d+)?\s*/\s*\d+(\.\d+)?$")]
-    private static partial Regex TwoNumbers();
-
     [GeneratedRegex(@"^(\d{4}[-./]\d\d?[-./]\d\d?|\d\d?[-./]\d\d?[-./]\d{4})([ T]\d.*)?$")]
     private static partial Regex WholeDate();
 
     // With fewer records, chance can make any column look suspicious.
     private const int Enough = 20;
-
-    // A placeholder lies this many standard deviations from the mean of the other values.
-    private const double Far = 10;
 
     // By chance, n whole numbers in a range of n * n / 20 all differ once in 22,000 columns.
     private const double Different = 20;
@@ -42,88 +30,12 @@ public static partial class ColumnChecks
 
     private const int Glance = 1000;
 
-    private const int MostNamed = 5;
-
     private const string NumberOfPerson =
         "has another whole number for every record, so it looks like a number of a person";
-
-    private static readonly HashSet<double> Placeholders =
-    [
-        77, 88, 99, 99.9, 999.9, 999.99, 9999.9, 9999.99, 99999.9,
-        .. Enumerable.Range(3, 7).Select(digits => Math.Pow(10, digits) - 1)
-            .SelectMany(nines => new[] { nines / 9 * 7, nines / 9 * 8, nines - 2, nines - 1, nines }),
-    ];
 
     /// <summary>Whether a word usually stands for a missing value.</summary>
     public static bool IsMissingMark(string word) =>
         word.ToUpperInvariant() is "NA" or "N/A" or "#N/A" or "NAN" or "NULL" or "?" or ".";
-
-    /// <summary>Replaces placeholders by missing values, hospital by hospital.</summary>
-    /// <param name="rowsOf">The name of each hospital with its rows.</param>
-    /// <param name="notes">Receives one sentence for each column with placeholders.</param>
-    internal static Table WithoutPlaceholders(
-        Table table, IReadOnlyList<(string Hospital, int[] Rows)> rowsOf, ICollection<string> notes)
-    {
-        var cleaned = table.Columns.AsParallel().AsOrdered().Select(Clean).ToList();
-        foreach (var (column, found) in cleaned.Where(one => one.Found.Count > 0))
-            notes.Add($"'{column.Name}' has placeholders: values such as 999 or -1 that lie far from all others. "
-                + $"Records with one: {HospitalChecks.Some(found)}. They count as missing. "
-                + "To keep them, write keep-placeholders = on beside the query.");
-        return table with { Columns = [.. cleaned.Select(one => one.Column)] };
-
-        (Column Column, List<string> Found) Clean(Column column)
-        {
-            var found = new List<string>();
-            if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
-                return (column, found);
-            foreach (var (hospital, rows) in rowsOf)
-            {
-                // 888 and 999 can have different meanings.
-                var count = 0;
-                while (PlaceholderIn(column, rows, table.Rows) is { } placeholder)
-                    column = column.Without(table.Rows, rows, value => value == placeholder, ref count);
-                if (count > 0)
-                    found.Add(hospital.Length > 0 ? $"{count:#,0} at {hospital}" : $"{count:#,0}");
-            }
-            return (column, found);
-        }
-    }
-
-    /// <summary>
-    /// Replaces placeholders by missing values, as the training of a model did. Each value is judged alone.
-    /// </summary>
-    /// <param name="notes">Receives one sentence for each column with placeholders.</param>
-    public static Table WithoutPlaceholders(Table table, Preparation preparation, ICollection<string> notes)
-    {
-        var (columns, far) = (table.Columns.ToBuilder(), new List<string>());
-        int[] rows = [.. Enumerable.Range(0, table.Rows)];
-        foreach (var input in preparation.Inputs.Where(input =>
-            input.Kind == ColumnKind.Number && input.Scale is not (null or 1)))
-        {
-            if (table.Find(input.Column) is not { } column)
-                continue;
-            var (at, count) = (columns.IndexOf(column), 0);
-            var without = column.Without(
-                table.Rows, rows, value => IsFar(input, value) && IsPlaceholder(value), ref count);
-            if (count > 0)
-            {
-                columns[at] = without;
-                notes.Add($"Values of '{input.Column}' far from all that the model knows, such as 999 or -1: "
-                    + $"{count:#,0}. They count as missing.");
-            }
-            if (rows.Count(row => IsFar(input, PreparedTable.NumberOf(input, columns[at], row))) is > 0 and var others)
-                far.Add($"Values of '{input.Column}' far from all that the model knows: {others:#,0}. Check their unit. "
-                    + "The answers for these rows mean nothing if it is wrong.");
-        }
-        // An encoder's hundreds of columns always have a few such values.
-        foreach (var note in far.Count <= MostNamed ? far
-            : [far[0], $"{far.Count - 1:#,0} more columns have values far from all that the model knows."])
-            notes.Add(note);
-        return table with { Columns = columns.ToImmutable() };
-    }
-
-    private static bool IsFar(InputPlan input, double value) =>
-        Math.Abs(value - input.Centre!.Value) > Far * Math.Abs(input.Scale!.Value);
 
     /// <summary>What to do about a column whose points may separate thousands, so that its numbers are far too small.
     /// Null if they do not.</summary>
@@ -179,74 +91,6 @@ public static partial class ColumnChecks
             ? $"'{one}' and '{other}' are different values. To make them one, write: "
                 + $"{Sql.Replacing(column, $"lower({Sql.Name(column)})")}."
             : null;
-
-    /// <summary>
-    /// What to do about words that are numbers with something else, such as 45 y, 92% or 120/80. Null if the words are
-    /// not numbers.
-    /// </summary>
-    public static string? UnitAdvice(Column column)
-    {
-        var name = Sql.Name(column.Name);
-        if (column.Words.Length >= Enough && column.Words.Take(Glance).All(TwoNumbers().IsMatch))
-            return $"Each cell has two numbers. To take them, write: TRY_CAST(split_part({name}, '/', "
-                + $"1) AS DOUBLE) AS one, TRY_CAST(split_part({name}, '/', 2) AS DOUBLE) AS other.";
-        if (HasSeveralUnits(column))
-            return $"The numbers have different units: {string.Join(", ", UnitsOf(PartsOf(column)).Take(3))}. "
-                + $"Convert them to one unit in the query: CASE WHEN {name} LIKE '%UNIT' THEN ... END.";
-        return NumberIn(column) is not { } number ? null
-            : (column.Words.FirstOrDefault(word => UnitOf(word).Length > 0) is { } example
-                ? $"The words are numbers with a unit, such as '{example}'." : "The numbers are text.")
-                + $" To take the numbers, write: {Sql.Replacing(column.Name, number)}.";
-    }
-
-    /// <summary>
-    /// The part of a query that takes the numbers from a column of words such as 45 y. Null for other columns.
-    /// </summary>
-    public static string? NumberIn(Column column)
-    {
-        var words = column.Words.Length <= Glance ? column.Words : column.Words[..Glance];
-        // Few different numbers, or numbers such as 0012, are codes.
-        if (column.HoldsWords && words.Length > Enough
-            && words.All(word => double.IsFinite(Column.NumberOf(word)) && word is not ['0', >= '0' and <= '9', ..]))
-            return $"TRY_CAST(replace(trim({Sql.Name(column.Name)}, chr(160) || ' '), chr(8722), '-') AS FLOAT)";
-        // Codes such as 12 have no unit, and those such as 2B have several.
-        var parts = PartsOf(column);
-        var withUnit = parts.Count(match => match.Groups["unit"].Length > 0);
-        if (UnitsOf(parts).Count != 1 || withUnit <= parts.Count / 2 && withUnit < 10)
-            return null;
-        var text = $"regexp_extract({Sql.Name(column.Name)}, '-?[0-9.,]+')";
-        var numbers = new Column("", [], [.. parts.Select(match => match.Groups["number"].Value).Distinct()]);
-        if (numbers.Words.Zip(numbers.NumbersOfWords).FirstOrDefault(one => one.First.Contains(','))
-            is not ({ } word, var value))
-            return $"TRY_CAST({text.Replace(",]", "]", StringComparison.Ordinal)} AS FLOAT)";
-        // The same rule as for numbers without a unit decides what 7,500 means.
-        return double.IsNaN(value) ? null
-            : value == Column.NumberOf(word.Replace(",", "", StringComparison.Ordinal))
-                ? $"TRY_CAST(replace({text}, ',', '') AS FLOAT)"
-            : numbers.Words.Any(one => one.Contains('.') && one.Contains(','))
-                ? $"TRY_CAST(replace(replace({text}, '.', ''), ',', '.') AS FLOAT)"
-            : $"TRY_CAST(replace({text}, ',', '.') AS FLOAT)";
-    }
-
-    /// <summary>Whether the words are measurements such as 84 kg and 202 lb. Codes such as 2B have fewer
-    /// values.</summary>
-    public static bool HasSeveralUnits(Column column) => PartsOf(column) is { Count: > Enough } parts
-        && UnitsOf(parts).Count is > 1 and var units && units < parts.Count / 10
-        && 2 * parts.Count(match => match.Groups["unit"].Length > 0) > parts.Count;
-
-    // Empty unless most words are numbers, with or without a unit.
-    private static List<Match> PartsOf(Column column) =>
-        column.Words.Take(Glance).Select(word => NumberWithUnit().Match(word)).Where(match => match.Success).ToList()
-            is { Count: >= 5 } parts && parts.Count > 0.8 * Math.Min(Glance, column.Words.Length) ? parts : [];
-
-    // "Years" and "year" are one unit.
-    private static List<string> UnitsOf(List<Match> parts) =>
-    [
-        .. parts.Select(match => match.Groups["unit"].Value).Where(unit => unit.Length > 0)
-            .DistinctBy(unit => (unit.Length > 2 ? unit.TrimEnd('s') : unit).ToLowerInvariant()),
-    ];
-
-    private static string UnitOf(string word) => NumberWithUnit().Match(word).Groups["unit"].Value;
 
     /// <summary>Why a column should not be an input; null if nothing is suspicious.</summary>
     /// <param name="rows">Training records of all hospitals.</param>
@@ -327,84 +171,6 @@ public static partial class ColumnChecks
                 yield return $"Words in '{input.Column}' that the model does not know: {unknown:#,0}. They count as "
                     + (input.MarksMissing ? "missing." : $"'{input.Values[0]}'.");
         }
-    }
-
-    /// <param name="all">The number of rows in the table.</param>
-    internal static double? PlaceholderIn(Column column, int[] rows, int all)
-    {
-        var (least, most) = (double.PositiveInfinity, double.NegativeInfinity);
-        if (rows.Length == all)
-            (least, most) = column.Range(all);
-        foreach (var row in rows.Length == all ? [] : rows)
-        {
-            var value = column.Number(row);
-            (least, most) = (value < least ? value : least, value > most ? value : most);
-        }
-        foreach (var candidate in (double[])[most, least])
-        {
-            if (!IsPlaceholder(candidate))
-                continue;
-            var (count, others, sum, squares, nearest) = (0, 0, 0.0, 0.0, double.PositiveInfinity);
-            foreach (var row in rows)
-            {
-                var value = column.Number(row);
-                count += value == candidate ? 1 : 0;
-                if (double.IsNaN(value) || IsPlaceholder(value))
-                    continue;
-                (others, sum, squares) = (others + 1, sum + value, squares + value * value);
-                nearest = Math.Min(nearest, Math.Abs(value - candidate));
-            }
-            var isLong = Math.Abs(candidate) > 100;
-            // A hospital that never measures this can have the placeholder in every row.
-            if (isLong && others == 0 && count >= Enough / 2)
-                return candidate;
-            if (count < (isLong ? 1 : 2) || others < Enough / 2)
-                continue;
-            var mean = sum / others;
-            var deviation = Math.Sqrt(Math.Max(0, squares / others - mean * mean));
-            // Some databases write yes and no as -1 and 0, or as 1 and -1.
-            if (candidate == -1 && deviation == 0)
-                continue;
-            // A negative number among numbers that are never negative need not be far away. But -1 and -3 can be
-            // small changes.
-            var isAlone = candidate < 0 && nearest >= -candidate && (candidate < -3 || mean - deviation > 0);
-            if (Math.Abs(candidate - mean) > Far * deviation && nearest > deviation || isAlone)
-                return candidate;
-        }
-        return null;
-    }
-
-    private static bool IsPlaceholder(double value) =>
-        (value < 0 || value >= 77) && (value is -1 or -3 or -7 or -8 or -9 || Placeholders.Contains(Math.Abs(value)));
-
-    /// <summary>A sentence about a largest or smallest value that no measurement explains; null if there is none. Of a
-    /// large table, only some rows are checked.</summary>
-    internal static string? FarValues(Column column, int rows)
-    {
-        if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
-            return null;
-        var values = new List<double>();
-        for (var row = 0; row < rows; row += 1 + rows / (10 * Glance))
-        {
-            if (!double.IsNaN(column.Number(row)))
-                values.Add(column.Number(row));
-        }
-        values.Sort();
-        int? code = values is [-1, ..] && values.TrueForAll(value => value is -1 or 0 or 1) ? -1
-            : values is [< 9, .., 9] && values.TrueForAll(value => value is 0 or 1 or 2 or 3 or 4 or 9) ? 9
-            : null;
-        if (code is not null)
-            return $"In '{column.Name}', {code} counts as an answer. If it means a missing value, write in the query: "
-                + $"{Sql.Replacing(column.Name, $"nullif({Sql.Name(column.Name)}, {code})")}.";
-        var inner = values.FindAll(value => value > values[0] && value < values[^1]);
-        if (inner.Count < 5 * Enough || 2 * inner.Count < values.Count || inner[0] == inner[^1])
-            return null;
-        var mean = inner.Average();
-        var deviation = Math.Sqrt(inner.Average(value => (value - mean) * (value - mean)));
-        return Math.Max(inner[0] - values[0], values[^1] - inner[^1]) > 2 * Far * deviation
-            ? $"'{column.Name}' has a value that lies far from all others. If it is a placeholder or a typing error, "
-                + "make it NULL in the query, or give the input a minimum and a maximum."
-            : null;
     }
 
     internal static bool IsNumberOfPerson(Column column, int[] rows)

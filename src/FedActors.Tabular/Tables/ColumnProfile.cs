@@ -63,12 +63,12 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 ? "Such long numbers are rounded. If they are ids, read them as text: "
                     + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}})."
             : least == most ? SingleValue(column, missing)
-            : ColumnChecks.PlaceholderIn(column, rows, rows.Length) is { } placeholder
+            : Placeholders.Find(column, rows, rows.Length) is { } placeholder
                 ? $"{NumberText.Of(placeholder)} lies far from all other values. It probably means a missing value."
             : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)
                 ? "It differs for every row, so it looks like a number of a person."
             : isWhole && HospitalChecks.IsPatientName(column.Name) ? "Its name looks like that of an id."
-            : !column.IsText ? ColumnChecks.FarValues(column, rows.Length) ?? ""
+            : !column.IsText ? Placeholders.FarValues(column, rows.Length) ?? ""
             : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList()
                 is { Count: > 0 } others
                 ? $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. "
@@ -97,7 +97,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         return new ColumnProfile(
             column.Name, isUnique || words.Length > 0.5 * known && known >= 20 ? "text" : "category", missing,
             $"{words.Length:#,0} value{(words.Length == 1 ? "" : "s")}: {Frequent(column, rows)}",
-            ColumnChecks.UnitAdvice(column) is { } advice ? advice
+            Units.Advice(column) is { } advice ? advice
                 : isUnique ? "Nearly every row has another value, so it looks like a name or a free text."
                 : words.Length == 1 ? SingleValue(column, missing)
                 : ColumnChecks.CaseAdvice(column.Name, words) ?? "");

@@ -180,6 +180,18 @@ public sealed class OwnTablesTests
             Is.EqualTo(warns));
     }
 
+    [Test]
+    public async Task The_report_names_an_input_whose_patients_all_have_the_same_outcome()
+    {
+        var options = MadeUp("range % 47 AS age, range % 9 = 0 AS athlete, range % 9 > 0 AND hash(range) % 3 = 0 AS died");
+        await SimulationRun.RunAsync(options with
+        {
+            Overrides = [new("job.training.algorithm", "newton"), new("job.training.l2", "0"), new("job.training.rounds", "12")],
+        }, new Silence(), default);
+        Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")),
+            Does.Match("No ratio can be estimated for [^ ]*athlete"));
+    }
+
     private SimulationOptions MadeUp(string columns)
     {
         File.WriteAllText(Path.Combine(_folder, "job.conf"), $$"""

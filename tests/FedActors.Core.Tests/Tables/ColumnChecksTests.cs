@@ -33,7 +33,7 @@ public class ColumnChecksTests
         var crp = MadeUpColumns.Words("crp", Enumerable.Range(0, Rows).Select(i =>
             i % 20 == 7 ? "-9" : $"{i % 11 * i % 7},{i % 10}"));
         var notes = new List<string>();
-        var table = ColumnChecks.WithoutPlaceholders(new Table([crp], Rows), [("", [.. Enumerable.Range(0, Rows)])], notes);
+        var table = Placeholders.Remove(new Table([crp], Rows), [("", [.. Enumerable.Range(0, Rows)])], notes);
         Assert.That(Enumerable.Range(0, Rows).Where(table.Columns[0].IsMissing), Is.EqualTo(new[] { 7, 27, 47 }));
     }
 
@@ -54,7 +54,7 @@ public class ColumnChecksTests
 
     [TestCase(540, ExpectedResult = true)]
     [TestCase(104, ExpectedResult = false)]
-    public bool Any_other_value_far_from_the_rest_is_named(double age) => ColumnChecks.FarValues(
+    public bool Any_other_value_far_from_the_rest_is_named(double age) => Placeholders.FarValues(
         new Column("age", [age, .. Enumerable.Range(0, 199).Select(i => 40.0 + i % 41)]), 200) is not null;
 
     [TestCase(888, 999)]
@@ -73,7 +73,7 @@ public class ColumnChecksTests
         var preparation = new Preparation(
             [new InputPlan("x") { Kind = ColumnKind.Number, Centre = 50, Scale = 10, Fill = 50 }], new TargetPlan { Column = "ill" });
         var notes = new List<string>();
-        var table = ColumnChecks.WithoutPlaceholders(new Table([new Column("x", [60, 999, 99, 400])], 4), preparation, notes);
+        var table = Placeholders.Remove(new Table([new Column("x", [60, 999, 99, 400])], 4), preparation, notes);
         Assert.That(Enumerable.Range(0, 4).Where(table.Columns[0].IsMissing), Is.EqualTo(new[] { 1 }));
         Assert.That(notes, Is.EqualTo(new[] { "missing", "unit" }).Using<string, string>((note, word) => note.Contains(word, StringComparison.Ordinal)));
         Assert.That(notes, Has.All.Contains(": 1."));
@@ -114,7 +114,7 @@ public class ColumnChecksTests
     [TestCase("1,2,3,4,5,6,7", null)]
     [TestCase("mild,moderate,severe,dead,other", null)]
     public void Numbers_with_a_unit_are_told_with_a_way_to_use_them(string words, string? says) =>
-        Assert.That(ColumnChecks.UnitAdvice(MadeUpColumns.Words("x", words.Split(','))), says is null ? Is.Null : Does.Contain(says));
+        Assert.That(Units.Advice(MadeUpColumns.Words("x", words.Split(','))), says is null ? Is.Null : Does.Contain(says));
 
     [TestCase("{0} kg", "{0}1 lb", "different units: kg, lb")]
     [TestCase("{0} year", "{0}1 years", "TRY_CAST(regexp_extract")]
@@ -124,13 +124,13 @@ public class ColumnChecksTests
     public void Numbers_are_taken_from_words_only_if_their_unit_and_their_commas_are_clear(string one, string other, string says)
     {
         var column = MadeUpColumns.Words("x", Enumerable.Range(1, 60).Select(i => string.Format(null, i % 2 == 1 ? one : other, i)));
-        Assert.That(ColumnChecks.UnitAdvice(column), Does.Contain(says));
-        Assert.That(ColumnChecks.NumberIn(column), says.Contains("units") ? Is.Null : Is.Not.Null);
+        Assert.That(Units.Advice(column), Does.Contain(says));
+        Assert.That(Units.NumberIn(column), says.Contains("units") ? Is.Null : Is.Not.Null);
     }
 
     [Test]
     public void Stages_with_a_letter_are_not_numbers_with_a_unit() =>
-        Assert.That(ColumnChecks.UnitAdvice(MadeUpColumns.Words("stage", "1A", "1B", "2A", "2B", "3A", "3B")), Is.Null);
+        Assert.That(Units.Advice(MadeUpColumns.Words("stage", "1A", "1B", "2A", "2B", "3A", "3B")), Is.Null);
 
     [Test]
     public void Words_that_differ_only_in_upper_and_lower_case_are_told()
@@ -245,6 +245,6 @@ public class ColumnChecksTests
     {
         var notes = new List<string>();
         var table = new Table([new Column("x", [.. values])], Rows);
-        return (ColumnChecks.WithoutPlaceholders(table, [("berlin", [.. Enumerable.Range(0, Rows)])], notes), notes);
+        return (Placeholders.Remove(table, [("berlin", [.. Enumerable.Range(0, Rows)])], notes), notes);
     }
 }

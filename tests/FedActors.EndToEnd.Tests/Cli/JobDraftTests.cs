@@ -119,7 +119,7 @@ public sealed class JobDraftTests
     {
         var table = new Table([.. columns], 30);
         return JobDraft.Of("job", "'t.csv'", table,
-            [.. columns.Select(column => ColumnProfile.Of(column, table.Rows, null))], fileNames: null, points: [])!.Value.Job;
+            [.. columns.Select(column => ColumnProfile.Of(column, table.Rows, null))], files: null, points: [])!.Value.Job;
     }
 
     private static Column Numbers(string name) =>

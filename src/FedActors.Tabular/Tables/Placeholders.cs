@@ -1,0 +1,176 @@
+//  Numbers that stand for a missing value
+//      77, 88, 99, 777, 998, 999.9, ... or -1, -9, -99, ..., far from all other values. A short one must occur twice. A
+//      placeholder becomes a missing value, because a mean with it would scale the column wrongly for all hospitals.
+//      Any other value that lies so far away is only named.
+
+using FedActors.Core.Jobs;
+
+namespace FedActors.Tabular.Tables;
+
+/// <summary>Finds placeholders such as 999, and replaces them by missing values.</summary>
+public static class Placeholders
+{
+    // With fewer records, chance can put any value far from the others.
+    private const int Enough = 20;
+
+    // A search for far values looks at about this many rows.
+    private const int Sample = 10_000;
+
+    // A placeholder lies this many standard deviations from the mean of the other values.
+    private const double Far = 10;
+
+    private const int MostNamed = 5;
+
+    private static readonly HashSet<double> Usual =
+    [
+        77, 88, 99, 99.9, 999.9, 999.99, 9999.9, 9999.99, 99999.9,
+        .. Enumerable.Range(3, 7).Select(digits => Math.Pow(10, digits) - 1)
+            .SelectMany(nines => new[] { nines / 9 * 7, nines / 9 * 8, nines - 2, nines - 1, nines }),
+    ];
+
+    /// <summary>Replaces placeholders by missing values, hospital by hospital.</summary>
+    /// <param name="rowsOf">The name of each hospital with its rows.</param>
+    /// <param name="notes">Receives one sentence for each column with placeholders.</param>
+    internal static Table Remove(
+        Table table, IReadOnlyList<(string Hospital, int[] Rows)> rowsOf, ICollection<string> notes)
+    {
+        var cleaned = table.Columns.AsParallel().AsOrdered().Select(Clean).ToList();
+        foreach (var (column, found) in cleaned.Where(one => one.Found.Count > 0))
+            notes.Add($"'{column.Name}' has placeholders: values such as 999 or -1 that lie far from all others. "
+                + $"Records with one: {HospitalChecks.Some(found)}. They count as missing. "
+                + "To keep them, write keep-placeholders = on beside the query.");
+        return table with { Columns = [.. cleaned.Select(one => one.Column)] };
+
+        (Column Column, List<string> Found) Clean(Column column)
+        {
+            var found = new List<string>();
+            if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
+                return (column, found);
+            foreach (var (hospital, rows) in rowsOf)
+            {
+                // 888 and 999 can have different meanings.
+                var count = 0;
+                while (Find(column, rows, table.Rows) is { } placeholder)
+                    column = column.Without(table.Rows, rows, value => value == placeholder, ref count);
+                if (count > 0)
+                    found.Add(hospital.Length > 0 ? $"{count:#,0} at {hospital}" : $"{count:#,0}");
+            }
+            return (column, found);
+        }
+    }
+
+    /// <summary>
+    /// Replaces placeholders by missing values, as the training of a model did. Each value is judged alone.
+    /// </summary>
+    /// <param name="notes">Receives one sentence for each column with placeholders.</param>
+    public static Table Remove(Table table, Preparation preparation, ICollection<string> notes)
+    {
+        var (columns, far) = (table.Columns.ToBuilder(), new List<string>());
+        int[] rows = [.. Enumerable.Range(0, table.Rows)];
+        foreach (var input in preparation.Inputs.Where(input =>
+            input.Kind == ColumnKind.Number && input.Scale is not (null or 1)))
+        {
+            if (table.Find(input.Column) is not { } column)
+                continue;
+            var (at, count) = (columns.IndexOf(column), 0);
+            var without = column.Without(
+                table.Rows, rows, value => IsFar(input, value) && IsPlaceholder(value), ref count);
+            if (count > 0)
+            {
+                columns[at] = without;
+                notes.Add($"Values of '{input.Column}' far from all that the model knows, such as 999 or -1: "
+                    + $"{count:#,0}. They count as missing.");
+            }
+            if (rows.Count(row => IsFar(input, PreparedTable.NumberOf(input, columns[at], row))) is > 0 and var others)
+                far.Add($"Values of '{input.Column}' far from all that the model knows: {others:#,0}. Check their unit. "
+                    + "The answers for these rows mean nothing if it is wrong.");
+        }
+        // An encoder's hundreds of columns always have a few such values.
+        foreach (var note in far.Count <= MostNamed ? far
+            : [far[0], $"{far.Count - 1:#,0} more columns have values far from all that the model knows."])
+            notes.Add(note);
+        return table with { Columns = columns.ToImmutable() };
+    }
+
+    private static bool IsFar(InputPlan input, double value) =>
+        Math.Abs(value - input.Centre!.Value) > Far * Math.Abs(input.Scale!.Value);
+
+    /// <summary>A placeholder among the values of these rows; null if there is none.</summary>
+    /// <param name="all">The number of rows in the table.</param>
+    internal static double? Find(Column column, int[] rows, int all)
+    {
+        var (least, most) = (double.PositiveInfinity, double.NegativeInfinity);
+        if (rows.Length == all)
+            (least, most) = column.Range(all);
+        foreach (var row in rows.Length == all ? [] : rows)
+        {
+            var value = column.Number(row);
+            (least, most) = (value < least ? value : least, value > most ? value : most);
+        }
+        foreach (var candidate in (double[])[most, least])
+        {
+            if (!IsPlaceholder(candidate))
+                continue;
+            var (count, others, sum, squares, nearest) = (0, 0, 0.0, 0.0, double.PositiveInfinity);
+            foreach (var row in rows)
+            {
+                var value = column.Number(row);
+                count += value == candidate ? 1 : 0;
+                if (double.IsNaN(value) || IsPlaceholder(value))
+                    continue;
+                (others, sum, squares) = (others + 1, sum + value, squares + value * value);
+                nearest = Math.Min(nearest, Math.Abs(value - candidate));
+            }
+            var isLong = Math.Abs(candidate) > 100;
+            // A hospital that never measures this can have the placeholder in every row.
+            if (isLong && others == 0 && count >= Enough / 2)
+                return candidate;
+            if (count < (isLong ? 1 : 2) || others < Enough / 2)
+                continue;
+            var mean = sum / others;
+            var deviation = Math.Sqrt(Math.Max(0, squares / others - mean * mean));
+            // Some databases write yes and no as -1 and 0, or as 1 and -1.
+            if (candidate == -1 && deviation == 0)
+                continue;
+            // A negative number among numbers that are never negative need not be far away. But -1 and -3 can be
+            // small changes.
+            var isAlone = candidate < 0 && nearest >= -candidate && (candidate < -3 || mean - deviation > 0);
+            if (Math.Abs(candidate - mean) > Far * deviation && nearest > deviation || isAlone)
+                return candidate;
+        }
+        return null;
+    }
+
+    private static bool IsPlaceholder(double value) =>
+        (value < 0 || value >= 77) && (value is -1 or -3 or -7 or -8 or -9 || Usual.Contains(Math.Abs(value)));
+
+    /// <summary>A sentence about a largest or smallest value that no measurement explains; null if there is none. Of a
+    /// large table, only some rows are checked.</summary>
+    internal static string? FarValues(Column column, int rows)
+    {
+        if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
+            return null;
+        var values = new List<double>();
+        for (var row = 0; row < rows; row += 1 + rows / Sample)
+        {
+            if (!double.IsNaN(column.Number(row)))
+                values.Add(column.Number(row));
+        }
+        values.Sort();
+        int? code = values is [-1, ..] && values.TrueForAll(value => value is -1 or 0 or 1) ? -1
+            : values is [< 9, .., 9] && values.TrueForAll(value => value is 0 or 1 or 2 or 3 or 4 or 9) ? 9
+            : null;
+        if (code is not null)
+            return $"In '{column.Name}', {code} counts as an answer. If it means a missing value, write in the query: "
+                + $"{Sql.Replacing(column.Name, $"nullif({Sql.Name(column.Name)}, {code})")}.";
+        var inner = values.FindAll(value => value > values[0] && value < values[^1]);
+        if (inner.Count < 5 * Enough || 2 * inner.Count < values.Count || inner[0] == inner[^1])
+            return null;
+        var mean = inner.Average();
+        var deviation = Math.Sqrt(inner.Average(value => (value - mean) * (value - mean)));
+        return Math.Max(inner[0] - values[0], values[^1] - inner[^1]) > 2 * Far * deviation
+            ? $"'{column.Name}' has a value that lies far from all others. If it is a placeholder or a typing error, "
+                + "make it NULL in the query, or give the input a minimum and a maximum."
+            : null;
+    }
+}

@@ -1,0 +1,65 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+
+namespace FedActors.EndToEnd.Tests.Cli;
+
+/// <summary>A researcher's way from her own files to answers for new patients.</summary>
+public sealed class DataCommandsTests
+{
+    private string _folder = "";
+
+    [SetUp]
+    public void MakeFolder() => _folder = Directory.CreateTempSubdirectory("fedactors-data-").FullName;
+
+    [TearDown]
+    public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public void A_folder_with_one_file_for_each_hospital_gives_a_model_that_predicts()
+    {
+        string[] hospitals = ["bonn", "kiel", "ulm"];
+        foreach (var hospital in hospitals)
+            WritePatients($"exports/{hospital}/patients.csv");
+
+        Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf")),
+            Does.Contain("300 rows, 3 columns").And.Not.Contain("makes up"));
+        Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "10");
+        File.WriteAllText(In("new.csv"), "age,sex\n42,F\n78,F\n");
+        Run("predict", In("out"), "--data", In("new.csv"), "--out", In("answers.csv"));
+
+        var summary = JsonNode.Parse(File.ReadAllText(In("out/summary.json")))!;
+        Assert.That(summary["alone"]!["byHospital"]!.AsArray().Select(one => (string)one!["hospital"]!), Is.EqualTo(hospitals));
+        var answers = File.ReadAllLines(In("answers.csv")).Select(line => line.Split(',')).ToList();
+        Assert.That(answers[0][..3], Is.EqualTo((string[])["age", "sex", "prediction"]));
+        Assert.That(double.Parse(answers[1][2], CultureInfo.InvariantCulture), Is.InRange(0, 0.2));
+        Assert.That(double.Parse(answers[2][2], CultureInfo.InvariantCulture), Is.InRange(0.8, 1));
+    }
+
+    [Test]
+    public void A_first_job_says_that_it_makes_up_hospitals_and_never_replaces_a_file()
+    {
+        WritePatients("patients.csv");
+        string[] command = ["data", "describe", In("patients.csv"), "--write", In("job.conf")];
+        Assert.That(Run(command), Does.Contain("the job makes up three"));
+        File.WriteAllText(In("job.conf"), "my changes");
+        Assert.That(Fedactors.RunHere(command).Error, Does.Contain("exists already"));
+        Assert.That(File.ReadAllText(In("job.conf")), Is.EqualTo("my changes"));
+    }
+
+    private string In(string name) => Path.Combine(_folder, name);
+
+    // Most patients above 60 have died.
+    private void WritePatients(string name)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(In(name))!);
+        File.WriteAllLines(In(name), Enumerable.Range(0, 100)
+            .Select(i => $"{40 + i % 41};{"FM"[i % 2]};{(i % 41 + i % 11 > 25 ? "yes" : "no")}").Prepend("age;sex;died"));
+    }
+
+    private static string Run(params string[] arguments)
+    {
+        var (exit, output, error) = Fedactors.RunHere(arguments);
+        Assert.That(exit, Is.Zero, error);
+        return output + error;
+    }
+}
