@@ -74,12 +74,15 @@ internal static class StatsCommand
         var name = StatisticsJob.NameFor(plan);
         // A later value of a key wins in HOCON.
         text += $"\njob {{ kind = statistics, name = \"{name}\" }}\n";
-        await OperatorCommands.AnswerAsync(node, "job", "submit", new()
+        var submitted = await OperatorCommands.AnswerAsync(node, "job", "submit", new()
         {
             ["file"] = text,
             [OperatorRequest.PathOf("file")] = file,
         }, cancel);
-        terminal.ProgressText.WriteLine($"Job {name} is submitted. The answer comes when the hospitals have counted.");
+        terminal.ProgressText.WriteLine((bool?)submitted["new"] == false
+            ? $"Job {name} was submitted earlier, and the hospitals count only once. If their data have changed, give "
+                + "the job another name."
+            : $"Job {name} is submitted. The answer comes when the hospitals have counted.");
         var last = "";
         while (true)
         {
@@ -146,6 +149,8 @@ internal static class StatsCommand
         if (statistics.Survival is { } curve)
             console.WriteLine($"Survival: {string.Join(", ", patients.SurvivalTimes.Select(time =>
                 $"{FigureText.Percent(curve.ShareAt(time.At))} after {time.Text}"))} (times as in '{curve.Time}').");
+        if (patients.HiddenSurvival is { Length: > 0 } hidden)
+            console.WriteLine(hidden);
         if (!statistics.Columns.IsEmpty && patients.SeveralRecords is { Length: > 0 } several)
             console.WriteLine(several);
         if (patients.Noise is { Length: > 0 } noise)

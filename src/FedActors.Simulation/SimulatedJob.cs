@@ -106,7 +106,10 @@ public sealed record SimulatedJob(
             Start = earlier,
             Program = program,
             LeftOut = leftOut == 0 ? "" : $"{leftOut:#,0} {(leftOut == 1 ? "patient is" : "patients are")} left out: "
-                + $"{string.Join("; ", data.LeftOut.GroupBy(one => one.Reason).Select(ByHospital))}.",
+                + $"{string.Join("; ", data.LeftOut.GroupBy(one => one.Reason).Select(ByHospital))}."
+                + (data.LeftOut.Sum(one => one.Patients) > leftOut
+                    ? " The hospitals' numbers also count patients who have records at several hospitals."
+                    : ""),
         };
 
         static string ByHospital(IGrouping<string, PatientsLeftOut> reason) =>

@@ -49,6 +49,10 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
                 : " Some patients were not compared. Run the search again under another job name."),
     };
 
+    /// <summary>Why a survival curve is not shown; empty if it is shown, or if the job asks for none.</summary>
+    public string HiddenSurvival => Statistics.Survival is null || Shown.Survival is not null ? ""
+        : $"The survival curve is hidden, because it has fewer than {Minimum:#,0} events or patients.";
+
     /// <summary>A few round times within the survival curve; empty if there is no curve.</summary>
     public IReadOnlyList<(double At, string Text)> SurvivalTimes => Shown.Survival is { } curve
         ? [.. Axis.Between("", 0, curve.Times[^1]).Ticks.Where(tick => tick.At > 0)]

@@ -46,7 +46,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
             {(patients.Shared is { Length: > 0 } shared ? Html.Of($"<p>{shared}</p>") : Html.Empty)}
             </header>
             {(_shown.Columns.IsEmpty ? Html.Empty : Description())}
-            {(_shown.Survival is { } curve ? Survival(curve) : Html.Empty)}
+            {(_shown.Survival is { } curve ? Survival(curve)
+                : patients.HiddenSurvival.Length > 0 ? Html.Of($"<p>{patients.HiddenSurvival}</p>") : Html.Empty)}
             <section id="origin">
             <h2>How these numbers were made</h2>
             {Origin()}
@@ -231,7 +232,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
                     + "hospital.")}</li>
             {(patients.Minimum > 1 ? Html.Of($"""
                 <li>Counts below {patients.Minimum:#,0} are hidden, because they could tell something about a single patient. Numbers that
-                would give away a hidden count are hidden, too.</li>
+                would give away a hidden count are hidden, too. There are two exceptions: the number of missing values, and single
+                steps of a survival curve.</li>
                 """) : Html.Empty)}
             <li>{(patients.Noise.Length > 0 ? patients.Noise : "No random noise was added to the counts.")}</li>
             <li>Medians and middle halves are close estimates. The hospitals count how many values lie in narrow ranges, and never

@@ -14,13 +14,13 @@ internal sealed partial class Report
         OutcomeKind.Binary when ReportPlots.HasBoth(heldOut) => QualityOfProbabilities(heldOut),
         OutcomeKind.Survival => Html.Of($"""
             <figure class="one">{ReportPlots.Survival(ReportPlots.Thirds(heldOut), model.Preparation.Target.Time, _words)}
-            <figcaption>Held-out {_words.Case}, in thirds by their predicted risk (Kaplan-Meier). The further the lines are apart,
+            <figcaption>Held-out {Tested}, in thirds by their predicted risk (Kaplan-Meier). The further the lines are apart,
             the better the model tells high risk from low risk.</figcaption></figure>
             """),
         OutcomeKind.Class => Confusion(heldOut),
         OutcomeKind.Real => Html.Of($"""
             <figure class="one">{ReportPlots.Calibration(InUnits(heldOut), $"Predicted {Target}", $"Observed {Target} (mean)", areShares: false)}
-            <figcaption>Each dot is a group of held-out {_words.Case} with similar predictions. On the dashed line, predictions are
+            <figcaption>Each dot is a group of held-out {Tested} with similar predictions. On the dashed line, predictions are
             right on average.</figcaption></figure>
             """),
         _ => Html.Empty,
@@ -50,7 +50,7 @@ internal sealed partial class Report
             follows the dashed line.</figcaption></figure>
             <figure>{ReportPlots.Calibration(CalibrationCurve.Of(scores, labels, areShares: true), "Predicted probability",
                 $"Observed share of {_words.Plural}", areShares: true)}
-            <figcaption>Each dot is a group of {_words.Case} with similar predictions. On the dashed line, probabilities are
+            <figcaption>Each dot is a group of {Tested} with similar predictions. On the dashed line, probabilities are
             right (calibration).</figcaption></figure>
             </div>
             <h3>From which probability on is it “{_words.Positive}”?</h3>
@@ -98,7 +98,7 @@ internal sealed partial class Report
         }
         var all = Enumerable.Range(0, names.Length).ToList();
         return Html.Of($"""
-            <p>Each row is a true class. The columns tell what the model says about its {_words.Case}.</p>
+            <p>Each row is a true class. The columns tell what the model says about its {Tested}.</p>
             <div class="wide"><table>
             <thead><tr><th scope="col">Truth</th>{Html.Join(names.Select(name => Html.Of($"""<th scope="col">{name}</th>""")))}<th scope="col">Right</th></tr></thead>
             <tbody>
@@ -128,10 +128,10 @@ internal sealed partial class Report
             ? $" “Own model” is the {MetricInfo.Of(_main).Name} of the hospital's own model on the same {_words.Case}."
             : "";
         return Html.Of($"""
-            <p>The federated model, tested at each hospital on its own held-out {_words.Case}. The line marks the result of all
+            <p>The federated model, tested at each hospital on its own held-out {Tested}. The line marks the result of all
             together.{ownMeaning}</p>
             <div class="wide"><table>
-            <thead><tr><th scope="col">Hospital</th><th scope="col">Tested on</th><th scope="col">{MetricInfo.Of(_main).Name}</th>{plot.Head()}{Html.Join(
+            <thead><tr><th scope="col">Hospital</th><th scope="col">Tested on{(HasSeveralRecords ? " (records)" : "")}</th><th scope="col">{MetricInfo.Of(_main).Name}</th>{plot.Head()}{Html.Join(
                 columns.Select(metric => Html.Of($"""<th scope="col">{MetricInfo.Of(metric).Name}</th>""")))}{ownHead}</tr></thead>
             <tbody>
             {Html.Join(shown.Select(one => Html.Of($"""
@@ -141,7 +141,7 @@ internal sealed partial class Report
                 """)))}
             </tbody></table></div>
             {(hospitals.Count > shown.Count
-                ? Html.Of($"""<p class="small">These are the {shown.Count} hospitals with the most held-out {_words.Case}. The file summary.json has all {hospitals.Count:#,0}.</p>""")
+                ? Html.Of($"""<p class="small">These are the {shown.Count} hospitals with the most held-out {Tested}. The file summary.json has all {hospitals.Count:#,0}.</p>""")
                 : Html.Empty)}
             """);
 
@@ -245,7 +245,7 @@ internal sealed partial class Report
 
     private Html CharacteristicsTable(Characteristics table) => Html.Of($"""
         <div class="wide"><table class="patients">
-        <caption>Number (share), or mean ± standard deviation{(summary.Patients.Rows > summary.Patients.Total
+        <caption>Number (share), or mean ± standard deviation{(HasSeveralRecords
             ? ". Some patients have several records. A patient counts once for each value that the patient has. "
                 + "Means are over records" : "")}.</caption>
         <thead><tr><th scope="col"></th>{Html.Join(table.Groups.Select(group => Html.Of($"""<th scope="col">{group}</th>""")))}</tr></thead>

@@ -118,7 +118,7 @@ internal sealed partial class Report
         <h3>What the hospitals found themselves</h3>
         <p>The hospitals also tested the model of round {evaluation.Round}, each on its own {_words.Case}. A secure sum combined their
         counts, so nobody saw the results of a single hospital. The combined results are {CountedText(evaluation.Figures)}, on
-        {evaluation.Figures.N:#,0} {_words.Case} of {evaluation.Figures.Hospitals ?? 0:#,0} hospitals.{(_outcome == OutcomeKind.Binary
+        {evaluation.Figures.N:#,0} {Tested} of {evaluation.Figures.Hospitals ?? 0:#,0} hospitals.{(_outcome == OutcomeKind.Binary
             ? " Here, a probability of at least one half counts as positive."
             : "")}{(summary.StoppedEarly ? " The job stopped early because these tests no longer found a better model." : "")}</p>
         """);
@@ -233,7 +233,7 @@ internal sealed partial class Report
         return Html.Of($"""
             <dt>AUROC</dt><dd>The chance that the model ranks a case with “{_words.Positive}” above a case without it. 1 is
             perfect, 0.5 is a coin toss.</dd>
-            <dt>Accuracy</dt><dd>The share of all {summary.Test.N:#,0} {_words.Case} that the model answered correctly.</dd>
+            <dt>Accuracy</dt><dd>The share of all {summary.Test.N:#,0} {Tested} that the model answered correctly.</dd>
             <dt>{Capital(_words.Plural)} missed</dt><dd>Cases with “{_words.Positive}” to which the model gave a probability
             below {threshold}.</dd>
             <dt>False alarms</dt><dd>Cases without “{_words.Positive}” to which the model gave a probability of at least

@@ -19,6 +19,11 @@ internal sealed partial class Report(
         RunSummary summary, IReadOnlyList<RoundLine> rounds, TrainedModel model, ReportExtras extras) =>
         new Report(summary, rounds, model, extras).Page();
 
+    private bool HasSeveralRecords => summary.Patients.Rows > summary.Patients.Total;
+
+    // A model answers once for each record, so its tests count records.
+    private string Tested => HasSeveralRecords ? "records" : _words.Case;
+
     private string Page()
     {
         var title = extras.Title.Length > 0 ? extras.Title : summary.Job;
@@ -77,15 +82,15 @@ internal sealed partial class Report(
             OutcomeKind.Binary => Html.Of($"""
                 The federated model finds <strong>{test.Positives - missed:#,0} of {test.Positives:#,0} {_words.Plural}</strong>. It
                 gives {FalseAlarmsOf(federated)} among {test.N - test.Positives:#,0} other
-                {_words.Case}.
+                {Tested}.
                 """),
             OutcomeKind.Survival => Html.Of($"""
-                In <strong>{FigureText.Percent(federated.CIndex)}</strong> of all pairs of {_words.Case}, the federated model gives
+                In <strong>{FigureText.Percent(federated.CIndex)}</strong> of all pairs of {Tested}, the federated model gives
                 the higher risk to the one with the earlier {_words.Positive}.
                 """),
             OutcomeKind.Class => Html.Of($"""
                 The federated model names the right class for <strong>{FigureText.Percent(federated.Accuracy)}</strong> of the
-                {_words.Case}.{MostFrequentClass()}
+                {Tested}.{MostFrequentClass()}
                 """),
             _ => Html.Of($"""
                 The federated model predicts “{Target}” with a typical error of
@@ -153,7 +158,7 @@ internal sealed partial class Report(
                 (MetricInfo.Of(metric).Name, (int?)null, (Func<Metrics, string>)(figures => Text(metric, figures))))];
         var alone = summary.Alone.Shown(longest: 20).ToList();
         var positives = extras.Hospitals.ToLookup(hospital => hospital.Hospital, hospital => hospital.Positives);
-        var isCounted = _outcome is OutcomeKind.Binary or OutcomeKind.Survival;
+        var isCounted = _outcome is OutcomeKind.Binary or OutcomeKind.Survival && !HasSeveralRecords;
         var all = $"{summary.Patients.Trained:#,0}"
             + (isCounted ? $" ({extras.Hospitals.Sum(one => (long)one.Positives):#,0})" : "");
         var info = MetricInfo.Of(_main);
@@ -192,7 +197,7 @@ internal sealed partial class Report(
                 <p class="note">{reason}</p>
 
                 """)))}
-            <p class="small">All models were tested on the same {_words.Case}. Bars and brackets are intervals of 95 %.
+            <p class="small">All models were tested on the same {Tested}. Bars and brackets are intervals of 95 %.
             “Mean of the hospitals’ predictions” is the average answer of the models that the hospitals trained alone. It is a fair
             comparison, because it moves no patient records either.{(summary.Pooled is { Failed: null, MaxWeightDifference: { } difference }
                 ? " The largest difference between a weight of the federated and of the pooled model is "

@@ -41,6 +41,11 @@ public sealed record ColumnDescription(
     /// <summary>Patients with a value in each of <see cref="PatientStatistics.Groups"/>.</summary>
     [JsonIgnore]
     public ImmutableArray<long> KnownByTarget { get; init; } = [];
+
+    /// <summary>For numbers over records: the <see cref="CrossTableLine.Effective">effective number</see> of patients
+    /// in each of <see cref="PatientStatistics.Groups"/>, and then in all. Else empty.</summary>
+    [JsonIgnore]
+    public ImmutableArray<double> Effective { get; init; } = [];
 }
 
 /// <summary>A survival curve as a life table.</summary>
@@ -52,6 +57,10 @@ public sealed record SurvivalCurve(
 {
     /// <summary>The column of the times.</summary>
     public string Time { get; init; } = "";
+
+    /// <summary>The number of events.</summary>
+    [JsonIgnore]
+    public long Events { get; init; }
 
     /// <summary>The estimated share that lives beyond any time.</summary>
     public double ShareAt(double time) => At(time, [1, .. Survival]);
@@ -124,13 +133,13 @@ public sealed record PatientStatistics(
     /// simulation knows the patients of several hospitals.</param>
     public static JobPlan Complete(JobPlan job, ReadOnlySpan<double> sums, bool hasSeveralRecords = false)
     {
-        var (hospitals, patients, records) = PatientsQuestion.Read(sums);
+        var (_, patients, records) = PatientsQuestion.Read(sums);
         hasSeveralRecords |= patients < records;
         var preparation = Preparation.Of(job.Model);
         var summaries = PreparationStatistics.SummariesOf(preparation, sums);
         var target = TargetAxis(preparation.Target, summaries);
         var questions = ImmutableArray.CreateBuilder<Question>();
-        questions.Add(new PatientsQuestion(new Preparation([], new TargetPlan()), AlsoTests: true));
+        questions.Add(PatientsQuestion.Everybody);
         // Counts how many of those patients have a target.
         questions.Add(new PatientsQuestion(preparation));
         foreach (var question in PreparationStatistics.ColumnsOf(preparation))
@@ -154,7 +163,10 @@ public sealed record PatientStatistics(
                     IsSurvival = hasSeveralRecords,
                 });
         if (job.FindSharedPatients)
-            questions.Add(PseudonymsQuestion.For(job.Name, hospitals, patients));
+        {
+            var everybody = PatientsQuestion.Read(sums[^PatientsQuestion.Everybody.Length..]);
+            questions.Add(PseudonymsQuestion.For(job.Name, everybody.Hospitals, everybody.Patients));
+        }
         return Question.JobOf(job, job.Name, questions.ToImmutable());
     }
 
@@ -228,7 +240,8 @@ public sealed record PatientStatistics(
     }
 
     /// <summary>The same without numbers that describe only a few patients. A hidden count is -1. A hidden share, mean
-    /// or quantile is NaN. The survival curve ends where too few are left.</summary>
+    /// or quantile is NaN. The survival curve ends where too few are left, and is null if it has too few events.
+    /// </summary>
     /// <param name="minimum">The smallest count that people may see, except 0.</param>
     public PatientStatistics WithoutSmallCounts(int minimum)
     {
@@ -239,12 +252,12 @@ public sealed record PatientStatistics(
             LeftOut = IsSmall(LeftOut) ? -1 : LeftOut,
             Shared = Shared is not null && IsSmall(Shared.Patients) ? Shared with { Patients = -1 } : Shared,
             Columns = [.. Columns.Select(Shown)],
-            Survival = Survival?.Until(minimum),
+            Survival = Survival is null || IsSmall(Survival.Events) ? null : Survival.Until(minimum),
         };
 
         ColumnDescription Shown(ColumnDescription column)
         {
-            var isHidden = IsSmall(column.Known)
+            var isHidden = IsSmall(column.Known) || IsSmall(column.Effective.LastOrDefault())
                 || column.IsBinary && IsPartSmall(column.Mean * column.Known, column.Known);
             var groups = SmallOf(column.KnownByTarget, column.Known).Union(smallGroups).ToHashSet();
             if (column.IsBinary)
@@ -271,7 +284,9 @@ public sealed record PatientStatistics(
                 Deviation = isHidden ? double.NaN : column.Deviation,
                 Quantiles = isHidden ? [.. column.Quantiles.Select(_ => double.NaN)] : column.Quantiles,
                 MediansByTarget = [.. column.MediansByTarget.Select((median, g) =>
-                    isHidden || groups.Contains(g) ? double.NaN : median)],
+                    isHidden || groups.Contains(g) || IsSmall(column.Effective.ElementAtOrDefault(g))
+                        ? double.NaN
+                        : median)],
                 Words = [.. column.Words.Select((word, place) => word with
                 {
                     Patients = hidden.Contains(place) ? -1 : word.Patients,
@@ -369,6 +384,7 @@ public sealed record PatientStatistics(
                 Mean = summary.Mean,
                 Deviation = summary.Deviation * Correction(summary.Known),
                 Quantiles = QuantilesOf(axis, records),
+                Effective = [.. byTarget.Append(all).Select(line => line.Effective)],
                 MediansByTarget = [.. recordsByTarget.Select(counts => Quantile(axis, counts, .5))],
             };
         var share = all.Values[1] / Math.Max(1.0, all.Known);
@@ -438,6 +454,10 @@ public sealed record PatientStatistics(
             survival.Add(Math.Clamp(share, 0, survival.LastOrDefault(1)));
             atRisk -= censored[g] + events[g];
         }
-        return new SurvivalCurve([.. times], [.. survival], [.. risks]) { Time = axis.Input.Column };
+        return new SurvivalCurve([.. times], [.. survival], [.. risks])
+        {
+            Time = axis.Input.Column,
+            Events = events[..^1].Sum(),
+        };
     }
 }

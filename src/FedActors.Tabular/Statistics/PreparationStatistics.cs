@@ -38,7 +38,8 @@ public static class PreparationStatistics
     {
         var preparation = Preparation.Of(job.Model);
         var patients = new PatientsQuestion(preparation, AlsoTests: job.Model.Kind == ModelKind.Statistics);
-        return Question.JobOf(job, $"{job.Name}.statistics", [patients, .. ColumnsOf(preparation)]);
+        Question[] everybody = patients.AlsoTests && job.FindSharedPatients ? [PatientsQuestion.Everybody] : [];
+        return Question.JobOf(job, $"{job.Name}.statistics", [patients, .. ColumnsOf(preparation), .. everybody]);
     }
 
     /// <summary>The summaries of all columns, by name.</summary>

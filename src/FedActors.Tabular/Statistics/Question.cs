@@ -62,11 +62,11 @@ public abstract record Question
     public static int Answer(
         ImmutableArray<Question> questions, Records records, Span<double> answers, Records? tests = null)
     {
-        var asked = new List<(Question Question, Records Records)>();
+        var (asked, train) = (new List<(Question Question, Records Records)>(), records);
         foreach (var question in questions)
         {
             if (question is PatientsQuestion who)
-                records = (who.AlsoTests && tests is not null ? Records.All([records, tests]) : records)
+                records = (!who.AlsoTests ? records : tests is null ? train : Records.All([train, tests]))
                     .Usable(who.Who);
             asked.Add((question, records));
         }
@@ -91,6 +91,9 @@ public abstract record Question
 /// learns from must not depend on those who test it.</param>
 public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) : Question
 {
+    /// <summary>Counts all patients, also those without a target.</summary>
+    internal static PatientsQuestion Everybody { get; } = new(new Preparation([], new TargetPlan()), AlsoTests: true);
+
     public override int Length => 1 + 2 * Digits.OfCount;
 
     internal override IEnumerable<string> Columns =>

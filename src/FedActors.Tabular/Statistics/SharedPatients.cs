@@ -1,16 +1,18 @@
 //  Finding the patients of several hospitals
 //      Each hospital turns the ids of its patients into pseudonyms: HMAC-SHA256 of the job's name and the id, with the
 //      holdout key. Hospitals with the same key give the same patient the same pseudonym. A secure sum of word tables
-//      shows the hub how many hospitals have each pseudonym. A second job returns the repeated pseudonyms to the
-//      hospitals, and each hospital names its own rows in its own log.
-//  Method:   record linkage by a third party that does not know the key. Ids must be equal letter for letter.
-//  Size:     16 numbers for each patient of the federation.
-//  Error:    a pseudonym has 64 bits. Two of 200,000 patients share one by chance once in 10^9 jobs.
+//      shows the hub how many hospitals have each pseudonym. Ids must be equal letter for letter.
+//  Tags:     a hospital could try all ids against a list of pseudonyms, because it has the key. So each hospital adds
+//            a tag to each pseudonym, and a second job returns only the tags of repeated pseudonyms. The key of a
+//            hospital's tags is the hash of all its pseudonyms. Another party would have to know all its patients.
+//  Size:     22 numbers for each patient of the federation.
+//  Error:    a pseudonym has 64 bits and a tag 48. Among 100,000 patients, one search in a million has a false match.
 //  Privacy:  docs/privacy.md, "Patients of several hospitals".
 
-using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Tabular.Tables;
@@ -23,19 +25,22 @@ namespace FedActors.Tabular.Statistics;
 /// <param name="IsComplete">Whether the sum had room for all pseudonyms.</param>
 public sealed record SharedPatients(long Patients, int Hospitals, bool IsComplete);
 
-/// <summary>The pseudonyms of all patients. A hospital without patient ids adds none.</summary>
+/// <summary>The pseudonyms of all patients, also of those without a target. A hospital without ids adds none.</summary>
 /// <param name="Job">Makes the pseudonyms of each job different.</param>
 /// <param name="Room">How many pseudonyms the hospitals have together.</param>
 public sealed record PseudonymsQuestion(string Job, int Room) : Question
 {
-    /// <summary>The sum for more patients would need more than 25 MB.</summary>
-    public const int MostPatients = 200_000;
+    /// <summary>The sum for more patients would need more than 18 MB.</summary>
+    public const int MostPatients = 100_000;
+
+    // A word is a pseudonym and its tag, both in Base64.
+    private const int PseudonymLetters = 11, TagBytes = 6;
 
     // Each hospital also adds the pseudonym of no patient, with this mark. It shows how many hospitals have each key.
     private const char KeyMark = '!';
 
     // Four parts need 0.33 cells for each word. A small table needs more, because chance matters more.
-    private WordSums Table => new(cellsInPart: 100 + Room * 2 / 5, longestWord: 12);
+    private WordSums Table => new(cellsInPart: 100 + Room * 2 / 5, longestWord: 20);
 
     public override int Length => Digits.OfCount + Table.Length;
 
@@ -50,40 +55,44 @@ public sealed record PseudonymsQuestion(string Job, int Room) : Question
 
     public override void Count(Records records, Span<double> into)
     {
-        if (records.Rows.Length == 0 || records.Table.Pseudonyms?.Invoke(Job) is not var (ofKey, ofRow))
+        if (records.Table.Pseudonyms?.Invoke(Job) is not var (ofKey, ofRow))
             return;
-        string[] words = [KeyMark + TextOf(ofKey), .. records.Rows.Select(row => ofRow[row]).Distinct().Select(TextOf)];
+        string[] words = [KeyMark + TextOf(ofKey), .. TagsOf(ofRow).Select(one => TextOf(one.Key) + one.Value)];
         Digits.AddCount(into, words.Length);
         Table.Add(words.Select(word => (word, 1)), into[Digits.OfCount..]);
     }
 
-    /// <summary>The result, and the pseudonyms that several hospitals have.</summary>
-    internal (SharedPatients Result, ImmutableArray<string> Pseudonyms) Read(ReadOnlySpan<double> sums)
+    /// <summary>The result, and the tags of each pseudonym that several hospitals have.</summary>
+    internal (SharedPatients Result, ImmutableArray<string> Tags) Read(ReadOnlySpan<double> sums)
     {
         var words = Table.Read(sums[Digits.OfCount..Length]);
-        ImmutableArray<string> shared =
-            [.. words.Where(one => one.Hospitals > 1 && one.Word[0] != KeyMark).Select(one => one.Word)];
-        var hospitals = words.Where(one => one.Word[0] == KeyMark).Select(one => one.Hospitals).DefaultIfEmpty().Max();
-        return (new SharedPatients(shared.Length, hospitals, words.Sum(one => one.Hospitals) == Digits.Count(sums)),
-            shared);
+        var shared = words.Where(one => one.Word.Length > PseudonymLetters && one.Word[0] != KeyMark)
+            .GroupBy(one => one.Word[..PseudonymLetters]).Where(same => same.Sum(one => one.Hospitals) > 1).ToList();
+        var hospitals = words.Where(one => one.Word.StartsWith(KeyMark)).Max(one => (int?)one.Hospitals) ?? 0;
+        return (new SharedPatients(shared.Count, hospitals, words.Sum(one => one.Hospitals) == Digits.Count(sums)),
+            [.. shared.SelectMany(same => same.Select(one => one.Word[PseudonymLetters..]))]);
     }
 
-    internal static string TextOf(ulong pseudonym)
+    /// <summary>A hospital's tag for each of its pseudonyms. The same patients give the same tags.</summary>
+    internal static Dictionary<ulong, string> TagsOf(ulong[] pseudonyms)
     {
-        Span<byte> bytes = stackalloc byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64BigEndian(bytes, pseudonym);
-        return Base64Url.EncodeToString(bytes);
+        ulong[] all = [.. pseudonyms.Distinct().Order()];
+        var key = SHA256.HashData(MemoryMarshal.AsBytes(all.AsSpan()));
+        return all.ToDictionary(one => one, one =>
+            Base64Url.EncodeToString(HMACSHA256.HashData(key, BitConverter.GetBytes(one)).AsSpan(0, TagBytes)));
     }
+
+    private static string TextOf(ulong pseudonym) => Base64Url.EncodeToString(BitConverter.GetBytes(pseudonym));
 }
 
-/// <summary>Tells the hospitals which pseudonyms are repeated. Their answer says nothing about patients.</summary>
+/// <summary>Tells the hospitals which of their patients are shared. Their answer says nothing about patients.</summary>
 /// <param name="Job">As <see cref="PseudonymsQuestion.Job"/>.</param>
-/// <param name="Pseudonyms">Those that several hospitals have.</param>
+/// <param name="Tags">The tags of the pseudonyms that several hospitals have.</param>
 /// <param name="IsCut">Whether there are more of them than the list holds.</param>
-public sealed record SharedPatientsNotice(string Job, ImmutableArray<string> Pseudonyms, bool IsCut) : Question
+public sealed record SharedPatientsNotice(string Job, ImmutableArray<string> Tags, bool IsCut) : Question
 {
     // Keeps the plan below 30 KB.
-    private const int MostPseudonyms = 2_000;
+    private const int MostTags = 2_000;
     private const int MostRows = 200;
 
     public override int Length => 1;
@@ -97,9 +106,10 @@ public sealed record SharedPatientsNotice(string Job, ImmutableArray<string> Pse
         // The question about pseudonyms is the last one.
         if (job.Model.Kind != ModelKind.Statistics || In(job.Model)[^1] is not PseudonymsQuestion question)
             return null;
-        var shared = question.Read(sums.AsSpan()[^question.Length..]).Pseudonyms;
-        return shared.IsEmpty ? null : JobOf(job, $"{job.Name}.shared",
-            [new SharedPatientsNotice(question.Job, [.. shared.Take(MostPseudonyms)], shared.Length > MostPseudonyms)]);
+        var tags = question.Read(sums.AsSpan()[^question.Length..]).Tags;
+        // Sorted, so that no hospital sees which tags belong to the same patient.
+        return tags.IsEmpty ? null : JobOf(job, $"{job.Name}.shared", [new SharedPatientsNotice(
+            question.Job, [.. tags.Take(MostTags).Order(StringComparer.Ordinal)], tags.Length > MostTags)]);
     }
 
     public override void Count(Records records, Span<double> into) => into[0] = 1;
@@ -110,9 +120,9 @@ public sealed record SharedPatientsNotice(string Job, ImmutableArray<string> Pse
     {
         if (table.Pseudonyms?.Invoke(Job) is not var (_, ofRow))
             return null;
-        var open = Pseudonyms.ToHashSet();
+        var (open, tagOf) = (Tags.ToHashSet(), PseudonymsQuestion.TagsOf(ofRow));
         string[] rows = [.. Enumerable.Range(0, table.Rows)
-            .Where(row => open.Remove(PseudonymsQuestion.TextOf(ofRow[row]))).Select(row => $"{row + 1}")];
+            .Where(row => open.Remove(tagOf[ofRow[row]])).Select(row => $"{row + 1}")];
         return rows.Length == 0 ? null
             : $"Patients who also have records at another hospital: {(IsCut ? "at least " : "")}{rows.Length:#,0}. "
                 + $"Their first rows in the query: {HospitalChecks.Some(rows, MostRows)}.";

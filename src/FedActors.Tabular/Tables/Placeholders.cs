@@ -82,8 +82,8 @@ public static class Placeholders
                     + $"{count:#,0}. They count as missing.");
             }
             if (rows.Count(row => IsFar(input, PreparedTable.NumberOf(input, columns[at], row))) is > 0 and var others)
-                far.Add($"Values of '{input.Column}' far from all that the model knows: {others:#,0}. Check their unit. "
-                    + "The answers for these rows mean nothing if it is wrong.");
+                far.Add($"Values of '{input.Column}' far from all that the model knows: {others:#,0}. "
+                    + "Check their unit. The answers for these rows mean nothing if it is wrong.");
         }
         // An encoder's hundreds of columns always have a few such values.
         foreach (var note in far.Count <= MostNamed ? far

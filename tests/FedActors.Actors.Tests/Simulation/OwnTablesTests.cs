@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Tests;
@@ -192,12 +194,24 @@ public sealed class OwnTablesTests
             Does.Match("No ratio can be estimated for [^ ]*athlete"));
     }
 
-    private SimulationOptions MadeUp(string columns)
+    [Test]
+    public async Task The_report_never_calls_records_patients()
+    {
+        var options = MadeUp("range % 47 AS age, hash(range) % 3 = 0 AS died", patient: "range % 300");
+        await SimulationRun.RunAsync(options with { Overrides = [new("job.training.rounds", "5")] }, new Silence(), default);
+        var report = Regex.Replace(File.ReadAllText(Path.Combine(_folder, "out", "report.html")), @"(<[^>]*>|\s)+", " ");
+        var summary = JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "out", "summary.json")))!["patients"]!;
+        int[] patients = [300, (int)summary["trained"]!, (int)summary["heldOut"]!];
+        Assert.That(Regex.Matches(report, @"(\d+) (?:other |held-out )?patients").Select(count => count.Groups[1].Value).Distinct(),
+            Is.EquivalentTo(patients.Select(count => $"{count}")));
+    }
+
+    private SimulationOptions MadeUp(string columns, string patient = "range")
     {
         File.WriteAllText(Path.Combine(_folder, "job.conf"), $$"""
             job {
               name = wards, target = died
-              data.query = "SELECT 'h' || range % 3 AS hospital, range AS patient, {{columns}} FROM range(900)"
+              data.query = "SELECT 'h' || range % 3 AS hospital, {{patient}} AS patient, {{columns}} FROM range(900)"
             }
             """);
         return new SimulationOptions(Path.Combine(_folder, "job.conf"), null, Path.Combine(_folder, "out"), [], Fresh: false);

@@ -233,6 +233,28 @@ public class PreparationStatisticsTests
         Assert.That((double[])[column.Mean, column.MediansByTarget[0], .. column.Quantiles], Is.All.NaN);
     }
 
+    [TestCase(2, true)]
+    [TestCase(200, false)]
+    public void A_median_is_hidden_if_one_patient_has_most_of_its_records(int records, bool isShown)
+    {
+        // The first patient is one of 30 who are not ill.
+        int[] patients = [.. Enumerable.Range(1 - records, records + 59).Select(i => Math.Max(0, i))];
+        var column = Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => 5.0 + one)]),
+            new Column("ill", [.. patients.Select(one => one % 2.0)]))).WithoutSmallCounts(10).Columns.Single();
+        Assert.That((double[])[column.Mean, column.MediansByTarget[0], .. column.Quantiles], isShown ? Has.None.NaN : Is.All.NaN);
+        Assert.That(double.IsNaN(column.MediansByTarget[1]), Is.Not.EqualTo(isShown));
+    }
+
+    [TestCase(9, false)]
+    [TestCase(10, true)]
+    public void A_survival_curve_with_few_events_is_hidden(int events, bool isShown)
+    {
+        double[] days = [.. Enumerable.Range(1, 100).Select(day => (double)day)];
+        var described = Describe(new TargetPlan { Time = "day", Event = "died", Kind = OutcomeKind.Survival }, MadeUpColumns.RecordsOf(
+            100, new Column("x", days), new Column("day", days), new Column("died", [.. days.Select(day => day <= events ? 1.0 : 0)])));
+        Assert.That(described.WithoutSmallCounts(10).Survival is not null, Is.EqualTo(isShown));
+    }
+
     [Test]
     public void A_survival_curve_follows_each_patient_to_the_first_event_or_the_latest_visit()
     {

@@ -26,9 +26,9 @@ public sealed class SharedPatientsTests
     public void A_hospital_names_the_first_row_of_each_shared_patient_and_no_id()
     {
         Records[] hospitals = [Hospital(key: 1, 701, 702, 702, 703), Hospital(key: 1, 703, 704, 702), Hospital(key: 1, 705)];
-        var (found, pseudonyms) = Search("job", hospitals);
+        var (found, tags) = Search("job", hospitals);
         Assert.That(found, Is.EqualTo(new SharedPatients(2, 3, IsComplete: true)));
-        Assert.That(hospitals.Select(one => new SharedPatientsNotice("job", [.. pseudonyms], IsCut: false).NoteOn(one.Table)),
+        Assert.That(hospitals.Select(one => new SharedPatientsNotice("job", [.. tags], IsCut: false).NoteOn(one.Table)),
             Is.EqualTo((string?[])
             [
                 "Patients who also have records at another hospital: 2. Their first rows in the query: 2, 4.",
@@ -50,8 +50,19 @@ public sealed class SharedPatientsTests
     [Test]
     public void The_hub_cannot_match_the_pseudonyms_of_two_jobs()
     {
-        Records[] hospitals = [Hospital(key: 1, 7), Hospital(key: 1, 7)];
-        Assert.That(Search("one", hospitals).Pseudonyms.Single(), Is.Not.EqualTo(Search("two", hospitals).Pseudonyms.Single()));
+        var table = Hospital(key: 1, 7).Table;
+        Assert.That(table.Pseudonyms!("one").OfRow.Single(), Is.Not.EqualTo(table.Pseudonyms("two").OfRow.Single()));
+    }
+
+    // All hospitals get the same notice, and all have the key.
+    [Test]
+    public void A_hospital_that_tries_all_ids_finds_no_patient_of_the_others_in_the_notice()
+    {
+        var (_, tags) = Search("job", Hospital(key: 1, 1, 2, 3), Hospital(key: 1, 3, 4, 5), Hospital(key: 1, 6));
+        var notice = new SharedPatientsNotice("job", [.. tags], IsCut: false);
+        Assert.That(tags, Has.Length.EqualTo(2));
+        Assert.That(notice.NoteOn(Hospital(key: 1, 3).Table), Is.Null);
+        Assert.That(notice.NoteOn(Hospital(key: 1, [.. Enumerable.Range(0, 1000)]).Table), Is.Null);
     }
 
     // A hospital can join after the first sum has counted the patients.
@@ -67,9 +78,9 @@ public sealed class SharedPatientsTests
 
     [Test]
     public void A_search_among_too_many_patients_is_refused() => Assert.That(
-        () => PseudonymsQuestion.For("job", 3, 200_001), Throws.TypeOf<FaultException>().With.Message.Contain("200,000"));
+        () => PseudonymsQuestion.For("job", 3, 100_001), Throws.TypeOf<FaultException>().With.Message.Contain("100,000"));
 
-    private static (SharedPatients Found, string[] Pseudonyms) Search(string job, params Records[] hospitals)
+    private static (SharedPatients Found, string[] Tags) Search(string job, params Records[] hospitals)
     {
         var question = PseudonymsQuestion.For(job, hospitals.Length, hospitals.Sum(one => one.Count));
         var sums = new double[question.Length];
@@ -80,8 +91,8 @@ public sealed class SharedPatientsTests
             Assert.That((own.Min(), own.Max() <= StatisticsJob.LargestNumber), Is.EqualTo((0, true)));
             TensorPrimitives.Add(sums, own, sums);
         }
-        var (found, pseudonyms) = question.Read(sums);
-        return (found, [.. pseudonyms]);
+        var (found, tags) = question.Read(sums);
+        return (found, [.. tags]);
     }
 
     // One record for each id.
