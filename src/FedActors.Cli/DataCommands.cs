@@ -226,6 +226,7 @@ internal static class DataCommands
             int[] rows = [.. Enumerable.Range(0, table.Rows)];
             var records = new Records(table, rows, rows);
             foreach (var note in notes.Concat(ColumnChecks.WordsAmongNumbers(preparation, records))
+                .Concat(ColumnChecks.OutOfRange(preparation, table))
                 .Concat(ColumnChecks.UnknownWords(preparation, records)))
                 terminal.ProgressText.WriteLine($"note: {note}");
             // As text, no value changes.

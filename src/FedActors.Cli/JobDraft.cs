@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
+using FedActors.Tabular.Programs;
 using FedActors.Tabular.Tables;
 
 namespace FedActors.Cli;
@@ -27,8 +28,6 @@ internal static partial class JobDraft
 
     // A table with more inputs beside the names of images is an image encoder's.
     private const int MostBesideImages = 100;
-
-    private static readonly string[] Images = [".jpg", ".jpeg", ".png", ".tif", ".tiff", ".dcm", ".pgm", ".bmp"];
 
     private static readonly string[] Hospitals =
     [
@@ -147,7 +146,8 @@ internal static partial class JobDraft
         var inputs = free.Count(profile => profile.IsInput && profile != target && profile.Name != "file");
         // DICOM files often have no ending. Beside an encoder's numbers, the names let the report show images.
         var images = free.Find(profile => profile.Name == "file" && table.Find("file")!.IsText && (inputs == 0
-            || 2 * values[profile].Count(name => Images.Contains(Path.GetExtension(name).ToLowerInvariant()))
+            || 2 * values[profile].Count(name =>
+                PatientFolder.ImageEndings.Contains(Path.GetExtension(name).ToLowerInvariant()))
                 > values[profile].Count));
         var needsNetwork = images is not null && inputs <= MostBesideImages;
         if (needsNetwork && inputs == 0 && !IsTwofold(target))

@@ -1,11 +1,15 @@
 using System.CommandLine;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Simulation;
 using FedActors.Simulation.Results;
 using FedActors.Tabular.Export;
 using FedActors.Tabular.Programs;
+using FedActors.Tabular.Tables;
 
 namespace FedActors.Cli;
 
@@ -123,7 +127,10 @@ internal static class OperatorCommands
             foreach (var (definition, option) in switches)
                 Add(values, definition, parsed.GetValue(option) ? "true" : null);
             if (command is { Group: "job", Name: "submit" })
+            {
+                values["file"] = WithInputs(values["file"], values[OperatorRequest.PathOf("file")], terminal, cancel);
                 await SendStartAsync(parsed.GetValue(node)!, values, cancel);
+            }
             if (parsed.GetValue(output) is { } folder)
                 return await ExportAsync(
                     parsed.GetValue(node)!, values, folder, terminal, parsed.GetValue(json), cancel);
@@ -147,6 +154,33 @@ internal static class OperatorCommands
             ? new JsonObject { ["job"] = model.Job, ["modelSha256"] = model.Sha256, ["folder"] = folder }.ToJsonString()
             : $"The model of {model.Job} is in {folder}.");
         return (int)ExitCode.Done;
+    }
+
+    /// <summary>A job with a list of its inputs. A hub has no table, so it cannot find them. If the job lists none,
+    /// they are those of a simulation on this machine. Without data here, the hub says what is missing.</summary>
+    /// <param name="text">The text of the job file.</param>
+    /// <param name="path">Its path.</param>
+    /// <param name="terminal">Hears how many inputs there are.</param>
+    /// <param name="cancel">Stops the job's query.</param>
+    internal static string WithInputs(string text, string path, Terminal terminal, CancellationToken cancel)
+    {
+        try
+        {
+            var faults = new List<Fault>();
+            var model = JobFile.Of(text, path, []).Read(faults).Model;
+            if (faults.Count > 0 || model.Kind is ModelKind.External or ModelKind.Statistics
+                || !Preparation.Of(model).Inputs.IsEmpty)
+                return text;
+            var inputs = Preparation.Of(SimulatedJob.PlanOf(new(path, null, null, [], Fresh: false), cancel).Plan.Model)
+                .Inputs.Select(input => input.Column).ToList();
+            terminal.ProgressText.WriteLine(
+                $"The job lists no inputs. It gets those of its simulation: {HospitalChecks.Some(inputs)}.");
+            return $"{text}\n# Added at submission.\njob.inputs = {JsonSerializer.Serialize(inputs)}\n";
+        }
+        catch (FaultException)
+        {
+            return text;
+        }
     }
 
     // A job of the hospitals' own program starts from weights that only this machine has.

@@ -66,7 +66,7 @@ internal static class StatsCommand
     private static async Task<DescribedPatients> AskAsync(
         Terminal terminal, string node, string file, CancellationToken cancel)
     {
-        var text = OperatorRequest.TextOf(file);
+        var text = OperatorCommands.WithInputs(OperatorRequest.TextOf(file), file, terminal, cancel);
         var (faults, read) = (new List<Fault>(), Actors.Configuration.JobFile.Open(file, []));
         var plan = read.Read(faults);
         if (faults.Count > 0)

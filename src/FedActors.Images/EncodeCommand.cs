@@ -87,7 +87,7 @@ internal static class EncodeCommand
         {
             var started = terminal.Clock.GetTimestamp();
             var path = parsed.GetValue(output)!;
-            var labelled = parsed.GetValue(labels) is { } list ? LabelCheck.FilesIn(list) : null;
+            var labelled = parsed.GetValue(labels) is { } list ? LabelCheck.FilesIn(list, needsLabel: true) : null;
             using var files = new ImageFiles(parsed.GetValue(images)!, except: path);
             using var encoder = new Encoder(
                 parsed.GetValue(model), sha256 => Check(parsed.GetValue(policy), sha256),

@@ -14,19 +14,27 @@ internal sealed record LabelCheck(ImmutableArray<string> ImagesWithoutLabel, Imm
             [.. labelled.Except(images).Except(images.Select(image => image.Split('#')[0]))]);
 
     /// <summary>The column <c>file</c> of a table in CSV, Parquet or JSON.</summary>
+    /// <param name="table">The table's file.</param>
+    /// <param name="needsLabel">Whether to skip rows that only say whose the image is.</param>
     /// <exception cref="FaultException">The table cannot be read, or has no such column.</exception>
-    public static ImmutableSortedSet<string> FilesIn(string table)
+    public static ImmutableSortedSet<string> FilesIn(string table, bool needsLabel = false)
     {
         try
         {
             using var database = new DuckDBConnection("DataSource=:memory:");
             database.Open();
             using var query = database.CreateCommand();
-            query.CommandText = $"SELECT coalesce(file::VARCHAR, '') FROM {Sql.Text(Path.GetFullPath(table))}";
+            query.CommandText = $"SELECT coalesce(file::VARCHAR, ''){(needsLabel ? ", COLUMNS(*)::VARCHAR" : "")} "
+                + $"FROM {Sql.Text(Path.GetFullPath(table))}";
             using var rows = query.ExecuteReader();
             var files = ImmutableSortedSet.CreateBuilder<string>(StringComparer.Ordinal);
+            var labels = Enumerable.Range(1, rows.FieldCount - 1).Where(k =>
+                rows.GetName(k).ToLowerInvariant() is not ("file" or "hospital" or "patient" or "held_out")).ToList();
             while (rows.Read())
-                files.Add(rows.GetString(0));
+            {
+                if (labels.Count == 0 || !labels.TrueForAll(rows.IsDBNull))
+                    files.Add(rows.GetString(0));
+            }
             return files.ToImmutable();
         }
         catch (DuckDBException e)

@@ -86,6 +86,10 @@ public sealed record SimulatedJob(
                 + "model learns from. In a federation, the job must give constants in its section 'inputs'.");
         preparation = Preparation.Of(plan.Model);
         var data = FederatedData.Of(cohort, preparation, source.Where);
+        if (options.Fold is not null
+            && cohort.Patients - cohort.PatientsOf(cohort.Hospitals.SelectMany(one => (Records[])[one.Train, one.Test]))
+                is > 0 and var homeless)
+            data = data with { LeftOut = data.LeftOut.Add(new("", homeless, "no hospital trains on them")) };
         plan = plan with { Patients = PatientsOf(data, plan, said, path) };
         var faults = ModelRules.Faults(plan, Names.OfAny, path).ToList();
         if (faults.Count > 0)
@@ -98,6 +102,7 @@ public sealed record SimulatedJob(
         notes.AddRange(DifferencesOf(cohort, WithTime(preparation, cohort)));
         int[] trained = [.. cohort.Hospitals.SelectMany(one => one.Train.Rows)];
         notes.AddRange(ColumnChecks.UnknownWords(preparation, new Records(cohort.Table, trained, trained)));
+        notes.AddRange(ColumnChecks.OutOfRange(preparation, cohort.Table));
         notes.AddRange(cohort.Hospitals.Select(one => one.Hospital).Except(patients.Keys)
             .Select(hospital => $"All patients of {hospital} are left out, so {hospital} does not train."));
         var leftOut = data.LeftOut.IsEmpty ? 0 : cohort.Patients - PatientsIn(cohort, preparation);
@@ -262,7 +267,12 @@ public sealed record SimulatedJob(
             plan = plan with { Model = plan.Model with { Program = $"{ProgramFiles.DigestOf(program)}" } };
         var earlier = isStatistics ? null : EarlierOf(plan, options);
         var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
-        var notes = new List<string>();
+        var (notes, target) = (new List<string>(), Preparation.Of(plan.Model).Target);
+        if (!plan.Model.IsUnknownProgram)
+            table = table.WithYesOrNo(target);
+        // The count of patients who are left out does not cover single images of a patient.
+        if (table.Find("file") is not null && ColumnChecks.WithoutTarget(target, table, mayQuote: true) is { } note)
+            notes.Add(note);
         if (isNetwork)
             table = ImageCheck.Of(table, source, program!, notes, cancel);
         var key = KeyedHoldout.PublicKey(plan.Seed);
@@ -368,10 +378,16 @@ public sealed record SimulatedJob(
         }
         var inputs = ImmutableArray.CreateBuilder<InputPlan>();
         int[][] rowsOf = [.. cohort.Hospitals.Select(one => one.Train.Rows)];
+        int[][] firstRowsOf = [.. cohort.Hospitals.Select(one => one.Train.FirstRows)];
+        var firstRows = cohort.Patients == table.Rows ? rows
+            : cohort.Together(cohort.Hospitals.Select(one => one.Train)).FirstRows;
         var suspicions = notes is null ? []
             : free.AsParallel().AsOrdered().Select(column =>
                 ColumnChecks.Suspicion(column, wanted.Target, table, rows, rowsOf)
-                    ?? (cohort.HasPatientIds ? null : HospitalChecks.TellsPatients(column, table, rows))).ToList();
+                    ?? (!cohort.HasPatientIds ? HospitalChecks.TellsPatients(column, table, rows)
+                        : cohort.Patients == table.Rows ? null
+                        : ColumnChecks.NumbersPatients(column, firstRows)
+                            ?? ColumnChecks.NumbersPatients(column, firstRowsOf))).ToList();
         foreach (var (k, column) in free.Index())
         {
             if (listed.Find(input => string.Equals(input.Column, column.Name, StringComparison.OrdinalIgnoreCase))

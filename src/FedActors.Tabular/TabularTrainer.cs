@@ -88,11 +88,9 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         _element = job.Model.Element;
         _counts = null;
         if (job.Model.Kind == ModelKind.Statistics)
-            return ValueTask.FromResult(new Readiness(PrepareToCount(job), 1)
-            {
-                Notes = Question.In(job.Model) is [SharedPatientsNotice notice]
-                    && notice.NoteOn(_records!.Table) is { } note ? [note] : [],
-            });
+            return ValueTask.FromResult(PrepareToCount(job) is { } fault
+                ? new Readiness(fault, 1)
+                : new Readiness(null, 1) { Notes = [.. NotesOn(Question.In(job.Model))] });
         var misfit = Misfit(job.Model, job.Privacy.Mode != PrivacyMode.Off);
         if (misfit is not null)
             return ValueTask.FromResult(new Readiness(misfit, 0));
@@ -105,8 +103,27 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
 
     private IEnumerable<string> NotesOn(Preparation preparation, long patients) =>
         PreparationStatistics.Differences(preparation, _records!, patients)
+            .Append(ColumnChecks.WithoutTarget(preparation.Target, _records!.Table, mayQuote: false)).OfType<string>()
+            .Concat(LeftOut(preparation))
+            .Concat(ColumnChecks.OutOfRange(preparation, _records!.Table))
             .Concat(ColumnChecks.UnknownWords(preparation, _records!))
             .Concat(PreparationStatistics.Suspicions(preparation, _records!));
+
+    private IEnumerable<string> LeftOut(Preparation preparation)
+    {
+        var reasons = new SortedDictionary<string, int>(StringComparer.Ordinal);
+        _records!.Usable(preparation, reasons, _preparedWithNoise);
+        _testRecords?.Usable(preparation, reasons, _preparedWithNoise);
+        return reasons.Select(one => $"Patients who are left out: {one.Value:#,0}. The reason: {one.Key}.");
+    }
+
+    private IEnumerable<string> NotesOn(ImmutableArray<Question> questions) => questions switch
+    {
+        [SharedPatientsNotice notice] when notice.NoteOn(_records!.Table) is { } note => [note],
+        [_, PatientsQuestion { Who: var who }, ..] =>
+            ColumnChecks.WordsAmongNumbers(who, _records!).Concat(ColumnChecks.OutOfRange(who, _records!.Table)),
+        _ => [],
+    };
 
     private Fault? PrepareToCount(JobPlan job)
     {
@@ -121,6 +138,12 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
                 "Use the same version of FedActors at the hub and at the hospital.");
         if (job.Privacy.Mode != PrivacyMode.Off)
             _counts = [.. questions.Cast<GroupsQuestion>()];
+        // The first sum has shown which columns hold numbers at most hospitals, and which hold words.
+        else if (questions is [_, PatientsQuestion { Who: var who }, ..])
+            return PreparedTable.Misfit(who with
+            {
+                Inputs = who.Inputs.RemoveAll(input => input.Kind == ColumnKind.Category && input.Values.IsEmpty),
+            }, records.Table);
         return null;
     }
 

@@ -60,6 +60,8 @@ internal sealed class ImageTable : IDisposable
             else
                 readable.Add((name, facts));
         }
+        if (readable.Count < fresh.Length)
+            say($"Files that are left out: {fresh.Length - readable.Count:#,0} of {fresh.Length:#,0}.");
         foreach (var note in readable.Count == 0 ? [] : ImageFacts.Notes(readable, ImageFacts.FirstFrameOnly))
             say(note);
         _isThere = [.. keys.Select(key => known[key] is not null)];

@@ -71,12 +71,13 @@ public sealed class EncodeCommandTests
     {
         Save("both.png", 51);
         Save("unlisted.png", 52);
+        Save("blank.png", 53);
         Save("damaged.png", []);
         var labels = Path.Combine(_folder, "labels.csv");
-        File.WriteAllText(labels, "file,sick\nboth.png,1\ngone.png,0\ndamaged.png,0\n");
+        File.WriteAllText(labels, "file,patient,sick\nboth.png,a,1\ngone.png,b,0\ndamaged.png,c,0\nblank.png,d,\n");
         var (exit, output, error) = Encode(_images, "--labels", labels);
         Assert.That(exit, Is.Zero, error);
-        Assert.That(output, Does.Contain("Images without a label: 1 (unlisted.png)\n")
+        Assert.That(output, Does.Contain("Images without a label: 2 (blank.png, unlisted.png)\n")
             .And.Contain("Labels without an image: 2 (damaged.png, gone.png)\n"));
     }
 

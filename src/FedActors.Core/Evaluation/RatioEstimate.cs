@@ -6,8 +6,8 @@
 //      A pair belongs to two rows. It counts for both, which doubles the changes.
 //  Interval: AUROC and C-index on the logit scale; shares by Wilson, with the number of independent cases that has the
 //            same variance. If no patient has several rows, that is the number of cases.
-//  Few:      if the smaller group has fewer than 5 cases, or all pairs are right, the variance says nothing. The AUROC
-//            then counts as a share of the smaller group, which gives a wide interval.
+//  Few:      if the smaller group has fewer than 5 patients, or all pairs are right, the variance says nothing. The
+//            AUROC then counts as a share of the smaller group, which gives a wide interval.
 //  Source:   Jaeckel, Bell Laboratories Memorandum 1972; Therneau, Watson, "The concordance statistic and the Cox
 //            model", Mayo Clinic 2015. DeLong's variance (Biometrics 1988;44:837) has n - 1 where this one has n.
 //  Size:     O(n log n); O(n events) for the C-index.
@@ -67,7 +67,8 @@ public static class RatioEstimate
                     : (positives - lowerPositives - tied / 2.0, positives);
             (lowerPositives, lowerNegatives) = (lowerPositives + tied, lowerNegatives + others);
         }
-        return OfPairs(right, pairs, patients, Math.Min(positives, negatives));
+        return OfPairs(
+            right, pairs, patients, Math.Min(PatientsWith(1, labels, patients), PatientsWith(0, labels, patients)));
     }
 
     /// <summary>The C-index, as <see cref="ModelEvaluation"/> defines it.</summary>
@@ -92,7 +93,7 @@ public static class RatioEstimate
                 (right[j], pairs[j]) = (right[j] + isRight, pairs[j] + 1);
             }
         }
-        return OfPairs(right, pairs, patients, events.Count(1.0));
+        return OfPairs(right, pairs, patients, PatientsWith(1, events, patients));
     }
 
     private static Estimate OfPairs(
@@ -126,6 +127,17 @@ public static class RatioEstimate
             counted += weight > 0 ? 1 : 0;
         }
         return (ratio, Math.Sqrt(squares) / bottom, counted);
+    }
+
+    private static int PatientsWith(double label, ReadOnlySpan<double> labels, ReadOnlySpan<int> patients)
+    {
+        var (count, last) = (0, -1);
+        for (var row = 0; row < labels.Length; row++)
+        {
+            if (labels[row] == label && (last < 0 || !IsSame(patients, last, row)))
+                (count, last) = (count + 1, row);
+        }
+        return count;
     }
 
     private static bool IsSame(ReadOnlySpan<int> patients, int one, int other) =>

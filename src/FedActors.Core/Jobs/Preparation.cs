@@ -26,6 +26,11 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
     /// plan.</summary>
     public bool IsDecided => !Inputs.IsEmpty && Inputs.All(input => input.IsDecided) && Target.IsDecided;
 
+    /// <summary>The columns in which a record needs a value, or else it is left out.</summary>
+    [JsonIgnore]
+    public IEnumerable<string> Needed =>
+        Target.Columns.Concat(Inputs.Where(input => input.Missing == MissingRule.Drop).Select(input => input.Column));
+
     /// <summary>Reads the lines of a plan.</summary>
     /// <exception cref="JsonException">A line is not JSON of this form.</exception>
     public static Preparation Of(ModelPlan plan) => plan.Meaning.IsEmpty

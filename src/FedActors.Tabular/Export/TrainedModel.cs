@@ -61,7 +61,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             ["kind"] = EnumText.Of(Model.Kind),
             ["formula"] = Formula,
             ["preparation"] = isExternal ? "" : "number: (value - centre) / scale, with fill for a missing value; "
-                + "with transform log, of the logarithm. category: one input for each value but the first, "
+                + "with transform log, of the logarithm. A number outside minimum and maximum, or without a logarithm, "
+                + "is missing. category: one input for each value but the first, "
                 + "1 if the column has it, else 0. The inputs stand in the order of the columns.",
             ["inputs"] = new JsonArray([.. Model.Features.Select(feature => JsonValue.Create(feature))]),
             ["columns"] = inputs,

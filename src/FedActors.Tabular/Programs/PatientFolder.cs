@@ -21,89 +21,128 @@ public sealed class PatientFolder
     private const string TableFile = "patients.csv";
     private const string FileColumn = "file";
 
+    // The folder in which a node or a simulation gives its programs second names of the files.
+    private const string WorkFolder = "trainers";
+
     private readonly Records _train;
     private readonly Records _heldOut;
-    private readonly ImmutableSortedDictionary<string, string> _files;          // by relative name
-    private readonly string[] _missing = [];
     private readonly PatientSource _source;
     private readonly bool _isGroup;
+    private (string Name, string? Path)[]? _files;                              // without a path if the file is missing
 
     /// <param name="train">The patients to train on.</param>
     /// <param name="heldOut">The patients to evaluate on; of the same table.</param>
     /// <param name="source">Its folders contain the files that the column 'file' names.</param>
     /// <exception cref="FaultException">FA-2005: the name of a file leaves the folder.</exception>
     public PatientFolder(Records train, Records heldOut, PatientSource source)
+        : this(train, heldOut, source, isGroup: false)
     {
-        (_train, _heldOut, _source) = (train, heldOut, source);
-        _files = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
-        if (train.Table.Find(FileColumn) is not { IsText: true } column)
-            return;
-        var files = train.Rows.Concat(heldOut.Rows).Select(column.Text).OfType<string>().Distinct()
-            .Select(name => (Name: name, Path: Find(source, name))).ToArray();
-        _files = _files.AddRange(
-            files.Where(file => file.Path is not null).Select(file => KeyValuePair.Create(file.Name, file.Path!)));
-        _missing = [.. files.Where(file => file.Path is null).Select(file => file.Name)];
+        foreach (var name in Names)
+            CheckName(source, name);
     }
 
-    private PatientFolder(PatientFolder all, Records train, Records heldOut) =>
-        (_train, _heldOut, _files, _missing, _source, _isGroup) =
-            (train, heldOut, all._files, all._missing, all._source, all._isGroup);
+    private PatientFolder(Records train, Records heldOut, PatientSource source, bool isGroup) =>
+        (_train, _heldOut, _source, _isGroup) = (train, heldOut, source, isGroup);
 
-    private PatientFolder(PatientFolder all, int group, int groups)
-        : this(all, all._train.GroupOf(group, groups), all._heldOut.GroupOf(group, groups))
-    {
-        _isGroup = true;
-        if (!_files.IsEmpty)
-        {
-            var column = _train.Table.Find(FileColumn)!;
-            var own = _train.Rows.Concat(_heldOut.Rows).Select(column.Text).ToHashSet();
-            _files = _files.RemoveRange(_files.Keys.Where(name => !own.Contains(name)));
-        }
-    }
+    /// <summary>The usual endings of image files, in lower case.</summary>
+    public static ImmutableArray<string> ImageEndings { get; } =
+        [".jpg", ".jpeg", ".png", ".tif", ".tiff", ".dcm", ".pgm", ".bmp"];
 
     /// <inheritdoc cref="PatientSource.MayQuote"/>
     public bool MayQuote => _source.MayQuote;
 
+    private IEnumerable<string> Names => _train.Table.Find(FileColumn) is { IsText: true } column
+        ? _train.Rows.Concat(_heldOut.Rows).Select(column.Text).OfType<string>().Distinct()
+        : [];
+
+    // Each job has its own folder, so each job finds the files that exist when it begins.
+    private (string Name, string? Path)[] Files => _files ??= [.. Names.Select(name => (name, Find(_source, name)))];
+
+    private string[] Missing => [.. Files.Where(file => file.Path is null).Select(file => file.Name)];
+
     /// <summary>Why this model cannot train with the files that exist; null if it can. A network for images leaves out
     /// patients without an image. A hospital's own program may not expect gaps.</summary>
     public Fault? MissingFiles(ModelPlan model) =>
-        _missing.Length == 0 || !model.IsUnknownProgram && !_files.IsEmpty ? null : new Fault(
+        Missing.Length == 0 || !model.IsUnknownProgram && Missing.Length < Files.Length ? null : new Fault(
             FaultNumber.DataFileMissing, Gaps, _source.Where,
             "A training program gets the files that this column names. "
             + "Correct the names, or leave these patients out.");
 
     /// <summary>How many files do not exist, in a sentence; empty if all do.</summary>
     // The name of a file can tell who the patient is.
-    public string Gaps => _missing.Length == 0 ? ""
-        : $"{_missing.Length:#,0} of the {_missing.Length + _files.Count:#,0} files in the column 'file' "
-            + $"{(_missing.Length == 1 ? "does" : "do")} not "
-            + $"exist{(MayQuote ? $", for example '{_missing[0]}'" : "")}.";
+    public string Gaps => Missing is not [var first, ..] missing ? ""
+        : $"{missing.Length:#,0} of the {Files.Length:#,0} files in the column 'file' "
+            + $"{(missing.Length == 1 ? "does" : "do")} not exist{(MayQuote ? $", for example '{first}'" : "")}.";
 
-    /// <summary>A sentence about images without a label; none if there are no such images. These are files that no row
-    /// names, with the same folder and ending as a file that a row names.</summary>
+    /// <summary>A sentence about files that no row names; none if there are no such files. The search covers the
+    /// smallest folder that holds all named files.</summary>
     public IEnumerable<string> Unlisted()
     {
         var listed = (_train.Table.Find(FileColumn)?.Words ?? []).Select(name => Find(_source, name)).OfType<string>()
             .ToHashSet();
-        var endings = listed.Select(Path.GetExtension).ToHashSet();
-        var others = listed.Select(Path.GetDirectoryName).Distinct()
-            .SelectMany(folder => Directory.EnumerateFiles(folder!, "*", new EnumerationOptions()))
-            .Where(file => endings.Contains(Path.GetExtension(file)) && !listed.Contains(file)).ToList();
+        var endings = listed.Select(Path.GetExtension).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var folders = listed.Select(file => Path.GetDirectoryName(file)!).ToHashSet();
+        var others = _source.Folders.Select(top => Path.TrimEndingDirectorySeparator(Path.GetFullPath(top)))
+            .SelectMany(Below).Distinct().Where(file => !listed.Contains(file)).ToList();
         if (others.Count > 0)
             yield return $"Files without a label: {others.Count:#,0}"
                 + $"{(MayQuote ? $", for example '{Path.GetFileName(others.Min())}'" : "")}. They are not used.";
+
+        IEnumerable<string> Below(string top)
+        {
+            var used = folders.Where(folder => IsIn(folder, top)).ToList();
+            if (used is not [var root, ..])
+                return [];
+            while (!used.TrueForAll(folder => IsIn(folder, root)))
+                root = Path.GetDirectoryName(root)!;
+            // Beside a job file or a node file, there are many files that have nothing to do with patients.
+            return FilesIn(root).Where(file => ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant())
+                || endings.Contains(Path.GetExtension(file))
+                    && (root != top || folders.Contains(Path.GetDirectoryName(file)!)));
+        }
+
+        static bool IsIn(string folder, string outer) =>
+            Path.GetRelativePath(outer, folder).Split(Path.DirectorySeparatorChar)[0] != "..";
+
+        // A link can lead back to a folder above it.
+        static IEnumerable<string> FilesIn(string folder) =>
+            Directory.EnumerateFiles(folder, "*", new EnumerationOptions()).Concat(
+                new DirectoryInfo(folder).EnumerateDirectories("*", new EnumerationOptions())
+                    .Where(inner => inner.Name != WorkFolder && inner.LinkTarget is null)
+                    .SelectMany(inner => FilesIn(inner.FullName)));
     }
 
-    /// <summary>The patients that have the target of a job.</summary>
-    /// <exception cref="FaultException">FA-4010: the query does not return the target.</exception>
-    public PatientFolder Of(Preparation preparation, bool isPrivate = false) =>
-        PreparedTable.Misfit(preparation, _train.Table, isPrivate) is { } misfit
-            ? throw new FaultException(misfit)
-            : new PatientFolder(this, _train.Usable(preparation), _heldOut.Usable(preparation));
+    /// <summary>The patients that have the target of a job, with the files that exist now.</summary>
+    /// <param name="isPrivate">Whether the job has noise.</param>
+    /// <exception cref="FaultException">FA-4010: the query does not return the target, or a network cannot learn its
+    /// values.</exception>
+    public PatientFolder Of(ModelPlan model, bool isPrivate)
+    {
+        var preparation = Preparation.Of(model);
+        if (PreparedTable.Misfit(preparation, _train.Table, isPrivate) is { } misfit)
+            throw new FaultException(misfit);
+        // A hospital's own program may understand other labels than yes and no.
+        var isNetwork = model.Network.Length > 0;
+        var (train, heldOut) = !isNetwork
+            ? (_train.Usable(preparation, keepsWords: true), _heldOut.Usable(preparation, keepsWords: true))
+            : (_train.Usable(preparation, isPrivate: isPrivate), _heldOut.Usable(preparation, isPrivate: isPrivate));
+        if (isNetwork && train.Table.Find(preparation.Target.Column) is { } target
+            && !train.Rows.Concat(heldOut.Rows).All(row => PreparedTable.IsLearnable(preparation.Target, target, row)))
+            throw new FaultException(PreparedTable.TargetFault(OutcomeKind.Binary, target, "job.target") with
+            {
+                Number = FaultNumber.HospitalUnfit,
+            });
+        return new PatientFolder(train, heldOut, _source, _isGroup);
+    }
+
+    /// <inheritdoc cref="ColumnChecks.WithoutTarget"/>
+    internal string? WithoutTarget(ModelPlan model) =>
+        ColumnChecks.WithoutTarget(Preparation.Of(model).Target, _train.Table, MayQuote);
 
     /// <summary>One group of these patients, with nothing that depends on the others.</summary>
     /// <param name="group">From 0.</param>
-    public PatientFolder GroupOf(int group, int groups) => new(this, group, groups);
+    public PatientFolder GroupOf(int group, int groups) =>
+        new(_train.GroupOf(group, groups), _heldOut.GroupOf(group, groups), _source, isGroup: true);
 
     /// <summary>The number of patients to train on.</summary>
     public int Trained => _train.Count;
@@ -138,14 +177,15 @@ public sealed class PatientFolder
     internal Digest WriteTo(string folder)
     {
         Directory.CreateDirectory(folder);
+        var files = Files.Where(file => file.Path is not null).ToDictionary();
         foreach (var old in Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories))
         {
             var name = Path.GetRelativePath(folder, old).Replace(Path.DirectorySeparatorChar, '/');
-            if (name != TableFile && !_files.ContainsKey(name))
+            if (name != TableFile && !files.ContainsKey(name))
                 File.Delete(old);
         }
-        foreach (var (name, path) in _files)
-            Link(new FileInfo(path), new FileInfo(Path.Combine(folder, name)));
+        foreach (var (name, path) in files)
+            Link(new FileInfo(path!), new FileInfo(Path.Combine(folder, name)));
         var table = Path.Combine(folder, TableFile);
         using (var text = new StreamWriter(table + ".part") { NewLine = "\n" })
             WriteTable(text);
@@ -196,24 +236,53 @@ public sealed class PatientFolder
     /// <exception cref="FaultException">FA-2005: the name leaves the folder.</exception>
     public static string? Find(PatientSource source, string name)
     {
+        CheckName(source, name);
+        return source.Folders.Select(folder => Path.GetFullPath(Path.Combine(folder, name)))
+            .FirstOrDefault(path => File.Exists(path) && Resolved(new FileInfo(path)) is not null);
+    }
+
+    private static void CheckName(PatientSource source, string name)
+    {
         var file = source.MayQuote ? $"The file '{name}'" : "A file";
         if (Path.IsPathRooted(name) || name.Split('/', '\\').Contains(".."))
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                 $"{file} in the column 'file' has a name that leaves the folder.", source.Where,
                 "Use names relative to the folder of the data, without '..'."));
-        return source.Folders.Select(folder => Path.GetFullPath(Path.Combine(folder, name)))
-            .FirstOrDefault(File.Exists);
     }
 
-    private static void Link(FileInfo original, FileInfo copy)
+    // The file at the end of all links; null if there is none.
+    private static FileInfo? Resolved(FileInfo file)
     {
-        original = (FileInfo?)original.ResolveLinkTarget(returnFinalTarget: true) ?? original;
+        try
+        {
+            return (file.ResolveLinkTarget(returnFinalTarget: true) ?? file) is FileInfo { Exists: true } end
+                ? end
+                : null;
+        }
+        catch (IOException)                                         // the file is gone, or its links form a circle
+        {
+            return null;
+        }
+    }
+
+    // A file that cannot be read is left out. It must not stop the training on all other files.
+    private static void Link(FileInfo file, FileInfo copy)
+    {
+        if (Resolved(file) is not { } original)
+            return;
         if (copy.Exists && copy.Length == original.Length && copy.LastWriteTimeUtc == original.LastWriteTimeUtc)
             return;
         copy.Directory!.Create();
         copy.Delete();
-        if (OperatingSystem.IsWindows() || Link(original.FullName, copy.FullName) != 0)
-            original.CopyTo(copy.FullName);
+        try
+        {
+            if (OperatingSystem.IsWindows() || Link(original.FullName, copy.FullName) != 0)
+                original.CopyTo(copy.FullName);
+        }
+        catch (Exception e) when (e is FileNotFoundException or UnauthorizedAccessException)
+        {
+            // The program finds no file, and says so in its log.
+        }
     }
 
     [DllImport("libc", EntryPoint = "link")]

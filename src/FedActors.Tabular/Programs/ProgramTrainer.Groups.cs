@@ -4,7 +4,6 @@
 //  Proof:    src/FedActors.Core/Rounds/GroupTraining.md
 
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 
 namespace FedActors.Tabular.Programs;
@@ -29,7 +28,7 @@ public sealed partial class ProgramTrainer : ITrainsGroups
 
     private async Task TrainAloneAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop)
     {
-        var patients = _all.Of(Preparation.Of(task.Job.Model)).GroupOf(group, task.Job.Privacy.Groups!.Value);
+        var patients = _all.Of(task.Job.Model, isPrivate: true).GroupOf(group, task.Job.Privacy.Groups!.Value);
         if (patients.Trained == 0)
         {
             update.Span.Clear();

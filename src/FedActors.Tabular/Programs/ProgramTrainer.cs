@@ -31,6 +31,7 @@ public sealed partial class ProgramTrainer : ITrainer
     private JobPlan? _job;
     private Digest _files;
     private Digest? _table;
+    private long _unreadable;                                                   // images, in the last round
     private ProgramLine? _line;
     private ProgramProcess? _process;
     private string? _open;                                                      // the task that the process works on
@@ -88,26 +89,37 @@ public sealed partial class ProgramTrainer : ITrainer
     /// <inheritdoc />
     public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
     {
-        (_job, _table) = (job, null);
+        (_job, _table, _unreadable) = (job, null, 0);
         var misfit = await MisfitAsync(job.Model.Program.Length == 0 ? null : Digest.Parse(job.Model.Program));
         try
         {
-            _patients = _all.Of(Preparation.Of(job.Model), job.Privacy.Mode != PrivacyMode.Off);
+            _patients = _all.Of(job.Model, job.Privacy.Mode != PrivacyMode.Off);
         }
         catch (FaultException e)
         {
             misfit = e.Faults[0];
         }
-        misfit ??= _all.MissingFiles(job.Model);
-        if (misfit is null && _all.Gaps.Length > 0)
-            _log($"{_all.Gaps} Training goes on without them.");
+        misfit ??= _patients.MissingFiles(job.Model);
+        if (misfit is null && _patients.Gaps.Length > 0)
+            _log($"{_patients.Gaps} Training goes on without them.");
+        // A simulation says this once for all hospitals. The trainer of a group knows only a part of the rows.
+        if (misfit is null && !_all.MayQuote && KeptLog is null && _all.WithoutTarget(job.Model) is { } note)
+            _log(note);
         return new Readiness(misfit, misfit is null ? _patients.Trained : 0);
     }
 
     /// <inheritdoc />
-    public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop) =>
-        await RunAsync(task, null, files => files.ReadResult(
+    public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    {
+        var result = await RunAsync(task, null, files => files.ReadResult(
             task.Job.Model.Layout, task.Model.Span, update.Span, _patients), stop);
+        var unreadable = task.Job.Model.Network.Length == 0 ? 0 : _patients.TrainedRows - result.Patients;
+        if (unreadable > 0 && unreadable != _unreadable)
+            _log($"{unreadable:#,0} of the {_patients.TrainedRows:#,0} training images cannot be read. "
+                + $"Training goes on without them. The program's log names them: {LogFile}.");
+        _unreadable = unreadable;
+        return result;
+    }
 
     /// <inheritdoc />
     /// <remarks>A script returns the predictions of the model that it received. So the last task usually has

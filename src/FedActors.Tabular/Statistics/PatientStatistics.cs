@@ -131,12 +131,26 @@ public sealed record PatientStatistics(
     /// <param name="sums">The result of <see cref="PreparationStatistics.Before"/>.</param>
     /// <param name="hasSeveralRecords">Whether a patient has several records, even if the sums do not show it. Only a
     /// simulation knows the patients of several hospitals.</param>
+    /// <exception cref="FaultException">FA-2005: hospitals disagree about the kind of the target.</exception>
     public static JobPlan Complete(JobPlan job, ReadOnlySpan<double> sums, bool hasSeveralRecords = false)
     {
         var (_, patients, records) = PatientsQuestion.Read(sums);
         hasSeveralRecords |= patients < records;
         var preparation = Preparation.Of(job.Model);
         var summaries = PreparationStatistics.SummariesOf(preparation, sums);
+        if (summaries.GetValueOrDefault(preparation.Target.Column) is { Texts: > 0, Numbers: > 0 } mixed
+            && preparation.Target.Classes.IsEmpty)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"The target '{mixed.Column}' holds words at {mixed.Texts:#,0} of the hospitals, and numbers at "
+                + $"{mixed.Numbers:#,0}.", "job.target",
+                "Let the query of every hospital return the same kind of value."));
+        // All hospitals must read a column in the same way, or a mean would leave some of them out.
+        preparation = preparation with
+        {
+            Inputs = [.. preparation.Inputs.Select(input => summaries[input.Column] is { Texts: > 0, Numbers: > 0 } both
+                ? AxisOf(input, both).Input
+                : input)],
+        };
         var target = TargetAxis(preparation.Target, summaries);
         var questions = ImmutableArray.CreateBuilder<Question>();
         questions.Add(PatientsQuestion.Everybody);
@@ -220,8 +234,7 @@ public sealed record PatientStatistics(
             Target = groups.IsEmpty ? "" : first.Who.Target.Column,
             LeftOut = everybody - patients,
             Shared = shared,
-            Needed = [.. first.Who.Target.Columns,
-                .. first.Who.Inputs.Where(input => input.Missing == MissingRule.Drop).Select(input => input.Column)],
+            Needed = [.. first.Who.Needed],
         };
     }
 

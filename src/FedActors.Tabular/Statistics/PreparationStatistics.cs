@@ -31,14 +31,18 @@ public static class PreparationStatistics
     /// <summary>The statistics job that must run before this job; null if the job leaves nothing open.</summary>
     public static JobPlan? Needed(JobPlan job) => job.Model.Kind == ModelKind.Statistics
         ? job.Model.Sums == 0 && job.Privacy.Mode == PrivacyMode.Off ? Before(job) : null
-        : job.Model.IsDecided ? null : Before(job);
+        : job.Model.IsDecided ? null : Before(job, countsLeftOut: true);
 
     /// <summary>The statistics job that describes the columns of this job.</summary>
-    public static JobPlan Before(JobPlan job)
+    /// <param name="job">Leaves something open.</param>
+    /// <param name="countsLeftOut">Whether to count all patients too, and those of them that the job can use.</param>
+    public static JobPlan Before(JobPlan job, bool countsLeftOut = false)
     {
         var preparation = Preparation.Of(job.Model);
         var patients = new PatientsQuestion(preparation, AlsoTests: job.Model.Kind == ModelKind.Statistics);
-        Question[] everybody = patients.AlsoTests && job.FindSharedPatients ? [PatientsQuestion.Everybody] : [];
+        Question[] everybody = countsLeftOut ? [PatientsQuestion.Everybody, patients]
+            : patients.AlsoTests && job.FindSharedPatients ? [PatientsQuestion.Everybody]
+            : [];
         return Question.JobOf(job, $"{job.Name}.statistics", [patients, .. ColumnsOf(preparation), .. everybody]);
     }
 
@@ -58,7 +62,7 @@ public static class PreparationStatistics
 
     /// <summary>The job with everything decided.</summary>
     /// <param name="sums">The result of <see cref="Before"/>; empty if the job needs none.</param>
-    /// <param name="notes">Receives one sentence for each column that is left out.</param>
+    /// <param name="notes">Receives one sentence for each column that is left out, and one for patients.</param>
     /// <exception cref="FaultException">FA-2005, FA-2012: the target or the inputs cannot be used.</exception>
     public static JobPlan Complete(JobPlan job, ReadOnlySpan<double> sums, ICollection<string>? notes = null)
     {
@@ -73,6 +77,14 @@ public static class PreparationStatistics
         var (_, patients, rows) = PatientsQuestion.Read(sums);
         var summaries = SummariesOf(preparation, sums);
         var target = TargetOf(preparation.Target, summaries);
+        if (sums.Length > Before(job).Model.Sums)
+        {
+            var length = PatientsQuestion.Everybody.Length;
+            var all = PatientsQuestion.Read(sums[^(2 * length)..]).Patients;
+            if (all - PatientsQuestion.Read(sums[^length..]).Patients is > 0 and var leftOut)
+                notes?.Add($"{leftOut:#,0} of {all:#,0} patients are left out, because they have no usable value in "
+                    + $"'{string.Join("' or '", preparation.Needed)}'.");
+        }
         var inputs = preparation.Inputs.Select(input => InputOf(input, summaries[input.Column], rows, notes))
             .OfType<InputPlan>().ToImmutableArray();
         if (inputs.IsEmpty
@@ -166,7 +178,7 @@ public static class PreparationStatistics
     {
         var rows = records.InTableOrder.Rows;
         return preparation.Inputs.Select(input => (input.Column, Why: ColumnChecks.Suspicion(
-                records.Table.Find(input.Column)!, preparation.Target, records.Table, rows, rows)))
+                records.Table.Find(input.Column)!, preparation.Target, records.Table, rows, records.FirstRows)))
             .Where(one => one.Why is not null)
             .Select(one => $"'{one.Column}' {one.Why}. Ask the researchers whether the job needs it.");
     }

@@ -131,7 +131,6 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     {
         var column = records.Table.Find(Input.Column)!;
         var asNumber = Input.Kind == ColumnKind.Number || Input.Kind == ColumnKind.Auto && !column.HoldsWords;
-        into[asNumber ? NumbersAt : TextsAt] = 1;
         var (known, others) = (asNumber ? 0L : records.Rows.LongCount(row => !column.IsMissing(row)), 0L);
         var (sum, squares) = (new LongSum(), new LongSum());
         var (rows, numbers) = (records.InTableOrder.Rows, new double[PreparedTable.RowsAtOnce]);
@@ -151,6 +150,8 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         }
         List<(string Word, int Patients)> words = asNumber ? [] : [.. WordsOf(records, column)];
         others += words.Sum(one => (long)one.Patients);
+        // An empty column holds neither words nor numbers.
+        into[asNumber ? NumbersAt : TextsAt] = Math.Min(1, known);
         Digits.AddCount(into[KnownAt..], known);
         Digits.AddCount(into[OthersAt..], others);
         Digits.AddReal(into[SumAt..], sum);

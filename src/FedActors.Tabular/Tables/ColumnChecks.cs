@@ -19,6 +19,13 @@ public static partial class ColumnChecks
     [GeneratedRegex(@"^(\d{4}[-./]\d\d?[-./]\d\d?|\d\d?[-./]\d\d?[-./]\d{4})([ T]\d.*)?$")]
     private static partial Regex WholeDate();
 
+    [GeneratedRegex(
+        """
+        ^((first|last|middle|sur|fore|given|family|full|maiden|patient|pat|patienten|vor|nach|familien)[ _.-]*)?name$
+        |^(nom|pr[eé]nom|apellidos?|cognome)$
+        """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex NameOfPerson();
+
     // With fewer records, chance can make any column look suspicious.
     private const int Enough = 20;
 
@@ -31,7 +38,9 @@ public static partial class ColumnChecks
     private const int Glance = 1000;
 
     private const string NumberOfPerson =
-        "has another whole number for every record, so it looks like a number of a person";
+        "has another whole number for every patient, so it looks like a number of a person";
+
+    private const string NamesOfPeople = "looks like the names of people";
 
     /// <summary>Whether a word usually stands for a missing value.</summary>
     public static bool IsMissingMark(string word) =>
@@ -100,9 +109,9 @@ public static partial class ColumnChecks
     {
         if (rows.Length < Enough)
             return null;
-        var large = rowsOf.Where(own => own.Length >= Enough).ToList();
-        if (!column.HoldsWords && (IsNumberOfPerson(column, rows)
-            || large.Count > 0 && large.TrueForAll(own => IsNumberOfPerson(column, own))))
+        if (HoldsNames(column))
+            return NamesOfPeople;
+        if (!column.HoldsWords && IsNumberOfPerson(column, rows) || NumbersPatients(column, rowsOf) is not null)
             return NumberOfPerson;
         var labels = target.Column.Length + target.Event.Length > 0
             ? table.Find(target.Column.Length > 0 ? target.Column : target.Event)
@@ -119,10 +128,21 @@ public static partial class ColumnChecks
             : null;
     }
 
+    /// <summary>Why a column seems to number the patients of each hospital; null if it does not.</summary>
+    /// <param name="column">Any column.</param>
+    /// <param name="rowsOf">For each hospital, one row of each patient.</param>
+    public static string? NumbersPatients(Column column, params IReadOnlyList<int[]> rowsOf) =>
+        !column.HoldsWords && rowsOf.Where(own => own.Length >= Enough).ToList() is [_, ..] large
+        && large.TrueForAll(own => IsNumberOfPerson(column, own)) ? NumberOfPerson : null;
+
+    // A column 'name' with a few words holds something else, such as the names of drugs.
+    private static bool HoldsNames(Column column) =>
+        column.HoldsWords && column.Words.Length > Enough / 2 && NameOfPerson().IsMatch(column.Name);
+
     /// <summary>Which columns of a hospital no model can learn from, one sentence each.</summary>
     public static IEnumerable<string> Useless(Records records)
     {
-        var rows = records.InTableOrder.Rows;
+        var (rows, firstRows) = (records.InTableOrder.Rows, records.FirstRows);
         // The column file names images.
         foreach (var column in records.Table.Columns.Where(one => rows.Length >= Enough && one.Name != "file"))
         {
@@ -132,14 +152,29 @@ public static partial class ColumnChecks
             {
                 0 => "has no value",
                 1 => "has the same value for all patients",
-                _ when column.HoldsWords && !column.HoldsDates && column.Words.Length > 0.9 * records.Count =>
-                    "has another word for nearly every patient, so it looks like a name or an id",
-                _ when !column.IsText && IsNumberOfPerson(column, rows) => NumberOfPerson,
-                _ => null,
+                _ when HoldsNames(column) => NamesOfPeople,
+                _ when column.HoldsWords && !column.HoldsDates
+                    && column.Words.Length > Math.Max(Enough / 2, records.Count / 2) =>
+                    "has another word for most patients, so it looks like a name or an id",
+                _ => NumbersPatients(column, firstRows),
             };
             if (why is not null)
                 yield return $"'{column.Name}' {why}. Correct the query, or leave the column out.";
         }
+    }
+
+    /// <summary>A sentence about the rows that have no target; null if there are none.</summary>
+    /// <param name="target">The job's target.</param>
+    /// <param name="table">All rows of a query.</param>
+    /// <param name="mayQuote">Whether the sentence may give the names of files instead of the numbers of rows.</param>
+    public static string? WithoutTarget(TargetPlan target, Table table, bool mayQuote)
+    {
+        var column = table.WithYesOrNo(target).Find(target.Name);
+        var files = mayQuote ? table.Find("file") : null;
+        string[] rows = [.. Enumerable.Range(0, column is null ? 0 : table.Rows).Where(row => column!.IsMissing(row))
+            .Select(row => files?.Text(row) ?? $"row {row + 1}")];
+        return rows.Length == 0 ? null : $"Records without a value in the target '{column!.Name}': {rows.Length:#,0} "
+            + $"({HospitalChecks.Some(rows)}). They are left out.";
     }
 
     /// <summary>Which columns of numbers have values that are not numbers, one sentence each.</summary>
@@ -156,6 +191,31 @@ public static partial class ColumnChecks
                     + (!column.Words.Any(word => word is ['<' or '>', ..]) ? ""
                         : " Some begin with < or >. To take the limit as the value, write: " + Sql.Replacing(
                             column.Name, $"TRY_CAST(ltrim({Sql.Name(column.Name)}, '<>= ') AS DOUBLE)") + ".");
+        }
+    }
+
+    /// <summary>Which columns have numbers that the job's range or logarithm makes missing, one sentence
+    /// each.</summary>
+    public static IEnumerable<string> OutOfRange(Preparation preparation, Table table)
+    {
+        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number
+            && (input.Minimum is not null || input.Maximum is not null || input.Transform != Transform.None)))
+        {
+            var (column, plain) = (table.Find(input.Column)!, input with { Transform = Transform.None });
+            var (outside, notPositive) = (0, 0);
+            foreach (var row in Enumerable.Range(0, table.Rows).Where(row => !double.IsNaN(column.Number(row))))
+            {
+                if (double.IsNaN(PreparedTable.NumberOf(plain, column, row)))
+                    outside++;
+                else if (double.IsNaN(PreparedTable.NumberOf(input, column, row)))
+                    notPositive++;
+            }
+            if (outside > 0)
+                yield return $"Values of '{input.Column}' outside its minimum and maximum: {outside:#,0}. They count "
+                    + "as missing. If they are real, widen the range.";
+            if (notPositive > 0)
+                yield return $"Values of '{input.Column}' that are 0 or less: {notPositive:#,0}. They have no "
+                    + "logarithm, so they count as missing. To keep a 0, add a small number in the query.";
         }
     }
 

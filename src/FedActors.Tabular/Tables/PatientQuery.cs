@@ -39,7 +39,7 @@ public static class PatientQuery
             // Servers stop after 30 s, unless they are told otherwise. The driver for files knows only Cancel().
             command.CommandTimeout = (int)Math.Ceiling(source.TimeLimit.TotalSeconds);
             using var cancelled = limit.Token.Register(command.Cancel);
-            var table = QueryReader.Read(command, isName, source.Where, limit.Token);
+            var table = QueryReader.Read(command, isName, source, limit.Token);
             if (source.KeepsPatientsApart)
                 QueryRules.Check(table, source.Where);
             return table.Columns.IsEmpty || table.Rows == 0

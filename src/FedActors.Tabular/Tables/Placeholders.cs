@@ -60,7 +60,7 @@ public static class Placeholders
     }
 
     /// <summary>
-    /// Replaces placeholders by missing values, as the training of a model did. Each value is judged alone.
+    /// Replaces placeholders by missing values, as the training of a model did. The model's mean and deviation decide.
     /// </summary>
     /// <param name="notes">Receives one sentence for each column with placeholders.</param>
     public static Table Remove(Table table, Preparation preparation, ICollection<string> notes)
@@ -73,12 +73,19 @@ public static class Placeholders
             if (table.Find(input.Column) is not { } column)
                 continue;
             var (at, count) = (columns.IndexOf(column), 0);
-            var without = column.Without(
-                table.Rows, rows, value => IsFar(input, value) && IsPlaceholder(value), ref count);
+            // As in training, a negative placeholder among positive numbers need not be far away.
+            var isPositive = input.Transform == Transform.None && input.Centre > 0
+                && !rows.Any(row => column.Number(row) is < 0 and var value && !IsPlaceholder(value));
+            var without = column.Without(table.Rows, rows, value => IsPlaceholder(value)
+                && (IsFar(input, input.Transform == Transform.Log ? Math.Log(value) : value)
+                    || isPositive && value < 0 && input.Centre > input.Scale), ref count);
+            if (isPositive && rows.Count(row => without.Number(row) < 0) is > 0 and var negative)
+                notes.Add($"Values of '{input.Column}' such as -1 or -9: {negative:#,0}. They count as numbers. "
+                    + "If they mean a missing value, make them NULL in a query.");
             if (count > 0)
             {
                 columns[at] = without;
-                notes.Add($"Values of '{input.Column}' far from all that the model knows, such as 999 or -1: "
+                notes.Add($"Values of '{input.Column}' that look like placeholders, such as 999 or -1: "
                     + $"{count:#,0}. They count as missing.");
             }
             if (rows.Count(row => IsFar(input, PreparedTable.NumberOf(input, columns[at], row))) is > 0 and var others)

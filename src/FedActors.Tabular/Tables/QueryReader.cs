@@ -9,6 +9,7 @@ using Apache.Arrow;
 using Apache.Arrow.Types;
 using DuckDB.NET.Data;
 using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
 
 namespace FedActors.Tabular.Tables;
 
@@ -18,39 +19,55 @@ internal static class QueryReader
     // A part has some 2,000 rows.
     private const int PartsAhead = 64;
 
+    // Each row later needs its hash, its patient and its place in the order.
+    private const int BytesOfRow = 100;
+
     /// <param name="isName">Whether a column holds names or numbers of persons or places. These are never
     /// rounded.</param>
-    /// <param name="where">Named in faults.</param>
-    /// <exception cref="FaultException">FA-2005, FA-2009: a column cannot be used.</exception>
-    public static Table Read(DbCommand query, Func<string, bool> isName, string where, CancellationToken stop)
+    /// <param name="source">Limits the size of the result, and is named in faults.</param>
+    /// <exception cref="FaultException">FA-20nn: a column cannot be used, or the result is too large.</exception>
+    public static Table Read(DbCommand query, Func<string, bool> isName, PatientSource source, CancellationToken stop)
     {
-        if (query is DuckDBCommand files && ReadColumns(files, isName, where, stop) is { } table)
+        if (query is DuckDBCommand files && ReadColumns(files, isName, source, stop) is { } table)
             return table;
         using var rows = query.ExecuteReader();
         var columns = ReadersOf(
             [.. Enumerable.Range(0, rows.FieldCount).Select(i => (rows.GetName(i), rows.GetFieldType(i)))],
-            isName, where);
+            isName, source.Where);
         var count = 0;
         while (rows.Read())
         {
             for (var i = 0; i < columns.Length; i++)
                 columns[i].Add(rows, i);
-            if ((++count & 0xFFF) == 0)
-                stop.ThrowIfCancellationRequested();
+            if ((++count & 0xFFF) != 0)
+                continue;
+            stop.ThrowIfCancellationRequested();
+            CheckSize(columns, count, source);
         }
         return TableOf(columns, count);
     }
 
+    // The database limits only its own memory. The result is in the memory of this program.
+    private static void CheckSize(Reader[] columns, int rows, PatientSource source)
+    {
+        if ((long)rows * BytesOfRow + columns.Sum(column => column.Bytes) > source.MemoryMegabytes * 1_000_000L)
+            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                $"The query returns more than {rows:#,0} rows. They need more than {source.MemoryMegabytes:#,0} MB.",
+                source.Where, "Check that each join has a condition. If the rows are right, raise memory beside the "
+                + "query."));
+    }
+
     // The driver for files also gives thousands of values at once. With single values, reading a large file takes
     // almost twice as long. Null if a column has a rare type.
-    private static Table? ReadColumns(DuckDBCommand query, Func<string, bool> isName, string where,
+    private static Table? ReadColumns(DuckDBCommand query, Func<string, bool> isName, PatientSource source,
         CancellationToken stop)
     {
         using var parts = query.ExecuteArrowStream();
         var types = parts.Schema.FieldsList.Select(field => (field.Name, TypeOf(field.DataType))).ToList();
         if (types.Exists(column => column.Item2 is null || column.Item2 == typeof(decimal) && isName(column.Name)))
             return null;
-        var (columns, count) = (ReadersOf([.. types.Select(column => (column.Name, column.Item2!))], isName, where), 0);
+        var columns = ReadersOf([.. types.Select(column => (column.Name, column.Item2!))], isName, source.Where);
+        var count = 0;
         // The database reads on while these rows are stored.
         using var ready = new BlockingCollection<RecordBatch>(PartsAhead);
         using var failed = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -63,6 +80,7 @@ internal static class QueryReader
                     columns[i].Add(part.Column(i));
                 count += part.Length;
                 part.Dispose();
+                CheckSize(columns, count, source);
             }
         }
         catch
@@ -141,6 +159,9 @@ internal static class QueryReader
                     $"'{name}' is a number with decimals, or a very long one. Rounding could make two names one.",
                     where, "Read it as text, under its name in the file: read_csv('FILE', types = {'COLUMN': "
                         + "'VARCHAR'}). If another program wrote 7 as 7.0, this is enough: COLUMN::BIGINT."));
+        // Images are often named by a number.
+        if (name == "file" && code is TypeCode.Int32 or TypeCode.Int64)
+            return new WordReader(name);
         if (IsDate(type))
             return new WordReader(name, holdsDates: true);
         if (type == typeof(string) || type == typeof(char) || type == typeof(Guid) || type.IsEnum)
@@ -161,6 +182,9 @@ internal static class QueryReader
     private abstract class Reader(string name)
     {
         public string Name => name;
+
+        /// <summary>About how much memory the values need.</summary>
+        public abstract long Bytes { get; }
 
         public abstract void Add(DbDataReader rows, int field);
 
@@ -187,6 +211,8 @@ internal static class QueryReader
                 ? (double)whole
                 : Convert.ToDouble(rows.GetValue(field), CultureInfo.InvariantCulture),
         };
+
+        public override long Bytes => sizeof(double) * ((long)_full.Count * Column.RowsInBlock + _count);
 
         public override void Add(DbDataReader rows, int field) =>
             Add(rows.IsDBNull(field) ? double.NaN : _read(rows, field));
@@ -271,6 +297,10 @@ internal static class QueryReader
         private readonly List<string> _words = [];
         private readonly List<int> _rows = [];
         private readonly Dictionary<string, string> _joined = [];
+        private long _letters;
+
+        // A word also needs an object, and its entries in the list and in the dictionary.
+        public override long Bytes => (long)sizeof(int) * _rows.Count + sizeof(char) * _letters + 64L * _words.Count;
 
         public override void Add(DbDataReader rows, int field) =>
             Add(rows.IsDBNull(field) ? "" : TextOf(rows.GetValue(field)));
@@ -309,6 +339,7 @@ internal static class QueryReader
             {
                 code = _words.Count;
                 _words.Add(word);
+                _letters += word.Length;
             }
             _rows.Add(code);
         }

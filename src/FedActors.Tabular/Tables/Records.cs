@@ -21,6 +21,10 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     /// <summary>Whether a patient has several rows.</summary>
     public bool HasSeveralRows => Count < Rows.Length;
 
+    /// <summary>One row of each patient.</summary>
+    public int[] FirstRows =>
+        HasSeveralRows ? [.. Rows.Where((_, i) => i == 0 || Patients[i] != Patients[i - 1])] : Rows;
+
     /// <param name="rows">Patient after patient.</param>
     /// <param name="patientOf">The patient of each row of the table.</param>
     internal static Records Of(Table table, int[] rows, int[] patientOf)
@@ -60,8 +64,14 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     /// <param name="leftOut">Receives the patients without any usable record, by reason.</param>
     /// <param name="isPrivate">Whether the job has noise. A record with a value that the job does not expect is then
     /// left out. Without noise, the hospital refuses the job and names the value's column.</param>
-    public Records Usable(Preparation preparation, IDictionary<string, int>? leftOut = null, bool isPrivate = false)
+    /// <param name="keepsWords">Whether words such as NA in the target stay as they are.</param>
+    public Records Usable(
+        Preparation preparation, IDictionary<string, int>? leftOut = null, bool isPrivate = false,
+        bool keepsWords = false)
     {
+        if (!keepsWords && Table.WithYesOrNo(preparation.Target, isPrivate) is var table
+            && !ReferenceEquals(table, Table))
+            return (this with { Table = table }).Usable(preparation, leftOut, isPrivate);
         var target = preparation.Target.Columns.Select(name => Table.Find(name)!).ToArray();
         var needed = preparation.Inputs
             .Where(input => input.Missing == MissingRule.Drop || isPrivate && input.Missing == MissingRule.Refuse)
@@ -101,7 +111,7 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
                 if (column.IsMissing(row))
                     return $"no value in the target '{column.Name}'";
             }
-            if (isPrivate && !PreparedTable.IsLearnable(preparation.Target, target[^1], row))
+            if (isPrivate && target.Length > 0 && !PreparedTable.IsLearnable(preparation.Target, target[^1], row))
                 return $"another value in the target '{target[^1].Name}'";
             foreach (var (input, column) in needed)
             {

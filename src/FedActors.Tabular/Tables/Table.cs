@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 
 namespace FedActors.Tabular.Tables;
@@ -24,6 +25,32 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     /// <summary>The column with this name, in upper or lower case; null if there is none.</summary>
     public Column? Find(string name) =>
         Columns.FirstOrDefault(column => string.Equals(column.Name, name, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>The table with a target of 0 and 1, if only marks such as ? or NA made this column text. The marks
+    /// become missing values. Else this table.</summary>
+    /// <param name="target">The job's target.</param>
+    /// <param name="isPrivate">Whether the job has noise. The word of one patient must then not decide how those of
+    /// the others are read. So every other word than yes or no becomes a missing value.</param>
+    public Table WithYesOrNo(TargetPlan target, bool isPrivate = false)
+    {
+        if (target.Kind == OutcomeKind.Class || !target.Classes.IsEmpty
+            || Find(target.Name) is not { IsText: true } column)
+            return this;
+        var isYesOrNo = isPrivate ? target.Kind is OutcomeKind.Binary or OutcomeKind.Survival
+            : column.Words.Any(ColumnChecks.IsMissingMark)
+                && column.Words.All(word => ColumnChecks.IsMissingMark(word) || !double.IsNaN(AnswerOf(word)));
+        if (!isYesOrNo)
+            return this;
+        double[] answers = [.. Enumerable.Range(0, Rows).Select(row => AnswerOf(column.Text(row) ?? ""))];
+        return this with { Columns = Columns.Replace(column, new Column(column.Name, answers)) };
+
+        static double AnswerOf(string word) => word.ToUpperInvariant() switch
+        {
+            "TRUE" or "YES" => 1,
+            "FALSE" or "NO" => 0,
+            _ => Column.NumberOf(word) is var number and (0 or 1) ? number : double.NaN,
+        };
+    }
 }
 
 /// <summary>A column of numbers, or of words. Immutable.</summary>

@@ -139,6 +139,49 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task Hub_and_hospital_say_how_many_patients_are_left_out()
+    {
+        WriteJob(Open);
+        var hub = await _federation.StartHub("job = small.conf");
+        var said = new List<Task>
+        {
+            LogLine.Of(hub.Operators!.Value.System, "3 of 24 patients are left out, because they have no usable value in 'y'."),
+        };
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            var file = _federation.WriteHospital(hospital);
+            File.WriteAllText(file, File.ReadAllText(file).Replace("SELECT x, y = 'a'",
+                $"SELECT {Inputs}, if(nr = 5, '?', (y = 'a')::text)", StringComparison.Ordinal));
+            var node = await _federation.StartAsync(file);
+            // The job begins when the last hospital is there.
+            if (said.Count == 1)
+                said.Add(LogLine.Of(node.Systems[0], "Patients who are left out: 1. The reason: no value in the target 'y'."));
+        }
+
+        var ended = await EndOf(hub);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        await Task.WhenAll(said);
+    }
+
+    [TestCase("AS dose", "FA-4010", "'dose' is a number in the job and a word here.")]
+    [TestCase("AS y", "FA-2005", "The target 'y' holds words at 1 of the hospitals, and numbers at 2.")]
+    public async Task Statistics_do_not_mix_the_words_of_one_hospital_with_the_numbers_of_the_others(
+        string column, string number, string told)
+    {
+        WriteJob($"kind = statistics, {Open}, cohort {{ minimum = 3, attempts = 1 }}");
+        var hub = await _federation.StartHub("job = small.conf");
+        await StartHospitals((hospital, text) =>
+            hospital == "paris" ? text.Replace(column, $"|| ' mg' {column}", StringComparison.Ordinal)
+                .Replace("y = 'a' ||", "y ||", StringComparison.Ordinal) : text);
+
+        var ended = await EndOf(hub);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
+        Assert.That(ended.Reason, Does.StartWith(number).And.Contain(told));
+    }
+
+    [Test]
     public async Task Hospitals_with_a_common_key_find_their_shared_patients_and_name_the_rows()
     {
         File.WriteAllText(_federation.Office.PathOf("hub", "overlap.conf"),

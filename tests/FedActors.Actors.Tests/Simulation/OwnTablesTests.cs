@@ -206,6 +206,34 @@ public sealed class OwnTablesTests
             Is.EquivalentTo(patients.Select(count => $"{count}")));
     }
 
+    [TestCase("5000 + range % 300 AS insured", "'insured' has another whole number for every patient")]
+    [TestCase("'Family ' || range % 15 AS surname", "'surname' looks like the names of people")]
+    public void A_column_that_identifies_patients_with_several_records_is_not_an_input(string column, string note)
+    {
+        var job = SimulatedJob.Load(MadeUp($"{column}, range % 47 AS age, hash(range) % 3 = 0 AS died", "range % 300"), default);
+        Assert.That(job.Plan.Model.Features, Is.EqualTo((string[])["age"]));
+        Assert.That(job.Notes, Has.Some.StartsWith(note));
+    }
+
+    [TestCase("maximum", "39", "outside its minimum and maximum: 133.")]
+    [TestCase("transform", "log", "that are 0 or less: 20.")]
+    public void Numbers_that_the_job_makes_missing_are_counted(string key, string value, string note) => Assert.That(
+        SimulatedJob.Load(MadeUp("range % 47 AS age, hash(range) % 3 = 0 AS died") with { Overrides = [new($"job.inputs.age.{key}", value)] },
+            default).Notes, Has.Some.StartsWith($"Values of 'age' {note}"));
+
+    [Test]
+    public void A_question_mark_in_the_target_leaves_its_patient_out() => Assert.That(
+        SimulatedJob.Load(MadeUp("range % 47 AS age, if(range < 2, '?', (hash(range) % 2)::text) AS died"), default).LeftOut,
+        Does.StartWith("2 patients are left out: no value in the target 'died'"));
+
+    [Test]
+    public void A_cross_validation_says_that_it_leaves_out_the_patients_of_no_hospital()
+    {
+        var options = MadeUp("range % 47 AS age, hash(range) % 3 = 0 AS died");
+        File.WriteAllText(options.JobFile, File.ReadAllText(options.JobFile).Replace("range % 3 AS hospital", "nullif(range % 4, 3) AS hospital"));
+        Assert.That(SimulatedJob.Load(options with { Fold = (3, 0) }, default).LeftOut, Does.StartWith("225 patients are left out"));
+    }
+
     private SimulationOptions MadeUp(string columns, string patient = "range")
     {
         File.WriteAllText(Path.Combine(_folder, "job.conf"), $$"""

@@ -24,6 +24,15 @@ public sealed class RatioEstimateTests
             bySeveralRows ? "c-index by patient" : "c-index");
     }
 
+    [Test]
+    public void Repeated_rows_do_not_narrow_the_interval_of_few_patients()
+    {
+        double[] scores = [1, 2, 3, 4, 5, 6, 7, 8], labels = [0, 0, 1, 0, 0, 1, 0, 1];
+        int[] patients = [.. Enumerable.Range(0, 40).Select(row => row / 5)];
+        var repeated = RatioEstimate.Auroc([.. patients.Select(one => scores[one])], [.. patients.Select(one => labels[one])], patients);
+        Assert.That(repeated.Interval.Low, Is.EqualTo(RatioEstimate.Auroc(scores, labels, []).Interval.Low).Within(1e-12));
+    }
+
     // Newcombe, Statistics in Medicine 1998;17:857, table I, method 3.
     [TestCase(81, 263, 0.2553, 0.3662)]
     [TestCase(15, 148, 0.0624, 0.1605)]

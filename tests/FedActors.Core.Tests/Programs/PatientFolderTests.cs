@@ -55,14 +55,77 @@ public sealed class PatientFolderTests
     {
         var network = Script with { Network = $"{new NetworkPlan()}" };
         var nothing = new PatientFolder(Rows(0), Rows(1), _disk.Query(""));
+        Assert.That(nothing.MissingFiles(network)?.Number, Is.EqualTo(FaultNumber.DataFileMissing));
         _disk.Write("images/a.png", "A");
         var some = new PatientFolder(Rows(0), Rows(1), _disk.Query(""));
         some.WriteTo(Target);
 
-        Assert.That(nothing.MissingFiles(network)?.Number, Is.EqualTo(FaultNumber.DataFileMissing));
         Assert.That(some.MissingFiles(network), Is.Null);
         Assert.That(File.Exists(Path.Combine(Target, "images", "a.png")));
     }
+
+    [Test]
+    public void A_file_that_vanishes_or_a_link_to_nothing_does_not_stop_the_other_files([Values] bool isLink)
+    {
+        _disk.Write("images/a.png", "A");
+        _disk.Write("images/b.png", "B");
+        var (folder, gone) = (new PatientFolder(Rows(0), Rows(1), _disk.Query("")), Path.Combine(_disk.Folder, "images", "a.png"));
+        Assert.That(folder.Gaps, Is.Empty);
+        File.Delete(gone);
+        if (isLink)
+            File.CreateSymbolicLink(gone, "nowhere.png");
+        folder.WriteTo(Target);
+        Assert.That(Directory.GetFiles(Path.Combine(Target, "images")).Select(Path.GetFileName), Is.EqualTo(["b.png"]));
+        Assert.That(folder.Of(Network("age"), isPrivate: true).Gaps, Is.Empty, "no patient has such a target");
+        Assert.That(folder.Of(Script with { Meaning = Network("age").Meaning }, isPrivate: false).Gaps, Does.StartWith("1 of the 1"));
+    }
+
+    [TestCase("?", false)]
+    [TestCase("?", true)]
+    [TestCase("unsure", true)]
+    public void A_network_gets_no_image_whose_label_is_neither_yes_nor_no(string label, bool isPrivate)
+    {
+        Labelled("true", label, "0").Of(Network("sick"), isPrivate).WriteTo(Target);
+        Assert.That(File.ReadAllText(Path.Combine(Target, "patients.csv")), Is.EqualTo("file,sick,held_out\n0.png,1,0\n2.png,0,0\n"));
+    }
+
+    [Test]
+    public void Without_noise_a_hospital_declines_labels_that_a_network_cannot_learn() => Assert.That(
+        () => Labelled("1", "2", "1").Of(Network("sick"), isPrivate: false),
+        Throws.TypeOf<FaultException>().With.Message.Contain("FA-4010").And.Message.Contain("'sick' has other values"));
+
+    [Test]
+    public void The_log_of_a_node_names_the_rows_without_a_label() => Assert.That(Labelled("1", null, "NA").WithoutTarget(Network("sick")),
+        Is.EqualTo("Records without a value in the target 'sick': 2 (row 2, row 3). They are left out."));
+
+    [Test]
+    public void Images_without_a_row_are_found_in_other_folders_and_with_other_endings()
+    {
+        string[] listed = ["scans/p1/a.jpg", "scans/p2/b.jpg"];
+        foreach (var file in (string[])[.. listed, "scans/p3/c.jpg", "scans/d.JPG", "scans/p1/e.png", "scans/notes.txt", "logo.png", "scans/trainers/a.jpg"])
+            _disk.Write(file, "x");
+        var records = MadeUpColumns.RecordsOf(2, MadeUpColumns.Words("file", listed));
+        Assert.That(new PatientFolder(records, records, _disk.Query("")).Unlisted().Single(), Does.StartWith("Files without a label: 3"));
+    }
+
+    [Test]
+    public void Files_whose_names_are_numbers_are_found()
+    {
+        _disk.Write("1000", "A");
+        var table = PatientQuery.Read(_disk.Query("SELECT 1000 AS file"), _ => false);
+        new PatientFolder(new Records(table, [0], [0]), new Records(table, [], []), _disk.Query("")).WriteTo(Target);
+        Assert.That(File.ReadAllText(Path.Combine(Target, "1000")), Is.EqualTo("A"));
+    }
+
+    private PatientFolder Labelled(params string?[] labels)
+    {
+        var records = MadeUpColumns.RecordsOf(labels.Length,
+            MadeUpColumns.Words("file", labels.Select((_, k) => $"{k}.png")), MadeUpColumns.Words("sick", labels));
+        return new PatientFolder(records, new Records(records.Table, [], []), _disk.Query("") with { MayQuote = false });
+    }
+
+    private static ModelPlan Network(string target) =>
+        new Preparation([], new TargetPlan { Column = target, Kind = OutcomeKind.Binary }).In(Script with { Network = $"{new NetworkPlan()}" });
 
     private static ModelPlan Script => new(ModelKind.External, []) { Trainer = "script" };
 

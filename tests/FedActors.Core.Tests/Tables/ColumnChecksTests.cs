@@ -79,6 +79,28 @@ public class ColumnChecksTests
         Assert.That(notes, Has.All.Contains(": 1."));
     }
 
+    [TestCase(140, 20, 150, true, "count as missing", TestName = "Minus one is no blood pressure of a new patient")]
+    [TestCase(10, 14, 3, false, "count as numbers", TestName = "Minus one in a skewed column of a new patient is named")]
+    [TestCase(3, 2, -2, false, null, TestName = "Minus one beside other negative numbers is a measurement")]
+    public void A_negative_placeholder_of_a_new_patient_need_not_be_far_away(
+        double centre, double scale, double other, bool isMissing, string? note)
+    {
+        var preparation = new Preparation(
+            [new InputPlan("x") { Kind = ColumnKind.Number, Centre = centre, Scale = scale }], new TargetPlan { Column = "ill" });
+        var notes = new List<string>();
+        var table = Placeholders.Remove(new Table([new Column("x", [-1, other])], 2), preparation, notes);
+        Assert.That((table.Columns[0].IsMissing(0), table.Columns[0].IsMissing(1)), Is.EqualTo((isMissing, false)));
+        Assert.That(notes.SingleOrDefault(), note is null ? Is.Null : Does.Contain(note));
+    }
+
+    [Test]
+    public void A_usual_value_is_no_placeholder_just_because_the_model_takes_its_logarithm()
+    {
+        var crea = new InputPlan("x") { Kind = ColumnKind.Number, Transform = Transform.Log, Centre = 4.4, Scale = 0.2 };
+        var table = Placeholders.Remove(new Table([new Column("x", [88, 9999])], 2), new Preparation([crea], new TargetPlan()), []);
+        Assert.That((table.Columns[0].IsMissing(0), table.Columns[0].IsMissing(1)), Is.EqualTo((false, true)));
+    }
+
     [Test]
     public void A_large_hospital_with_another_unit_is_named()
     {

@@ -381,6 +381,13 @@ public sealed class QueryFilesTests
             Throws.InstanceOf<OperationCanceledException>());
     }
 
+    [TestCase("range AS x")]
+    [TestCase("repeat('x', 1000) || range AS x")]
+    [TestCase("(range % 9)::TINYINT AS x")]
+    public void A_result_that_needs_too_much_memory_is_refused(string columns) => Assert.That(
+        FaultOf(_files.Query($"SELECT {columns} FROM range(100000000)") with { MemoryMegabytes = 100 }).What,
+        Does.Contain("They need more than 100 MB"));
+
     [Test]
     public void A_query_that_needs_too_much_memory_is_stopped() =>
         Assert.That(FaultOf(

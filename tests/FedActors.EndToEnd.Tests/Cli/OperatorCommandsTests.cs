@@ -1,8 +1,11 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
+using Akka.Actor;
 using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations;
 using FedActors.Actors.Tests.TestKit;
+using FedActors.Core.Jobs;
 using FedActors.Management;
 
 namespace FedActors.EndToEnd.Tests.Cli;
@@ -86,6 +89,27 @@ public sealed class OperatorCommandsTests
             Environment.SetEnvironmentVariable("FEDACTORS_NODE", null);
             Directory.Delete(folder, recursive: true);
         }
+    }
+
+    [Test]
+    public async Task A_job_without_inputs_is_submitted_with_those_of_its_simulation()
+    {
+        await using var federation = new SmallFederation();
+        var (job, port) = (federation.Office.PathOf("hub", "plain.conf"), SmallFederation.FreePort());
+        var hub = await federation.StartHub($"management {{ port = {port} }}");
+        await using var management =
+            await ManagementEndpoint.StartAsync(hub, NodeFile.Read(federation.Office.PathOf("hub", "node.conf")));
+        File.WriteAllText(job, """
+            job { name = plain, target = y }
+            job.data.query = "SELECT range % 3 AS hospital, range % 7 AS \"größe (m.)\", range % 2 = 0 AS y FROM range(90)"
+            """);
+
+        var (exit, _, error) = Fedactors.RunHere("job", "submit", job, "--node", $"127.0.0.1:{port}");
+
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(error, Does.Contain("It gets those of its simulation: größe (m.)."));
+        var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(30));
+        Assert.That(Preparation.Of(FederationJob.Parse(view.Jobs[0].Job.Text, job).Model).Inputs.Single().Column, Is.EqualTo("größe (m.)"));
     }
 
     [Test]
