@@ -106,8 +106,9 @@ internal sealed class ProgramLine : IDisposable
 
     public void Dispose()
     {
-        _closed.Cancel();
+        // A program that loses its connection connects again at once. So the socket must be closed first.
         _socket?.Dispose();
+        _closed.Cancel();
     }
 
     private static Socket? Listen(string path)
