@@ -86,10 +86,8 @@ public sealed record SimulatedJob(
                 + "model learns from. In a federation, the job must give constants in its section 'inputs'.");
         preparation = Preparation.Of(plan.Model);
         var data = FederatedData.Of(cohort, preparation, source.Where);
-        if (options.Fold is not null
-            && cohort.Patients - cohort.PatientsOf(cohort.Hospitals.SelectMany(one => (Records[])[one.Train, one.Test]))
-                is > 0 and var homeless)
-            data = data with { LeftOut = data.LeftOut.Add(new("", homeless, "no hospital trains on them")) };
+        if (options.Fold is not null && cohort.Patients - cohort.PatientsOf(cohort.OfHospitals) is > 0 and var others)
+            data = data with { LeftOut = data.LeftOut.Add(new("", others, "no hospital trains on them")) };
         plan = plan with { Patients = PatientsOf(data, plan, said, path) };
         var faults = ModelRules.Faults(plan, Names.OfAny, path).ToList();
         if (faults.Count > 0)
@@ -185,7 +183,7 @@ public sealed record SimulatedJob(
             plan with { FindSharedPatients = false }, StatisticsJob.NameFor(plan), plan.Model.Meaning, 0);
         var (first, wanted) = (SumsOf(PreparationStatistics.Before(statistics), cohort), Preparation.Of(plan.Model));
         // A federation counts a patient at each of the patient's hospitals. A simulation knows who is the same person.
-        var everybody = cohort.Together(cohort.Hospitals.SelectMany(one => (Records[])[one.Train, one.Test]));
+        var everybody = cohort.Together(cohort.OfHospitals);
         var counting = PatientStatistics.Complete(statistics, first, everybody.HasSeveralRows);
         var sums = new double[counting.Model.Sums];
         Question.Answer(Question.In(counting.Model), everybody, sums);
@@ -232,8 +230,7 @@ public sealed record SimulatedJob(
 
     // A patient of several hospitals counts once.
     private static int PatientsIn(Cohort cohort, Preparation preparation) => cohort.PatientsOf(
-        cohort.Hospitals.SelectMany(one => (Records[])[one.Train, one.Test]).Append(cohort.OfNoHospital)
-            .Select(records => records.Usable(preparation)));
+        cohort.OfHospitals.Append(cohort.OfNoHospital).Select(records => records.Usable(preparation)));
 
     // The patients whose values decide how inputs are prepared. Exact sums over training patients would reveal more
     // than a job with noise promises.

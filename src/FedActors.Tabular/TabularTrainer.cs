@@ -88,9 +88,12 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         _element = job.Model.Element;
         _counts = null;
         if (job.Model.Kind == ModelKind.Statistics)
-            return ValueTask.FromResult(PrepareToCount(job) is { } fault
+        {
+            var questions = Question.In(job.Model);
+            return ValueTask.FromResult(PrepareToCount(job, questions) is { } fault
                 ? new Readiness(fault, 1)
-                : new Readiness(null, 1) { Notes = [.. NotesOn(Question.In(job.Model))] });
+                : new Readiness(null, 1) { Notes = [.. NotesOn(questions)] });
+        }
         var misfit = Misfit(job.Model, job.Privacy.Mode != PrivacyMode.Off);
         if (misfit is not null)
             return ValueTask.FromResult(new Readiness(misfit, 0));
@@ -125,10 +128,9 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         _ => [],
     };
 
-    private Fault? PrepareToCount(JobPlan job)
+    private Fault? PrepareToCount(JobPlan job, ImmutableArray<Question> questions)
     {
         var records = _records ?? throw new InvalidOperationException("A prepared table has no columns to count.");
-        var questions = Question.In(job.Model);
         if (PreparedTable.Missing(questions.SelectMany(question => question.Columns), records.Table) is { } missing)
             return missing;
         // Else a single patient could decide whether the whole answer fails. No noise would hide that.

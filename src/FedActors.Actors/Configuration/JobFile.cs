@@ -187,7 +187,7 @@ public sealed class JobFile
                 "Set mode = patient-distributed, or off for exact sums.");
         if (plan.FindSharedPatients && privacy.Mode != PrivacyMode.Off)
             job.Report(FaultNumber.NotAllowedTogether,
-                "The search for shared patients tells about single patients, so no noise can protect them.",
+                "The search for shared patients identifies single patients, so it cannot run with noise.",
                 "find-shared-patients", "Remove the key, or search in another job with privacy.mode = off.");
         plan = StatisticsJob.Of(plan, plan.Name, [], 0, privacy.Mode == PrivacyMode.Off ? null : privacy);
         plan = plan with { Model = InputSection.Read(job, ModelKind.Statistics).In(plan.Model) };

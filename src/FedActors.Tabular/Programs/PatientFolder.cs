@@ -21,7 +21,7 @@ public sealed class PatientFolder
     private const string TableFile = "patients.csv";
     private const string FileColumn = "file";
 
-    // The folder in which a node or a simulation gives its programs second names of the files.
+    // A node or a simulation links the patients' files into this folder for its programs.
     private const string WorkFolder = "trainers";
 
     private readonly Records _train;
@@ -104,7 +104,7 @@ public sealed class PatientFolder
         static bool IsIn(string folder, string outer) =>
             Path.GetRelativePath(outer, folder).Split(Path.DirectorySeparatorChar)[0] != "..";
 
-        // A link can lead back to a folder above it.
+        // The search does not follow links to folders, because they can form a circle.
         static IEnumerable<string> FilesIn(string folder) =>
             Directory.EnumerateFiles(folder, "*", new EnumerationOptions()).Concat(
                 new DirectoryInfo(folder).EnumerateDirectories("*", new EnumerationOptions())
@@ -123,9 +123,7 @@ public sealed class PatientFolder
             throw new FaultException(misfit);
         // A hospital's own program may understand other labels than yes and no.
         var isNetwork = model.Network.Length > 0;
-        var (train, heldOut) = !isNetwork
-            ? (_train.Usable(preparation, keepsWords: true), _heldOut.Usable(preparation, keepsWords: true))
-            : (_train.Usable(preparation, isPrivate: isPrivate), _heldOut.Usable(preparation, isPrivate: isPrivate));
+        var (train, heldOut) = (Usable(_train), Usable(_heldOut));
         if (isNetwork && train.Table.Find(preparation.Target.Column) is { } target
             && !train.Rows.Concat(heldOut.Rows).All(row => PreparedTable.IsLearnable(preparation.Target, target, row)))
             throw new FaultException(PreparedTable.TargetFault(OutcomeKind.Binary, target, "job.target") with
@@ -133,6 +131,9 @@ public sealed class PatientFolder
                 Number = FaultNumber.HospitalUnfit,
             });
         return new PatientFolder(train, heldOut, _source, _isGroup);
+
+        Records Usable(Records records) =>
+            records.Usable(preparation, isPrivate: isNetwork && isPrivate, keepsWords: !isNetwork);
     }
 
     /// <inheritdoc cref="ColumnChecks.WithoutTarget"/>

@@ -96,6 +96,7 @@ public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
             KeepCounted(cells, target.Groups, axis.Groups);
     }
 
+    // A method of its own, so that a patient with one record allocates no closure.
     private void KeepCounted(List<int> cells, int lines, int width)
     {
         // The last line has no target. In a survival question, the last cell of a line has no time.

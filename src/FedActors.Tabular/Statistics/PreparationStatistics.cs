@@ -77,9 +77,10 @@ public static class PreparationStatistics
         var (_, patients, rows) = PatientsQuestion.Read(sums);
         var summaries = SummariesOf(preparation, sums);
         var target = TargetOf(preparation.Target, summaries);
-        if (sums.Length > Before(job).Model.Sums)
+        // At a hub, two more counts follow the columns: all patients, and those that the job can use.
+        var length = PatientsQuestion.Everybody.Length;
+        if (sums.Length > length + ColumnsOf(preparation).Sum(question => question.Length))
         {
-            var length = PatientsQuestion.Everybody.Length;
             var all = PatientsQuestion.Read(sums[^(2 * length)..]).Patients;
             if (all - PatientsQuestion.Read(sums[^length..]).Patients is > 0 and var leftOut)
                 notes?.Add($"{leftOut:#,0} of {all:#,0} patients are left out, because they have no usable value in "
@@ -176,9 +177,9 @@ public static class PreparationStatistics
     /// <param name="records">The hospital's training records.</param>
     public static IEnumerable<string> Suspicions(Preparation preparation, Records records)
     {
-        var rows = records.InTableOrder.Rows;
+        var (rows, firstRows) = (records.InTableOrder.Rows, records.FirstRows);
         return preparation.Inputs.Select(input => (input.Column, Why: ColumnChecks.Suspicion(
-                records.Table.Find(input.Column)!, preparation.Target, records.Table, rows, records.FirstRows)))
+                records.Table.Find(input.Column)!, preparation.Target, records.Table, rows, firstRows)))
             .Where(one => one.Why is not null)
             .Select(one => $"'{one.Column}' {one.Why}. Ask the researchers whether the job needs it.");
     }

@@ -64,6 +64,9 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         }
     }
 
+    /// <summary>The training records and the test records of each hospital.</summary>
+    public IEnumerable<Records> OfHospitals => Hospitals.SelectMany(one => (Records[])[one.Train, one.Test]);
+
     private int[] PatientOf { get; init; } = [];
 
     /// <summary>The records as if one hospital had them all. A patient of several hospitals is one patient.</summary>
