@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using static FedActors.Tabular.Tables.SyntaxTree;
 
 namespace FedActors.Tabular.Tables;
 
@@ -82,8 +83,6 @@ internal sealed class ColumnUses
     private bool MayBeText(string column) => !Has([column, Any], Use.Number) && NamesOf(column).Count == 1
         && !HasNaturalJoin && !Comparisons.Any(has => has(column));
 
-    private static bool Same(string one, string other) => string.Equals(one, other, StringComparison.OrdinalIgnoreCase);
-
     private bool Has(ICollection<string> names, Use use) =>
         _uses.Exists(one => one.Use == use && names.Any(name => Same(name, one.Column)));
 
@@ -123,8 +122,8 @@ internal sealed class ColumnUses
         }
         // These functions tell values apart, and treat text differently from numbers.
         if ($"{part["distinct"]}" == "true" || $"{part["function_name"]}" is "hash" or "format" or "printf"
-            || Items(part, "children").Any(IsCode))
-            _uses.AddRange(Items(part, "children").SelectMany(ColumnsIn).Select(column => (column, Use.Key)));
+            || part.Items("children").Any(IsCode))
+            _uses.AddRange(part.Items("children").SelectMany(ColumnsIn).Select(column => (column, Use.Key)));
         foreach (var (field, child) in part)
         {
             var before = _uses.Count;
@@ -132,7 +131,7 @@ internal sealed class ColumnUses
             // A * beside a cast returns the column too.
             if (field is "select_list" or "where_clause")
                 _uses.AddRange(_uses[before..]
-                    .Where(one => Selected(part).Any(item => Keeps(item!.AsObject(), one.Column)))
+                    .Where(one => part.Selected().Any(item => Keeps(item!.AsObject(), one.Column)))
                     .Select(one => (one.Column, Use.Returned)));
         }
     }
@@ -141,24 +140,24 @@ internal sealed class ColumnUses
     {
         if ($"{part["alias"]}" is { Length: > 0 } alias && part.ContainsKey("class"))
             _aliases.AddRange(ColumnsIn(part).Select(column => (column, alias)));
-        _aliases.AddRange(Items(part, "rename_list").Select(one => ($"{one!["key"]!["column"]}", $"{one["value"]}")));
+        _aliases.AddRange(part.Items("rename_list").Select(one => ($"{one!["key"]!["column"]}", $"{one["value"]}")));
         // These lists name columns by their places. VALUES has no column of a file.
         if ($"{(part["subquery"] ?? part["query"])?["node"]?["from_table"]?["type"]}" != "EXPRESSION_LIST")
-            _aliases.AddRange(Items(part, "column_name_alias").Concat(Items(part, "aliases"))
-                .Concat(Items(part, "unpivot_names")).Select(one => (Any, $"{one}")));
+            _aliases.AddRange(part.Items("column_name_alias").Concat(part.Items("aliases"))
+                .Concat(part.Items("unpivot_names")).Select(one => (Any, $"{one}")));
         if (part.ContainsKey("setop_type"))
             _aliases.AddRange(
-                from pair in OperandsOf(part).SelectMany(side => Selected(side).Zip(Selected(part)))
+                from pair in OperandsOf(part).SelectMany(side => side.Selected().Zip(part.Selected()))
                 from column in ColumnsIn(pair.First)
                 from name in ColumnsIn(pair.Second).Append($"{pair.Second!["alias"]}")
                 where name.Length > 0
                 select (column, name));
-        _sortsByPosition |= Items(part, "orders").Any(one => $"{one!["expression"]!["class"]}" == "CONSTANT");
+        _sortsByPosition |= part.Items("orders").Any(one => $"{one!["expression"]!["class"]}" == "CONSTANT");
         HasNaturalJoin |= $"{part["ref_type"]}" == "NATURAL";
-        _compared.AddRange(Items(part, "using_columns").Select(one => new List<string> { $"{one}" }));
+        _compared.AddRange(part.Items("using_columns").Select(one => new List<string> { $"{one}" }));
         var operands = IsComparison(part) ? OperandsOf(part)
             : $"{part["subquery_type"]}" == "ANY"
-                ? [part["child"], .. Selected(part["subquery"]!["node"])]
+                ? [part["child"], .. part["subquery"]!["node"].Selected()]
             : [];
         if (operands.SelectMany(ColumnsIn).ToList() is { Count: > 1 } columns)
             _compared.Add(columns);
@@ -183,31 +182,26 @@ internal sealed class ColumnUses
         : $"{part["columns"]}" == "true" || $"{part["type"]}" == "POSITIONAL_REFERENCE" ? [Any]
         : $"{part["function_name"] ?? part["type"]}" switch
         {
-            "OPERATOR_COALESCE" or "row" or "list_value" => Items(part, "children").SelectMany(ColumnsIn),
-            "CASE_EXPR" => Items(part, "case_checks").Select(check => check!["then_expr"]).Append(part["else_expr"])
+            "OPERATOR_COALESCE" or "row" or "list_value" => part.Items("children").SelectMany(ColumnsIn),
+            "CASE_EXPR" => part.Items("case_checks").Select(check => check!["then_expr"]).Append(part["else_expr"])
                 .SelectMany(ColumnsIn),
             "nullif" or "any_value" or "first" or "last" or "min" or "max" or "mode" or "arg_min" or "arg_max"
                 or "min_by" or "max_by" or "first_value" or "last_value" or "lag" or "lead" or "list" or "unnest" =>
-                ColumnsIn(Items(part, "children").FirstOrDefault()),
+                ColumnsIn(part.Items("children").FirstOrDefault()),
             "SUBQUERY" when $"{part["subquery_type"]}" == "SCALAR" =>
-                Selected(part["subquery"]!["node"]).SelectMany(ColumnsIn),
+                part["subquery"]!["node"].Selected().SelectMany(ColumnsIn),
             _ => [],
         };
 
-    // The first SELECT of a union gives the names.
-    private static JsonArray Selected(JsonNode? query) =>
-        query?["select_list"] as JsonArray ?? (query is null ? []
-            : Selected(OperandsOf(query.AsObject()).FirstOrDefault()));
-
     // Whether an item is a * that neither excludes nor replaces the column.
     private static bool Keeps(JsonObject item, string column) => $"{item["type"]}" == "STAR"
-        && !Items(item, "exclude_list").Concat(Items(item, "replace_list").Select(one => one!["key"]))
-            .Concat(Items(item, "qualified_exclude_list").Select(one => one!["column"]))
+        && !item.Items("exclude_list").Concat(item.Items("replace_list").Select(one => one!["key"]))
+            .Concat(item.Items("qualified_exclude_list").Select(one => one!["column"]))
             .Any(name => Same($"{name}", column));
 
-    private static bool IsGrouped(JsonObject select) => Items(select, "group_expressions").Count > 0
+    private static bool IsGrouped(JsonObject select) => select.Items("group_expressions").Count > 0
         || $"{select["aggregate_handling"]}" == "FORCE_AGGREGATES"
-        || Items(select, "modifiers").Any(one => one!["distinct_on_targets"] is JsonArray { Count: 0 });
+        || select.Items("modifiers").Any(one => one!["distinct_on_targets"] is JsonArray { Count: 0 });
 
     private static bool IsCastToText(JsonObject part) =>
         part["cast_type"]?.ToJsonString().Contains("\"VARCHAR\"", StringComparison.Ordinal) == true;
@@ -216,7 +210,7 @@ internal sealed class ColumnUses
         or "COMPARE_IN" or "COMPARE_NOT_IN" or "COMPARE_DISTINCT_FROM" or "COMPARE_NOT_DISTINCT_FROM";
 
     private static JsonNode?[] OperandsOf(JsonObject part) =>
-        part["left"] is { } left ? [left, part["right"]] : [.. Items(part, "children")];
+        part["left"] is { } left ? [left, part["right"]] : [.. part.Items("children")];
 
     // A number in quotes.
     private static bool IsCode(JsonNode? operand) => TextOf(operand) is not null && !IsWord(operand);
@@ -225,6 +219,4 @@ internal sealed class ColumnUses
 
     private static string? TextOf(JsonNode? operand) =>
         operand?["value"]?["value"] is { } value && value.GetValueKind() == JsonValueKind.String ? $"{value}" : null;
-
-    private static JsonArray Items(JsonObject part, string field) => part[field] as JsonArray ?? [];
 }

@@ -1,65 +1,109 @@
-using System.Text.Json;
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using static FedActors.Tabular.Tables.SyntaxTree;
+using With = System.Collections.Immutable.ImmutableDictionary<string, System.Text.Json.Nodes.JsonNode>;
 
 namespace FedActors.Tabular.Tables;
 
 /// <summary>Searches a query for a part with which one patient can change the row of another.</summary>
 internal sealed class MixingSearch
 {
-    // A recursive query names itself.
-    private const int DeepestName = 20;
-
-    private readonly JsonElement _tree;
     private readonly HashSet<string> _aggregates;
+    private string? _found;
 
-    // The expressions that give the result its column patient, and all names of columns that tell the patient.
-    private readonly HashSet<string> _results = [];
-    private readonly HashSet<string> _patients = new(StringComparer.OrdinalIgnoreCase);
+    private MixingSearch(HashSet<string> aggregates) => _aggregates = aggregates;
 
-    /// <param name="tree">DuckDB's syntax tree of the query.</param>
-    /// <param name="aggregates">The names of functions that combine rows.</param>
-    public MixingSearch(JsonElement tree, HashSet<string> aggregates)
-    {
-        (_tree, _aggregates) = (tree, aggregates);
-        foreach (var select in ListOf(tree, "statements").SelectMany(one => OuterSelects(one.GetProperty("node"))))
-        {
-            var item = ListOf(select, "select_list").FirstOrDefault(one => IsSame(TextOf(one, "alias"), "patient"));
-            if (item.ValueKind == JsonValueKind.Undefined)
-                _patients.Add(PatientRoles.Patient);
-            else if (_results.Add(FormOf(item)) && SourceOf(item) is { } name)
-                _patients.Add(name);
-        }
-        var links = NodesIn(tree).SelectMany(LinksIn).ToList();
-        while (links.Find(link => _patients.Contains(link.From) && !_patients.Contains(link.To)) is { To: { } next })
-            _patients.Add(next);
-    }
+    /// <summary>One place where the query reads a table or a file.</summary>
+    /// <param name="Ids">The columns that tell the patient there. Empty for a list of codes.</param>
+    private sealed record Scan(string Table, IReadOnlySet<string> Ids);
 
     /// <summary>The first part that can mix patients, in words; null if there is none.</summary>
-    public string? Find() => Find(_tree, isGrouped: false);
-
-    // isGrouped: whether each group of the surrounding SELECT is one patient.
-    private string? Find(JsonElement node, bool isGrouped)
+    /// <param name="tree">DuckDB's syntax tree of the query.</param>
+    /// <param name="aggregates">The names of functions that combine rows.</param>
+    public static string? Find(JsonNode tree, HashSet<string> aggregates)
     {
-        isGrouped = TextOf(node, "type") switch
-        {
-            "SELECT_NODE" => IsGroupedByPatient(node),
-            "PIVOT" => ListOf(node, "groups").Any(name => _patients.Contains($"{name}")),
-            _ => isGrouped,
-        };
-        return Mixing(node, isGrouped)
-            ?? ChildrenOf(node).Select(child => Find(child, isGrouped)).FirstOrDefault(found => found is not null)
-            ?? (JoinsPatientsWithOthers(node) ? "a join of a table with itself, not by patient" : null);
+        var search = new MixingSearch(aggregates);
+        var nothing = ImmutableDictionary.Create<string, JsonNode>(StringComparer.OrdinalIgnoreCase);
+        foreach (var statement in tree.Items("statements"))
+            search.InQuery(statement!["node"]!, [PatientRoles.Patient], nothing);
+        return search._found;
     }
 
-    private string? Mixing(JsonElement node, bool isGrouped) =>
-        (TextOf(node, "type"), TextOf(node, "class"), FunctionOf(node)) switch
+    // ids: the columns of the query's result that tell the patient. with: the queries that WITH has named so far.
+    private List<Scan> InQuery(JsonNode query, List<string> ids, With with)
+    {
+        foreach (var named in query["cte_map"].Items("map"))
+            with = with.SetItem(named.Text("key"), named!["value"]!);
+        if (query["left"] is not { } left || query["right"] is not { } right)
+            return InSelect(query, ids, with);
+        Search(query, isGrouped: false);
+        var kind = query.Text("setop_type");
+        var idsOfRight = kind == "UNION_BY_NAME" ? ids : ByPlace(ids, left.Outputs(), right.Outputs());
+        if (kind is "EXCEPT" or "INTERSECT" && !(Lists(left.Outputs(), ids) && Lists(right.Outputs(), idsOfRight)))
+            _found ??= $"{kind} without the column patient";
+        return [.. InQuery(left, ids, with), .. InQuery(right, idsOfRight, with)];
+    }
+
+    private List<Scan> InSelect(JsonNode select, List<string> ids, With with)
+    {
+        if ((select["from_table"] ?? select["source"]) is not { } from)
+        {
+            _found ??= "something that this program cannot check";
+            return [];
+        }
+        var patients = new PatientIds(select, ids, table => OutputsOf(table, with));
+        Search(select, select["groups"] is not null ? Lists(select.Names("groups"), ids) : IsGrouped(select, patients));
+        return InFrom(from, patients, with);
+    }
+
+    private List<Scan> InFrom(JsonNode from, PatientIds patients, With with)
+    {
+        if (from.Text("type") == "PIVOT")
+            return InSelect(from, [.. patients.In(from)], with);
+        Search(from, isGrouped: false);
+        if (from.Text("type") == "JOIN")
+            return Joined(InFrom(from["left"]!, patients, with), InFrom(from["right"]!, patients, with));
+        if (QueryOf(from, with) is { } query)
+            // A recursive query names itself.
+            return InQuery(query, ByPlace([.. patients.In(from)], OutputsOf(from, with), query.Outputs()),
+                with.Remove(from.Text("table_name")));
+        return NameOf(from) is { Length: > 0 } name ? [new Scan(name, patients.In(from))] : [];
+    }
+
+    // A table of patients may be read twice, if the same column tells the patient both times. A list of codes may be
+    // read several times. If no table has ids, the rows of the first one are the patients.
+    private List<Scan> Joined(List<Scan> left, List<Scan> right)
+    {
+        var first = left.TrueForAll(scan => scan.Ids.Count == 0) ? left.FirstOrDefault() : null;
+        if (left.Exists(one => right.Exists(other => Same(one.Table, other.Table) && !AreSamePatient(one, other)
+            && (one == first || one.Ids.Count + other.Ids.Count > 0))))
+            _found ??= "a join of a table with itself, not by patient";
+        return [.. left, .. right];
+
+        // In FHIR, one file can hold a patient's id, and references to it in a structure.
+        static bool AreSamePatient(Scan one, Scan other) => one.Ids.Overlaps(other.Ids)
+            || one.Ids.Count > 0 && other.Ids.Count > 0 && one.Ids.Concat(other.Ids).Any(id => id.Contains('.'));
+    }
+
+    // Looks at a node and its expressions. isGrouped: whether each group of the surrounding SELECT is one patient.
+    private void Search(JsonNode node, bool isGrouped)
+    {
+        _found ??= Mixing(node, isGrouped);
+        foreach (var child in node.Children().Where(child => !IsFollowed(node, child)))
+            Search(child, isGrouped);
+    }
+
+    // The other methods look at these parts, because each has ids of its own.
+    private static bool IsFollowed(JsonNode node, JsonNode child) => node is JsonObject && node["class"] is null
+        && child.GetPropertyName() is "cte_map" or "from_table" or "source" or "subquery" or "left" or "right";
+
+    private string? Mixing(JsonNode node, bool isGrouped) =>
+        (node.Text("type"), node.Text("class"), FunctionOf(node)) switch
         {
             ("LIMIT_MODIFIER" or "LIMIT_PERCENT_MODIFIER", _, _) => "LIMIT",
-            ("DISTINCT_MODIFIER", _, _) when ListOf(node, "distinct_on_targets").Any() => "DISTINCT ON",
+            ("DISTINCT_MODIFIER", _, _) when node.Items("distinct_on_targets").Count > 0 => "DISTINCT ON",
             ("SHOW_REF", _, _) => "SUMMARIZE or DESCRIBE",
-            ("JOIN", _, _) when TextOf(node, "ref_type") == "POSITIONAL" => "a positional join",
-            ("SET_OPERATION_NODE", _, _) when TextOf(node, "setop_type") is "EXCEPT" or "INTERSECT"
-                && !OuterSelects(node).All(select => ListOf(select, "select_list").Any(IsPatient)) =>
-                $"{TextOf(node, "setop_type")} without the column patient",
+            ("JOIN", _, _) when node.Text("ref_type") == "POSITIONAL" => "a positional join",
             (_, "SUBQUERY", _) => "a subquery inside an expression",
             (_, "WINDOW", _) => "a window function",
             (_, _, "query" or "query_table" or "json_execute_serialized_sql" or "query_to_xml") =>
@@ -69,129 +113,55 @@ internal sealed class MixingSearch
             (_, "FUNCTION", var name) when !isGrouped
                 && (_aggregates.Contains(name) || name.EndsWith("_agg", StringComparison.Ordinal)) =>
                 $"the aggregate {name} over several patients",
-            _ when FunctionOf(node) == "random" || PartOf(node, "sample").ValueKind == JsonValueKind.Object =>
-                "a sample",
-            _ when TextOf(node, "with_ordinality") == "WITH_ORDINALITY"
-                    && FunctionOf(PartOf(node, "function")) != "unnest"
-                || ColumnOf(node)?.ToLowerInvariant() is "file_row_number" or "rowid" or "ctid" =>
-                "the numbers of rows",
+            _ when FunctionOf(node) == "random" || (node as JsonObject)?["sample"] is JsonObject => "a sample",
+            _ when node.Text("with_ordinality") == "WITH_ORDINALITY" && FunctionOf(node["function"]) != "unnest"
+                || node.Names("column_names").LastOrDefault()?.ToLowerInvariant()
+                    is "file_row_number" or "rowid" or "ctid" => "the numbers of rows",
             _ => null,
         };
 
-    private bool IsGroupedByPatient(JsonElement select)
+    private bool IsGrouped(JsonNode select, PatientIds patients)
     {
-        var items = ListOf(select, "select_list").ToList();
-        if (TextOf(select, "aggregate_handling") == "FORCE_AGGREGATES")         // GROUP BY ALL
-            return items.Exists(IsPatient);
-        // A group can name an item of the SELECT by its place or its alias, or repeat it.
-        bool[] isPatient = [.. ListOf(select, "group_expressions").Select(group => IsPatient(group)
-            || items.Where((item, k) => $"{PartOf(PartOf(group, "value"), "value")}" == $"{k + 1}"
-                || IsSame(TextOf(item, "alias"), ColumnOf(group)) || FormOf(item) == FormOf(group)).Any(IsPatient))];
+        List<JsonNode> items = [.. select.Selected().OfType<JsonNode>()];
+        if (select.Text("aggregate_handling") == "FORCE_AGGREGATES")            // GROUP BY ALL
+            return patients.AreAmong(items.FindAll(item => !item.Parts().Select(FunctionOf).Any(_aggregates.Contains)));
+        // A group can name an item of the SELECT by its place or by its alias.
+        var groups = select.Items("group_expressions").Select(group => items
+            .Where((item, k) => group!["value"].Text("value") == $"{k + 1}"
+                || group.Names("column_names") is [var name] && Same(item.Text("alias"), name))
+            .Append(group!)).ToList();
         // ROLLUP, CUBE and GROUPING SETS have several sets of columns. Each set needs the patient.
-        var sets = ListOf(select, "group_sets").ToList();
-        return sets.Count > 0 && sets.TrueForAll(set => set.EnumerateArray().Any(at => isPatient[at.GetInt32()]));
+        return select.Items("group_sets") is { Count: > 0 } sets
+            && sets.All(set => patients.AreAmong([.. set.Children().SelectMany(place => groups[(int)place])]));
     }
 
-    // The first table holds patients, and so does each table that is joined by patient. Another table, such as a list
-    // of codes, may be joined several times.
-    private bool JoinsPatientsWithOthers(JsonElement select)
-    {
-        var (ofPatients, isMixed) = (new HashSet<string>(StringComparer.OrdinalIgnoreCase), false);
-        if (TextOf(PartOf(select, "from_table"), "type") == "JOIN")
-            Visit(PartOf(select, "from_table"));
-        return isMixed;
+    // The names that the same places have in another list. The places after a star are not known.
+    private static List<string> ByPlace(List<string> ids, List<string> names, List<string> others) =>
+        [.. ids.Select(id => names.FindIndex(name => Same(name, id)) is >= 0 and var place && place < others.Count
+            && !names[..place].Concat(others[..(place + 1)]).Contains(Star) ? others[place] : id)];
 
-        void Visit(JsonElement from)
-        {
-            if (TextOf(from, "type") != "JOIN")
-            {
-                ofPatients.Add(FirstTableIn(from));
-                return;
-            }
-            Visit(PartOf(from, "left"));
-            var joined = FirstTableIn(PartOf(from, "right"));
-            var condition = TextOf(from, "ref_type") == "CROSS" ? select : PartOf(from, "condition");
-            if (TextOf(from, "ref_type") == "NATURAL" || NodesIn(condition).Any(ComparesPatients)
-                || ListOf(from, "using_columns").Any(name => _patients.Contains($"{name}")))
-                ofPatients.Add(joined);
-            else
-                isMixed |= joined.Length > 0 && ofPatients.Contains(joined);
-        }
+    // Empty for a table or a file, whose columns the query does not show. A list after an alias renames columns.
+    private static List<string> OutputsOf(JsonNode table, With with)
+    {
+        var names = QueryOf(table, with).Outputs();
+        foreach (var renamed in new[] { with.GetValueOrDefault(table.Text("table_name")).Names("aliases"),
+            table.Names("column_name_alias") })
+            names = names is [] ? [] : [.. renamed, .. names.Where((name, k) => k >= renamed.Count || name == Star)];
+        return names;
     }
 
-    private bool ComparesPatients(JsonElement node) => TextOf(node, "type") == "COMPARE_EQUAL"
-        && _patients.Contains(SourceOf(PartOf(node, "left")) ?? "")
-        && _patients.Contains(SourceOf(PartOf(node, "right")) ?? "");
+    private static JsonNode? QueryOf(JsonNode table, With with) =>
+        (table["subquery"] ?? with.GetValueOrDefault(table.Text("table_name"))?["query"])?["node"];
 
-    // A name from WITH stands for the first table of its query. Empty if there is no table.
-    private string FirstTableIn(JsonElement from, int depth = 0)
-    {
-        var table = NodesIn(from).Select(TableOf).FirstOrDefault(name => name.Length > 0, "");
-        var named = NodesIn(_tree).SelectMany(node => ListOf(PartOf(node, "cte_map"), "map"))
-            .Where(one => IsSame(TextOf(one, "key"), table)).ToList();
-        return named.Count > 0 && depth < DeepestName ? FirstTableIn(named[0], depth + 1) : Path.GetFileName(table);
-    }
+    // The name of a table, or the file of a function such as read_csv. Empty for other functions.
+    private static string NameOf(JsonNode table) =>
+        (FunctionOf(table["function"]).StartsWith("read_", StringComparison.Ordinal)
+            ? table["function"]!.Parts().Select(part => part.Text("is_null").Length > 0 ? part.Text("value") : "")
+                .FirstOrDefault(file => file.Length > 0, "")
+            : table.Text("table_name")).Replace("./", "", StringComparison.Ordinal);
 
-    private bool IsPatient(JsonElement expression) => _results.Contains(FormOf(expression))
-        || _patients.Contains(TextOf(expression, "alias")) || _patients.Contains(ColumnOf(expression) ?? "");
+    private static bool Lists(List<string> names, List<string> ids) =>
+        names.Intersect(ids, StringComparer.OrdinalIgnoreCase).Any();
 
-    // If the first name tells the patient, the second one does too.
-    private static (string From, string To)[] LinksIn(JsonElement node) =>
-        TextOf(node, "type") == "COMPARE_EQUAL" && SourceOf(PartOf(node, "left")) is { } left
-            && SourceOf(PartOf(node, "right")) is { } right ? [(left, right), (right, left)]
-        : TextOf(node, "alias") is { Length: > 0 } alias && TextOf(node, "class").Length > 0
-            && SourceOf(node) is { } column ? [(alias, column)]
-        : TextOf(PartOf(node, "key"), "column") is { Length: > 0 } renamed ? [(TextOf(node, "value"), renamed)]
-        : [];
-
-    // The only column that an expression uses, as in md5(id). Null if it uses none or several.
-    private static string? SourceOf(JsonElement expression) =>
-        NodesIn(expression).Select(ColumnOf).OfType<string>().Distinct(StringComparer.OrdinalIgnoreCase).ToList()
-            is [var only] ? only : null;
-
-    // The same text for the same expression, wherever it stands and whatever its alias is.
-    private static string FormOf(JsonElement node) => node.ValueKind switch
-    {
-        JsonValueKind.Object => $"({string.Join(' ', node.EnumerateObject()
-            .Where(part => part.Name is not ("alias" or "query_location")).Select(part => FormOf(part.Value)))})",
-        JsonValueKind.Array => $"[{string.Join(' ', node.EnumerateArray().Select(FormOf))}]",
-        _ => $"{node}",
-    };
-
-    private static IEnumerable<JsonElement> OuterSelects(JsonElement node) =>
-        TextOf(node, "type") == "SET_OPERATION_NODE"
-            ? OuterSelects(PartOf(node, "left")).Concat(OuterSelects(PartOf(node, "right")))
-            : [node];
-
-    // The name of a table, or the file of a function such as read_csv. Empty for other nodes.
-    private static string TableOf(JsonElement node) => FunctionOf(node).StartsWith("read_", StringComparison.Ordinal)
-        ? TextOf(PartOf(ListOf(node, "children").FirstOrDefault(), "value"), "value")
-        : TextOf(node, "table_name");
-
-    // The column that an expression repeats, perhaps with another type. Null for other expressions.
-    private static string? ColumnOf(JsonElement expression) => TextOf(expression, "class") == "CAST"
-        ? ColumnOf(PartOf(expression, "child"))
-        : ListOf(expression, "column_names").Select(name => $"{name}").LastOrDefault();
-
-    private static string FunctionOf(JsonElement node) => TextOf(node, "function_name").ToLowerInvariant();
-
-    private static bool IsSame(string one, string? other) => one.Equals(other, StringComparison.OrdinalIgnoreCase);
-
-    private static IEnumerable<JsonElement> NodesIn(JsonElement node) =>
-        ChildrenOf(node).SelectMany(NodesIn).Prepend(node);
-
-    private static IEnumerable<JsonElement> ChildrenOf(JsonElement node) => node.ValueKind switch
-    {
-        JsonValueKind.Array => node.EnumerateArray(),
-        JsonValueKind.Object => node.EnumerateObject().Select(part => part.Value),
-        _ => [],
-    };
-
-    private static IEnumerable<JsonElement> ListOf(JsonElement node, string key) => ChildrenOf(PartOf(node, key));
-
-    private static string TextOf(JsonElement node, string key) =>
-        PartOf(node, key) is { ValueKind: JsonValueKind.String } text ? text.GetString()! : "";
-
-    private static JsonElement PartOf(JsonElement node, string key) =>
-        node.ValueKind == JsonValueKind.Object && node.TryGetProperty(key, out var part) ? part : default;
+    private static string FunctionOf(JsonNode? node) => node.Text("function_name").ToLowerInvariant();
 }

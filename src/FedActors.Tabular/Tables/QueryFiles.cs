@@ -107,7 +107,7 @@ internal static partial class QueryFiles
             SET streaming_buffer_size = '32MB';
             SET enable_external_access = false; SET lock_configuration = true
             """);
-        var tree = JsonNode.Parse(Sql.TreeOf(connection, Rewrite(_ => "")), documentOptions: Sql.DeepTree)!;
+        var tree = Sql.TreeOf(connection, Rewrite(_ => ""));
         if (tree["statements"] is JsonArray and [{ } first] && first["named_param_map"] is JsonArray { Count: > 0 })
             throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query has a parameter, such as $1 or ?.",
                 source.Where, "Write its value into the query."));

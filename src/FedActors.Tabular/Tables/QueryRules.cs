@@ -6,7 +6,6 @@
 //  Not seen: views, and joins of two different tables that combine different patients. docs/data.md says so.
 
 using System.Globalization;
-using System.Text.Json;
 using DuckDB.NET.Data;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -27,16 +26,17 @@ internal static class QueryRules
     {
         using var connection = new DuckDBConnection("DataSource=:memory:");
         connection.Open();
-        using var parsed = JsonDocument.Parse(Sql.TreeOf(connection, source.Query), Sql.DeepTree);
+        var tree = Sql.TreeOf(connection, source.Query);
         // A query that is not SQL fails later, with the database's own message.
-        var found = !parsed.RootElement.GetProperty("error").GetBoolean()
-            ? new MixingSearch(parsed.RootElement, AggregatesOf(connection)).Find()
+        var found = !(bool)tree["error"]!
+            ? MixingSearch.Find(tree, AggregatesOf(connection))
             : source.Database == PatientSource.Files ? null : "something that this program cannot check";
         if (found is not null)
             throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
                 $"The query has {found}. With it, one patient can change the row of another, and the privacy ledger "
                     + "charges too little.", source.Where,
-                "Let each row depend on one patient. Aggregates are allowed with GROUP BY patient. "
+                "Let each row depend on one patient. Aggregates are allowed with GROUP BY patient. Join their "
+                + "results by the returned id: SELECT p.id AS patient ... ON labs.id = p.id. "
                 + "If jobs with noise have run before, read 'fedactors privacy reconcile --help'."));
     }
 

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace FedActors.Tabular.Tables;
 
@@ -15,14 +16,13 @@ public static class Sql
     /// <summary>The start of a query that gives a column another value, for advice.</summary>
     public static string Replacing(string column, string value) => $"SELECT * REPLACE ({value} AS {Name(column)})";
 
-    /// <summary>DuckDB allows expressions with 1,000 levels. Each takes up to three levels of JSON.</summary>
-    internal static JsonDocumentOptions DeepTree => new() { MaxDepth = 3000 };
-
-    /// <summary>DuckDB's syntax tree of a query, as JSON. Read it with <see cref="DeepTree"/>.</summary>
-    internal static string TreeOf(DbConnection connection, string query) =>
+    /// <summary>DuckDB's syntax tree of a query. <see cref="SyntaxTree"/> reads it.</summary>
+    internal static JsonNode TreeOf(DbConnection connection, string query) => JsonNode.Parse(
         ((string)Run(connection, $"SELECT json_serialize_sql({Text(query)})")!)
         // DuckDB writes 1e999 as Infinity, which is not JSON.
-        .Replace(":Infinity", ":0", StringComparison.Ordinal).Replace(":-Infinity", ":0", StringComparison.Ordinal);
+        .Replace(":Infinity", ":0", StringComparison.Ordinal).Replace(":-Infinity", ":0", StringComparison.Ordinal),
+        // DuckDB allows expressions with 1,000 levels. Each takes up to three levels of JSON.
+        documentOptions: new JsonDocumentOptions { MaxDepth = 3000 })!;
 
     /// <summary>The columns that a query would return, with DuckDB's names of their types.</summary>
     internal static List<(string Name, string Type)> TypesOf(DbConnection connection, string query)

@@ -37,6 +37,20 @@ public sealed class QueryRulesTests
         SELECT p.person_id AS patient, 2020 - p.year_of_birth AS age, crp.crp
         FROM person p LEFT JOIN crp ON crp.person_id = p.person_id
         """)]
+    [TestCase("SELECT max(crp) AS crp FROM 'labs.csv' GROUP BY patient")]
+    [TestCase("SELECT age, m FROM p JOIN (SELECT patient, max(crp) m FROM labs GROUP BY 1) USING (patient)")]
+    [TestCase("SELECT * FROM p LEFT JOIN (SELECT patient, max(crp) FROM labs GROUP BY ALL) USING (patient)")]
+    [TestCase("SELECT site || id AS patient, max(crp) FROM labs GROUP BY site, id")]
+    [TestCase("SELECT p.id AS patient, m FROM p JOIN (SELECT who, max(crp) FROM labs GROUP BY 1) l(k, m) ON k = p.id")]
+    [TestCase("WITH l(k, m) AS (SELECT who, max(crp) FROM labs GROUP BY 1) SELECT id AS patient, m FROM p, l WHERE k = id")]
+    [TestCase("SELECT id AS patient, max(x) FROM a GROUP BY 1 UNION ALL SELECT who, max(x) FROM b GROUP BY 1")]
+    [TestCase("SELECT labs.id AS patient, max(x) FROM 'data/labs.csv' GROUP BY labs.id")]
+    [TestCase("SELECT cdm.labs.id AS patient, max(x) FROM cdm.labs GROUP BY id")]
+    [TestCase("SELECT p.id AS patient, x FROM p JOIN (PIVOT labs ON t IN ('x') USING max(v) GROUP BY id) USING (id)")]
+    [TestCase("SELECT p.id AS patient, max(o.x) FROM 'a.json' p JOIN 'a.json' o ON o.subject.reference = 'Patient/' || p.id GROUP BY 1")]
+    [TestCase("SELECT p.id AS patient FROM p JOIN concept a ON a.code = p.sex JOIN (SELECT code FROM concept) b ON b.code = p.race")]
+    [TestCase("WITH RECURSIVE c AS (SELECT 1 AS code UNION SELECT child FROM tree JOIN c ON parent = code) SELECT d.id AS patient FROM d JOIN c USING (code)")]
+    [TestCase("WITH p AS (SELECT id, max(x) FROM p GROUP BY id) SELECT id AS patient FROM p")]
     public void A_query_whose_rows_each_depend_on_one_patient_is_allowed(string query) =>
         Assert.That(() => QueryRules.Check(SourceOf(query)), Throws.Nothing);
 
@@ -77,6 +91,23 @@ public sealed class QueryRulesTests
     [TestCase("SELECT a.id AS patient, count(*) FROM 'p.csv' a, 'p.csv' b WHERE b.age <= a.age GROUP BY a.id", "with itself")]
     [TestCase("SELECT a.id AS patient, b.age FROM 'p.csv' a ASOF JOIN read_csv('p.csv') b ON a.days > b.days", "with itself")]
     [TestCase("SELECT id AS patient, m FROM p JOIN (SELECT sex AS patient, avg(age) m FROM q GROUP BY patient) g ON g.patient = sex", "avg")]
+    [TestCase("SELECT p.patient, p.age - m.a FROM p JOIN (SELECT sex AS patient, avg(age) a FROM p GROUP BY ALL) m ON m.patient = p.sex", "avg")]
+    [TestCase("SELECT p.age - m.a FROM (SELECT sex AS patient, avg(age) a FROM p GROUP BY ALL) m JOIN p ON m.patient = p.sex", "avg")]
+    [TestCase("SELECT * FROM p JOIN (SELECT sex AS patient, avg(age) FROM q GROUP BY 1) m ON m.patient = p.sex", "avg")]
+    [TestCase("SELECT * EXCLUDE (m.patient) FROM (SELECT sex AS patient, avg(age) FROM q GROUP BY 1) m JOIN p ON m.patient = p.sex", "avg")]
+    [TestCase("SELECT p.id AS patient, a FROM p JOIN (SELECT id, avg(beds) a FROM wards GROUP BY id) w ON w.id = p.ward", "avg")]
+    [TestCase("SELECT p.id AS patient, a FROM p JOIN (SELECT k, avg(x) a FROM q GROUP BY k) m ON m.k = substr(p.id, 1, 2)", "avg")]
+    [TestCase("SELECT p.id AS patient, a FROM p JOIN (SELECT id, avg(x) a FROM q GROUP BY id) m ON m.id = p.id OR true", "avg")]
+    [TestCase("SELECT p.id AS patient, a FROM p, (SELECT id, avg(x) a FROM q GROUP BY id) m WHERE NOT m.id = p.id", "avg")]
+    [TestCase("SELECT any_value(id) AS patient, avg(x) FROM p GROUP BY ALL", "any_value")]
+    [TestCase("SELECT id AS patient, x FROM a UNION ALL SELECT ward, avg(x) AS patient FROM b GROUP BY ward, 3 UNION ALL SELECT 1, avg(id) FROM b", "avg")]
+    [TestCase("WITH m AS (SELECT id, max(x) x FROM q GROUP BY id) SELECT p.id AS patient, o.x FROM p JOIN m USING (id) JOIN m o ON o.id = p.mother", "max")]
+    [TestCase("SELECT p.id AS patient, child.died FROM p JOIN p child ON child.mother = p.id", "with itself")]
+    [TestCase("SELECT id AS patient, y FROM 'p.csv' JOIN (SELECT ward, died AS y FROM './p.csv') USING (ward)", "with itself")]
+    [TestCase("SELECT id AS patient, o.x FROM p JOIN labs m USING (id) JOIN labs o ON o.day = m.day", "with itself")]
+    [TestCase("SELECT r.id AS patient, max(x) FROM 'p.json' GROUP BY r.gender", "max")]
+    [TestCase("SELECT * FROM 'a.csv' UNION ALL SELECT * FROM 'b.csv' LIMIT 5", "LIMIT")]
+    [TestCase("SELECT * FROM p JOIN q ON p.x = (SELECT max(x) FROM p)", "a subquery")]
     public void A_query_in_which_one_patient_can_change_anothers_row_is_refused(string query, string why)
     {
         var fault = Assert.Throws<FaultException>(() => QueryRules.Check(SourceOf(query)))!.Faults.Single();
