@@ -3,7 +3,8 @@
 //      follow the update in the same secure sum. So the hub sees the metrics over all patients, but not those of one
 //      hospital.
 //  Layout:   the number of hospitals that counted, then the counts for the model's outcome:
-//            BinaryCounts, ClassCounts, RealCounts, SurvivalCounts.
+//            BinaryCounts, ClassCounts, RealCounts, SurvivalCounts. These count records. If patients have several
+//            records, the number of patients follows.
 //  Error:    none for counts. For sums of reals, each hospital rounds its own sum to 2^-FractionBits. So a mean over N
 //            patients of h hospitals is off by at most h/(2N) of such steps.
 //  Proof:    FederatedEvaluation.md
@@ -22,7 +23,7 @@ public static class FederatedEvaluation
     private const int MostFractionBits = 24;
 
     /// <summary>How many counts a hospital sends for the plan's model.</summary>
-    public static int Counts(JobPlan plan) => CountsOf(plan).Length;
+    public static int Counts(JobPlan plan) => CountsOf(plan).Length + (plan.DistinctPatients > 0 ? 1 : 0);
 
     /// <summary>Sums of reals are in steps of 2^-this. Below 0 if the ring has no room for them.</summary>
     public static int FractionBits(JobPlan plan, FixedPointCode code) => FractionBits(CountsOf(plan), code);
@@ -42,15 +43,16 @@ public static class FederatedEvaluation
     {
         var counting = CountsOf(plan);
         var bits = FractionBits(counting, code);
-        if (counts.Length != counting.Length || bits < 0)
+        if (counts.Length != Counts(plan) || bits < 0)
             throw new ArgumentException(
-                $"There are {counts.Length} counts instead of {counting.Length}, or the ring has no room for them.",
+                $"There are {counts.Length} counts instead of {Counts(plan)}, or the ring has no room for them.",
                 nameof(counts));
         counts.Clear();
         // If the counts of two jobs whose caps differ by one differed by one patient, they would reveal that patient.
         var cases = predictions.Truth.Rows;
         var counted = cases <= code.WeightCap ? cases : 1 << BitOperations.Log2((uint)code.WeightCap);
-        counting.Count(predictions.First(counted), predictions.Truth, bits, counts);
+        counting.Count(predictions.First(counted), predictions.Truth, bits, counts[..counting.Length]);
+        counts[counting.Length..].Fill(predictions.PatientsOf(counted));
         // The encoder would refuse such a count, and a refusal tells the hub something about the patients.
         foreach (var count in counts)
         {
@@ -66,11 +68,12 @@ public static class FederatedEvaluation
     /// <param name="counts">Sums over hospitals; empty if the round had no evaluation.</param>
     public static Metrics? Of(JobPlan plan, ReadOnlySpan<long> counts, FixedPointCode code)
     {
-        if (counts.IsEmpty)
+        if (counts.IsEmpty || counts.Length != Counts(plan))
             return null;
         var counting = CountsOf(plan);
-        var figures = counts.Length == counting.Length ? counting.Of(counts, FractionBits(counting, code)) : null;
-        return figures?.N >= plan.Evaluation.MinimumPatients ? figures : null;
+        var figures = counting.Of(counts[..counting.Length], FractionBits(counting, code));
+        var patients = plan.DistinctPatients > 0 ? counts[^1] : figures?.N;
+        return patients >= plan.Evaluation.MinimumPatients && patients <= figures?.N ? figures : null;
     }
 
     private static int FractionBits(OutcomeCounts counts, FixedPointCode code) =>

@@ -20,6 +20,13 @@ public sealed record Predictions
 
     public Outcomes Truth { get; }
 
+    /// <summary>The patient of each case, numbered 0, 1, 2, ... in the order of the cases. Empty if each case is a
+    /// patient.</summary>
+    public ReadOnlyMemory<int> Patients { get; init; }
+
+    /// <summary>The number of patients that the first <paramref name="cases"/> belong to.</summary>
+    public int PatientsOf(int cases) => cases == 0 || Patients.IsEmpty ? cases : Patients.Span[cases - 1] + 1;
+
     /// <summary>Answers for each case.</summary>
     public int Outputs => Truth.Kind == OutcomeKind.Class ? Truth.Classes : 1;
 

@@ -11,6 +11,6 @@ public static class ModelPredictions
     {
         var answers = new double[patients.Rows * model.Layout.Outputs];
         model.Predict(parameters, patients, answers);
-        return new Predictions(answers, patients.Outcomes);
+        return new Predictions(answers, patients.Outcomes) { Patients = patients.UnitOfRow };
     }
 }

@@ -171,6 +171,9 @@ public sealed class PatientFolder
     /// <summary>The rows to evaluate on.</summary>
     internal int HeldOutRows => _heldOut.Rows.Length;
 
+    /// <summary>The patient of each of these rows.</summary>
+    internal int[] HeldOutPatients => _heldOut.Patients;
+
     /// <summary>
     /// Writes the patients. Files that are already there stay, because a program may be reading them.
     /// </summary>

@@ -139,7 +139,10 @@ internal sealed record TaskFiles(string Root, string Id)
         {
             return new Predictions(answers, model.Layout.Outcome == OutcomeKind.Binary
                 ? Outcomes.Binary(truth)
-                : Outcomes.Real(truth, model.Unit));
+                : Outcomes.Real(truth, model.Unit))
+            {
+                Patients = patients.HeldOutPatients,
+            };
         }
         catch (ArgumentException e)
         {

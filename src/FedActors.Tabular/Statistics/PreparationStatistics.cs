@@ -2,7 +2,7 @@
 //      number:    centre = mean, scale = standard deviation over all hospitals. Columns of 0 and 1 stay as they are. A
 //                 column with one value is left out.
 //      category:  the values that enough patients have. The model compares each with the first in alphabetical order.
-//      missing:   the mean stands for the value. An input marks the gap if enough records have one.
+//      missing:   the mean stands for the value. An input marks the gap if enough patients have one.
 
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
@@ -43,7 +43,10 @@ public static class PreparationStatistics
         Question[] everybody = countsLeftOut ? [PatientsQuestion.Everybody, patients]
             : patients.AlsoTests && job.FindSharedPatients ? [PatientsQuestion.Everybody]
             : [];
-        return Question.JobOf(job, $"{job.Name}.statistics", [patients, .. ColumnsOf(preparation), .. everybody]);
+        var gaps = patients.AlsoTests ? [] : preparation.Inputs
+            .Select(input => new PatientsQuestion(PatientsQuestion.Everybody.Who) { GapsIn = input });
+        return Question.JobOf(
+            job, $"{job.Name}.statistics", [patients, .. ColumnsOf(preparation), .. gaps, .. everybody]);
     }
 
     /// <summary>The summaries of all columns, by name.</summary>
@@ -77,16 +80,16 @@ public static class PreparationStatistics
         var (_, patients, rows) = PatientsQuestion.Read(sums);
         var summaries = SummariesOf(preparation, sums);
         var target = TargetOf(preparation.Target, summaries);
-        // At a hub, two more counts follow the columns: all patients, and those that the job can use.
         var length = PatientsQuestion.Everybody.Length;
-        if (sums.Length > length + ColumnsOf(preparation).Sum(question => question.Length))
-        {
-            var all = PatientsQuestion.Read(sums[^(2 * length)..]).Patients;
-            if (all - PatientsQuestion.Read(sums[^length..]).Patients is > 0 and var leftOut)
-                notes?.Add($"{leftOut:#,0} of {all:#,0} patients are left out, because they have no usable value in "
-                    + $"'{string.Join("' or '", preparation.Needed)}'.");
-        }
-        var inputs = preparation.Inputs.Select(input => InputOf(input, summaries[input.Column], rows, notes))
+        var counts = sums[(length + ColumnsOf(preparation).Sum(question => question.Length))..].ToArray()
+            .Chunk(length).Select(answer => PatientsQuestion.Read(answer)).ToList();
+        // At a hub, two more counts follow the gaps: all patients, and those that the job can use.
+        if (counts.Skip(preparation.Inputs.Length).ToList() is [var all, var usable] && all.Patients > usable.Patients)
+            notes?.Add($"{all.Patients - usable.Patients:#,0} of {all.Patients:#,0} patients are left out, because "
+                + $"they have no usable value in '{string.Join("' or '", preparation.Needed)}'.");
+        var repeated = counts.ConvertAll(gaps => gaps.Rows - gaps.Patients);
+        var inputs = preparation.Inputs.Select((input, k) => InputOf(input, summaries[input.Column],
+                rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), notes))
             .OfType<InputPlan>().ToImmutableArray();
         if (inputs.IsEmpty
             && preparation.Inputs.Count(input => summaries[input.Column].Known == 0) > preparation.Inputs.Length / 2)
@@ -202,19 +205,18 @@ public static class PreparationStatistics
             yield return new ColumnQuestion(input);
     }
 
-    private static InputPlan? InputOf(InputPlan input, ColumnSummary summary, long rows, ICollection<string>? notes)
+    // gaps: the patients who lack the input in at least one record.
+    private static InputPlan? InputOf(InputPlan input, ColumnSummary summary, long gaps, ICollection<string>? notes)
     {
         if (summary.Known == 0 && input.Values.IsEmpty)
             return LeftOut("has no value");
-        var marksMissing = input.Missing == MissingRule.Mean && rows - summary.Known >= EnoughPatients;
+        var marksMissing = input.Missing == MissingRule.Mean && gaps >= EnoughPatients;
         if (input.Kind == ColumnKind.Category && !input.Values.IsEmpty)
             return input with { MarksMissing = marksMissing };
         if (input.Kind == ColumnKind.Number || input.Kind == ColumnKind.Auto && summary.Numbers >= summary.Texts)
         {
             if (summary.Deviation <= 1e-9 * Math.Abs(summary.Mean))
-                return rows - summary.Known >= EnoughPatients
-                    ? Ticks()
-                    : LeftOut("has the same value for all patients");
+                return gaps >= EnoughPatients ? Ticks() : LeftOut("has the same value for all patients");
             var (centre, scale) = summary.IsBinary ? (0, 1) : (summary.Mean, summary.Deviation);
             return input with
             {
@@ -234,9 +236,7 @@ public static class PreparationStatistics
                 " If these are not names, list them: "
                 + $"inputs {{ \"*\" {{}}, \"{input.Column}\" {{ values = [...] }} }}.");
         if (words.Length == 1 && others < EnoughPatients)
-            return rows - summary.Known >= EnoughPatients
-                ? Ticks()
-                : LeftOut("has the same value for nearly all patients");
+            return gaps >= EnoughPatients ? Ticks() : LeftOut("has the same value for nearly all patients");
         words = [.. words.OrderBy(one => one.Word, StringComparer.Ordinal)];
         return input with
         {

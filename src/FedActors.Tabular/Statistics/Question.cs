@@ -65,7 +65,7 @@ public abstract record Question
         var (asked, train) = (new List<(Question Question, Records Records)>(), records);
         foreach (var question in questions)
         {
-            if (question is PatientsQuestion who)
+            if (question is PatientsQuestion { GapsIn: null } who)
                 records = (!who.AlsoTests ? records : tests is null ? train : Records.All([train, tests]))
                     .Usable(who.Who);
             asked.Add((question, records));
@@ -94,6 +94,12 @@ public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) :
     /// <summary>Counts all patients, also those without a target.</summary>
     internal static PatientsQuestion Everybody { get; } = new(new Preparation([], new TargetPlan()), AlsoTests: true);
 
+    /// <summary>If given, the question asks how many records without this input repeat a patient: the records minus
+    /// the patients of its answer. The questions after it count the same records as before.</summary>
+    /// <remarks>A hospital whose version does not know this member counts all its records. So the answer is never too
+    /// small.</remarks>
+    public InputPlan? GapsIn { get; init; }
+
     public override int Length => 1 + 2 * Digits.OfCount;
 
     internal override IEnumerable<string> Columns =>
@@ -101,6 +107,10 @@ public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) :
 
     public override void Count(Records records, Span<double> into)
     {
+        if (GapsIn is not null && !records.HasSeveralRows)
+            return;
+        if (GapsIn is not null)
+            records = records.Where(new ColumnQuestion(GapsIn).GapsIn(records.Table));
         into[0] = Math.Min(1, records.Count);
         Digits.AddCount(into[1..], records.Count);
         Digits.AddCount(into[(1 + Digits.OfCount)..], records.Rows.Length);
@@ -130,7 +140,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     public override void Count(Records records, Span<double> into)
     {
         var column = records.Table.Find(Input.Column)!;
-        var asNumber = Input.Kind == ColumnKind.Number || Input.Kind == ColumnKind.Auto && !column.HoldsWords;
+        var asNumber = IsNumber(column);
         var (known, others) = (asNumber ? 0L : records.Rows.LongCount(row => !column.IsMissing(row)), 0L);
         var (sum, squares) = (new LongSum(), new LongSum());
         var (rows, numbers) = (records.InTableOrder.Rows, new double[PreparedTable.RowsAtOnce]);
@@ -175,6 +185,14 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
             PatientsOfWords = others,
         };
     }
+
+    /// <summary>Finds the rows that the summary does not count as known.</summary>
+    internal Func<int, bool> GapsIn(Table table) => table.Find(Input.Column) is var column && IsNumber(column!)
+        ? row => double.IsNaN(PreparedTable.NumberOf(Input, column!, row))
+        : column!.IsMissing;
+
+    private bool IsNumber(Column column) =>
+        Input.Kind == ColumnKind.Number || Input.Kind == ColumnKind.Auto && !column.HoldsWords;
 
     private static IEnumerable<(string, int)> WordsOf(Records records, Column column)
     {

@@ -91,6 +91,9 @@ public sealed class PatientTable
     /// <summary>Whether a patient can have several rows.</summary>
     internal bool HasSeveralRows => _unitOfRow is not null;
 
+    /// <summary>The patient of each row. Empty if each row is a patient.</summary>
+    internal ReadOnlyMemory<int> UnitOfRow => _unitOfRow;
+
     /// <summary>The patient of a row.</summary>
     public int UnitOf(int row) => _unitOfRow is null ? row : _unitOfRow[row];
 

@@ -52,8 +52,13 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     public Records GroupOf(int group, int groups)
     {
         var lots = Table.Lots?.Value ?? throw new InvalidOperationException("Nobody said whose the rows are.");
-        var own = Enumerable.Range(0, Rows.Length)
-            .Where(i => KeyedHoldout.PartOf(lots[Rows[i]], groups) == group).ToArray();
+        return Where(row => KeyedHoldout.PartOf(lots[row], groups) == group);
+    }
+
+    /// <summary>The records whose row of the table is kept.</summary>
+    internal Records Where(Func<int, bool> isKept)
+    {
+        var own = Enumerable.Range(0, Rows.Length).Where(i => isKept(Rows[i])).ToArray();
         var (patients, number) = (new int[own.Length], -1);
         for (var i = 0; i < own.Length; i++)
             patients[i] = i > 0 && Patients[own[i]] == Patients[own[i - 1]] ? number : ++number;

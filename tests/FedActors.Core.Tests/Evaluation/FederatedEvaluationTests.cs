@@ -275,6 +275,22 @@ public class FederatedEvaluationTests
             Is.EqualTo(hash));
     }
 
+    [TestCase(4, false)]
+    [TestCase(5, true)]
+    public void The_minimum_counts_patients_and_not_their_records(int patients, bool isShown)
+    {
+        var plan = Plan(minimum: 5) with { DistinctPatients = 50 };
+        var cases = Enumerable.Range(0, 20).ToList();
+        var predictions = new Predictions(
+            cases.Select(_ => 0.5).ToArray(), Outcomes.Binary([.. cases.Select(i => i % 2.0)]))
+        {
+            Patients = cases.Select(i => i * patients / cases.Count).ToArray(),
+        };
+        var counts = new long[CodeOf(plan).Counts];
+        FederatedEvaluation.Count(plan, predictions, CodeOf(plan), counts);
+        Assert.That(FederatedEvaluation.Of(plan, counts, CodeOf(plan))?.N, Is.EqualTo(isShown ? 20 : null));
+    }
+
     private static JobPlan Plan(
         OutcomeKind outcome = OutcomeKind.Binary, int ring = 32, int minimum = 5, int cap = 4096) => new(
         "test", Seed: 1, Patients: 100,
