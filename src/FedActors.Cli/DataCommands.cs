@@ -141,7 +141,7 @@ internal static class DataCommands
             $"{path} is written. Its model predicts {predicts}. "
             + (makesUpHospitals ? "No column names the hospitals, so the job makes up three. " : "")
             + $"If this is right, run: fedactors simulate {path}"
-            + (table.Find("file") is { IsText: true } ? " --data FOLDER_OF_THE_IMAGES"
+            + (table.Files is not null ? " --data FOLDER_OF_THE_IMAGES"
                 // The files of a query are named from the current folder.
                 : files.Length > 0 || folder == Environment.CurrentDirectory ? "" : " --data ."));
     }

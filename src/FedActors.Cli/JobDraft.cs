@@ -109,8 +109,9 @@ internal static partial class JobDraft
             ?? profiles.FirstOrDefault(profile =>
                 profile != hospital && profile.Kind is "whole number" or "category" or "text"
                 && HospitalChecks.TellsPatients(table.Find(profile.Name)!, table, rows) is not null);
+        var ofFiles = profiles.Find(profile => profile.Name == table.Files?.Name);
         // The name of an image can identify its patient. The job needs the name all the same.
-        var free = profiles.Where(profile => profile != hospital && (profile != patient || profile.Name == "file")
+        var free = profiles.Where(profile => profile != hospital && (profile != patient || profile == ofFiles)
             && !profile.Name.Equals("held_out", StringComparison.OrdinalIgnoreCase)).ToList();
         var target = free.Where(profile => IsTwofold(profile) || IsClass(profile))
             .OrderBy(profile => !IsTwofold(profile)).ThenBy(profile => PlaceIn(Targets, profile))
@@ -143,9 +144,9 @@ internal static partial class JobDraft
                 // A time that is known only for patients who died is not a follow-up time.
                 && PlaceIn(Times, profile) < Times.Length && profile.Missing < table.Rows / 5)
             : null;
-        var inputs = free.Count(profile => profile.IsInput && profile != target && profile.Name != "file");
+        var inputs = free.Count(profile => profile.IsInput && profile != target && profile != ofFiles);
         // DICOM files often have no ending. Beside an encoder's numbers, the names let the report show images.
-        var images = free.Find(profile => profile.Name == "file" && table.Find("file")!.IsText && (inputs == 0
+        var images = free.Find(profile => profile == ofFiles && (inputs == 0
             || 2 * values[profile].Count(name =>
                 PatientFolder.ImageEndings.Contains(Path.GetExtension(name).ToLowerInvariant()))
                 > values[profile].Count));
@@ -231,7 +232,7 @@ internal static partial class JobDraft
             ? $"  data.query = {Hocon(query.ToString())}\n}}\n"
             : $"  data.query = \"\"\"\n    {query}\n  \"\"\"\n}}\n");
         var predicts = $"{(time is null ? "" : "the time until ")}{condition ?? Sql.Name(target.Name)}";
-        var ignoresFiles = kind != "cnn" && inputs <= MostBesideImages && table.Find("file") is { IsText: true };
+        var ignoresFiles = kind != "cnn" && inputs <= MostBesideImages && table.Files is not null;
         return (job.ToString(), predicts + (ignoresFiles ? ", without opening the files in the column 'file'" : ""),
             place is null);
 

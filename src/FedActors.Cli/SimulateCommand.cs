@@ -80,7 +80,7 @@ internal static class SimulateCommand
             var study = Study.Of(parsed.GetValue(folds), parsed.GetValue(repeat), parsed.GetValue(sweep) ?? []);
             if (!study.IsSingleRun)
             {
-                await study.RunAsync(options, parsed.GetValue(seed) ?? 1, one => RoundProgress.WatchAsync(
+                await study.RunAsync(options, one => RoundProgress.WatchAsync(
                     terminal, observer => simulate(one, observer, cancellation)), terminal, parsed.GetValue(json));
                 return (int)ExitCode.Done;
             }

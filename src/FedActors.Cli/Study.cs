@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using FedActors.Actors.Configuration;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -18,9 +20,21 @@ namespace FedActors.Cli;
 /// <param name="Folds">Parts of the cross-validation; 1 for none.</param>
 /// <param name="Repeats">Seeds for each setting.</param>
 /// <param name="Sweeps">Keys with their values. All combinations are run.</param>
-internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key, ImmutableArray<string> Values)> Sweeps)
+internal sealed partial record Study(
+    int Folds, int Repeats, ImmutableArray<(string Key, ImmutableArray<string> Values)> Sweeps)
 {
+    /// <param name="Runs">The federated model of each run. Empty if a run failed.</param>
+    private sealed record Row(string Setting, List<Metrics> Runs, FaultException? Failure = null)
+    {
+        /// <summary>The number of the fault, such as FA-4004; null if all runs succeeded.</summary>
+        public string? Failed => Failure is null ? null : $"FA-{(int)Failure.Faults[0].Number}";
+    }
+
     public bool IsSingleRun => Folds == 1 && Repeats == 1 && Sweeps.IsEmpty;
+
+    // A comma inside a list belongs to the value: [8],[16,8] are two values.
+    [GeneratedRegex(@",(?![^\[]*\])")]
+    private static partial Regex Commas();
 
     /// <exception cref="FaultException">A number or a sweep cannot be used.</exception>
     public static Study Of(int? folds, int? repeats, string[] sweeps)
@@ -33,7 +47,7 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
         foreach (var text in sweeps)
         {
             var equals = text.IndexOf('=', StringComparison.Ordinal);
-            string[] values = equals > 0 ? text[(equals + 1)..].Split(',', StringSplitOptions.TrimEntries) : [];
+            var values = equals > 0 ? Array.ConvertAll(Commas().Split(text[(equals + 1)..]), one => one.Trim()) : [];
             if (values.Length == 0 || values.Any(value => value.Length == 0))
                 faults.Add(new Fault(FaultNumber.Usage, $"'--sweep {text}' is not path=a,b,c.", "command line",
                     "Write, for example, --sweep job.training.l2=0.1,1,10."));
@@ -45,44 +59,69 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
             : throw new FaultException(faults);
     }
 
-    /// <summary>Runs everything, one run after the other.</summary>
+    /// <summary>Runs everything, one run after the other. A setting whose training fails gets a row that says
+    /// so.</summary>
     /// <param name="options">The job. Each run has a folder of its own below the job's folder.</param>
+    /// <exception cref="FaultException">A setting or the data cannot be used, or the training fails with every
+    /// setting.</exception>
     public async Task RunAsync(
-        SimulationOptions options, long seed, Func<SimulationOptions, Task<RunOutcome>> simulate,
-        Terminal terminal, bool isJson)
+        SimulationOptions options, Func<SimulationOptions, Task<RunOutcome>> simulate, Terminal terminal, bool isJson)
     {
-        var rows = new List<(string Setting, List<Metrics> Runs)>();
-        foreach (var setting in Settings())
+        // A wrong value in the last setting must not show only after all other runs.
+        var settings = Settings().Select(setting => (Keys: setting, Plan: PlanOf(options, setting))).ToList();
+        var top = options.OutDirectory ?? Path.Combine("out", $"{settings[0].Plan.Name}.study");
+        var (rows, started) = (new List<Row>(), 0);
+        foreach (var (keys, plan) in settings)
         {
-            var name = string.Join(", ", setting.Select(pair => $"{pair.Key}={pair.Value}"));
-            var runs = new List<Metrics>();
-            for (var repeat = 0; repeat < Repeats; repeat++)
+            var name = string.Join(", ", keys.Select(pair => $"{pair.Key}={pair.Value}"));
+            var row = new Row(name.Length > 0 ? name : "the job as it is", []);
+            try
             {
-                for (var fold = 0; fold < Folds; fold++)
+                foreach (var run in RunsOf(options with { OutDirectory = top }, keys, plan.Seed))
                 {
-                    var folder = string.Join('-', setting.Select(pair => pair.Value).Append($"seed{seed + repeat}")
-                        .Concat(Folds > 1 ? [$"part{fold + 1}"] : Array.Empty<string>()));
-                    var outcome = await simulate(options with
-                    {
-                        OutDirectory = Path.Combine(options.OutDirectory ?? Path.Combine(
-                            "out", Path.GetFileNameWithoutExtension(options.JobFile) + ".study"), SafeName(folder)),
-                        Overrides = [.. options.Overrides, .. setting,
-                            new("job.seed", (seed + repeat).ToString(CultureInfo.InvariantCulture))],
-                        Fold = Folds > 1 ? (Folds, fold) : null,
-                        IsRepeated = Repeats > 1,
-                    });
-                    runs.Add(outcome.Summary.Federated);
+                    terminal.ProgressText.WriteLine(
+                        $"Run {++started} of {settings.Count * Repeats * Folds}: {run.OutDirectory}");
+                    row.Runs.Add((await simulate(run)).Summary.Federated);
                 }
             }
-            rows.Add((name.Length > 0 ? name : "the job as it is", runs));
+            catch (FaultException e) when (e.ExitCode == ExitCode.Failed && settings.Count > 1)
+            {
+                terminal.ProgressText.WriteLine(e.Message);
+                row = row with { Runs = [], Failure = e };
+            }
+            rows.Add(row);
+            started = rows.Count * Repeats * Folds;
         }
+        if (rows.TrueForAll(row => row.Failure is not null))
+            throw rows[0].Failure!;
         if (isJson)
             terminal.OutputText.WriteLine(Document(rows).ToJsonString(ResultJson.Indented));
         else
             Print(terminal.Output, rows);
     }
 
-    // All combinations of the values.
+    private static JobPlan PlanOf(SimulationOptions options, ImmutableArray<KeyValuePair<string, string>> setting)
+    {
+        var faults = new List<Fault>();
+        var plan = JobFile.Open(options.JobFile, [.. options.Overrides, .. setting]).Read(faults);
+        return faults.Count == 0 ? plan : throw new FaultException(faults);
+    }
+
+    private IEnumerable<SimulationOptions> RunsOf(
+        SimulationOptions options, ImmutableArray<KeyValuePair<string, string>> setting, long firstSeed) =>
+        from repeat in Enumerable.Range(0, Repeats)
+        let seed = (firstSeed + repeat).ToString(CultureInfo.InvariantCulture)
+        from fold in Enumerable.Range(0, Folds)
+        let folder = string.Concat(setting.Select(pair => $"{pair.Value}-"))
+            + $"seed{seed}{(Folds > 1 ? $"-part{fold + 1}" : "")}"
+        select options with
+        {
+            OutDirectory = Path.Combine(options.OutDirectory!, SafeName(folder)),
+            Overrides = [.. options.Overrides, .. setting, new("job.seed", seed)],
+            Fold = Folds > 1 ? (Folds, fold) : null,
+            IsRepeated = Repeats > 1,
+        };
+
     private IEnumerable<ImmutableArray<KeyValuePair<string, string>>> Settings() => Sweeps.Aggregate(
         (IEnumerable<ImmutableArray<KeyValuePair<string, string>>>)[[]],
         (before, sweep) => before.SelectMany(one => sweep.Values.Select(value =>
@@ -91,15 +130,17 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
     private static string SafeName(string text) =>
         new([.. text.Select(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' ? c : '_')]);
 
-    private static void Print(IAnsiConsole console, List<(string Setting, List<Metrics> Runs)> rows)
+    private static void Print(IAnsiConsole console, List<Row> rows)
     {
-        var metrics = ComparisonColumns.MetricsOf(rows[0].Runs[0].Outcome);
+        var metrics = ComparisonColumns.MetricsOf(rows.SelectMany(row => row.Runs).First().Outcome);
         var table = new Table().Border(TableBorder.Simple).AddColumns("Setting", "Runs");
         foreach (var metric in metrics)
             table.AddColumn(new TableColumn(MetricInfo.Of(metric).Name).RightAligned());
-        foreach (var (setting, runs) in rows)
-            table.AddRow(metrics.Select(metric => TextOf(metric, runs)).Prepend($"{runs.Count}").Prepend(setting)
-                .Select(text => new Text(text)));
+        foreach (var row in rows)
+            table.AddRow((row.Failed is { } fault
+                    ? [$"failed: {fault}"]
+                    : metrics.Select(metric => TextOf(metric, row.Runs)).Prepend($"{row.Runs.Count}"))
+                .Prepend(row.Setting).Select(text => new Text(text)));
         console.Write(table);
         console.WriteLine("The federated model on held-out patients: the mean over the runs, and its 95 % interval.");
     }
@@ -112,8 +153,10 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
             : FigureText.Of(metric, mean);
     }
 
-    private static JsonArray Document(List<(string Setting, List<Metrics> Runs)> rows) => new([.. rows.Select(row =>
+    private static JsonArray Document(List<Row> rows) => new([.. rows.Select(row =>
     {
+        if (row.Failed is { } fault)
+            return new JsonObject { ["setting"] = row.Setting, ["runs"] = 0, ["failed"] = fault };
         var figures = new JsonObject();
         foreach (var metric in ComparisonColumns.MetricsOf(row.Runs[0].Outcome))
         {

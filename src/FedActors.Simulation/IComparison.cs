@@ -49,7 +49,7 @@ internal sealed class TabularComparison(SimulatedJob job, double threshold) : IC
         ImmutableArray<double> parameters, ImmutableArray<int> rows, CancellationToken cancel)
     {
         var tests = Records.All(job.Data.TestRecords);
-        string[] names = [.. rows.Select(row => tests.Table.Find("file")!.Text(tests.Rows[row]) ?? "")];
+        string[] names = [.. rows.Select(row => tests.Table.Files!.Text(tests.Rows[row]) ?? "")];
         return Task.FromResult(ImagePrograms.Previews(names, job.Source.Folders, cancel));
     }
 }

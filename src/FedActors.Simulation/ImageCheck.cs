@@ -17,7 +17,7 @@ internal static class ImageCheck
     public static Table Of(
         Table table, PatientSource source, TrainerProgram program, ICollection<string> notes, CancellationToken cancel)
     {
-        if (table.Find("file") is not { IsText: true } names)
+        if (table.Files is not { } names)
             throw new FaultException(new Fault(
                 FaultNumber.UnknownColumn, "The table has no column 'file' with the names of images.",
                 source.Where, "Rename the column in a query: SELECT *, image AS file FROM 'FILE'."));

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
 using FedActors.Simulation.Results;
 using FedActors.Tabular.Export;
 using FedActors.Tabular.Tables;
@@ -19,7 +20,8 @@ public static class ImagePage
         TrainedModel model, Table table, double[] answers, ImmutableArray<string> folders, CancellationToken cancel)
     {
         var (known, outputs) = (model.Preparation with { Inputs = [] }, answers.Length / table.Rows);
-        if (known.Target.Columns.Append("file").FirstOrDefault(name => table.Find(name) is null) is { } missing)
+        if (known.Target.Columns.Append(PatientSource.FileColumn)
+            .FirstOrDefault(name => table.Find(name) is null) is { } missing)
             throw new FaultException(new Fault(FaultNumber.UnknownColumn,
                 $"The page needs the column '{missing}'.", "--report",
                 "Give a table with the names of the images in the column file, and with the true outcomes."));
@@ -30,7 +32,7 @@ public static class ImagePage
         var threshold = model.Threshold ?? 0.5;
         var gallery = new ImageGallery(new Predictions(given, patients.Outcomes), model.Model.Classes, threshold);
         int[] shown = [.. gallery.Rows.Select(row => records.Rows[row])];
-        var files = table.Find("file")!;
+        var files = table.Find(PatientSource.FileColumn)!;
         gallery.Add(shown.Length > 0 && model.Model.Network.Length > 0
             ? await NetworkPrediction.ShowAsync(model, table, shown, folders, cancel)
             : ImagePrograms.Previews([.. shown.Select(row => files.Text(row) ?? "")], folders, cancel),

@@ -269,7 +269,7 @@ public sealed record SimulatedJob(
         if (!plan.Model.IsUnknownProgram)
             table = table.WithYesOrNo(target);
         // The count of patients who are left out does not cover single images of a patient.
-        if (table.Find("file") is not null && ColumnChecks.WithoutTarget(target, table, mayQuote: true) is { } note)
+        if (table.Files is not null && ColumnChecks.WithoutTarget(target, table, mayQuote: true) is { } note)
             notes.Add(note);
         if (isNetwork)
             table = ImageCheck.Of(table, source, program!, notes, cancel);
@@ -368,7 +368,7 @@ public sealed record SimulatedJob(
         // The name of an image is not a measurement. The report shows the image.
         var free = table.Columns.Where(column =>
             !wanted.Target.Columns.Contains(column.Name, StringComparer.OrdinalIgnoreCase)
-            && !(column.IsText && column.Name == "file")).ToList();
+            && !column.NamesFiles).ToList();
         foreach (var dates in free.FindAll(ColumnChecks.LooksLikeDates))
         {
             notes?.Add($"'{dates.Name}' holds dates, so it is not an input. {ColumnChecks.DateAdvice(dates)}");

@@ -127,7 +127,7 @@ public static class SimulationRun
         reversed.ForEach(observer.Note);
         var gallery = answers is null ? null : new ImageGallery(answers, plan.Model.Classes, threshold);
         var tests = Records.All(data.TestRecords);
-        if (tests.Table.Find("file") is { IsText: true } files)
+        if (tests.Table.Files is { } files)
             gallery?.Add(await comparison.ShowAsync(file.Parameters, gallery.Rows, cancel),
                 row => files.Text(tests.Rows[row])!);
         var extras = new ReportExtras(

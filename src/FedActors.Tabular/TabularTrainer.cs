@@ -33,6 +33,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     private PatientTable? _heldOut;
     private IReadOnlyList<string> _preparedFor = [];
     private bool _preparedWithNoise;
+    private SortedDictionary<string, int> _leftOut = [];                        // patients, by reason
     private IModel? _model;
     private ElementType _element;
     private ImmutableArray<GroupsQuestion>? _counts;                            // statistics with noise
@@ -107,18 +108,10 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     private IEnumerable<string> NotesOn(Preparation preparation, long patients) =>
         PreparationStatistics.Differences(preparation, _records!, patients)
             .Append(ColumnChecks.WithoutTarget(preparation.Target, _records!.Table, mayQuote: false)).OfType<string>()
-            .Concat(LeftOut(preparation))
+            .Concat(_leftOut.Select(one => $"Patients who are left out: {one.Value:#,0}. The reason: {one.Key}."))
             .Concat(ColumnChecks.OutOfRange(preparation, _records!.Table))
             .Concat(ColumnChecks.UnknownWords(preparation, _records!))
             .Concat(PreparationStatistics.Suspicions(preparation, _records!));
-
-    private IEnumerable<string> LeftOut(Preparation preparation)
-    {
-        var reasons = new SortedDictionary<string, int>(StringComparer.Ordinal);
-        _records!.Usable(preparation, reasons, _preparedWithNoise);
-        _testRecords?.Usable(preparation, reasons, _preparedWithNoise);
-        return reasons.Select(one => $"Patients who are left out: {one.Value:#,0}. The reason: {one.Key}.");
-    }
 
     private IEnumerable<string> NotesOn(ImmutableArray<Question> questions) => questions switch
     {
@@ -161,7 +154,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
                 "The hub must decide the inputs before the first round.");
         if (PreparedTable.Misfit(preparation, _records.Table, isPrivate) is { } misfit)
             return misfit;
-        var usable = _records.Usable(preparation, isPrivate: isPrivate);
+        var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
+        var usable = _records.Usable(preparation, leftOut, isPrivate);
         if (usable.Rows.Length == 0 && !isPrivate)
             return new Fault(FaultNumber.HospitalUnfit,
                 "No patient of this hospital has the job's target.", "job.target",
@@ -169,7 +163,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         try
         {
             _table = PreparedTable.Of(preparation, usable, "the hospital's query");
-            _heldOut = _testRecords?.Usable(preparation, isPrivate: isPrivate) is { Rows.Length: > 0 } tests
+            _heldOut = _testRecords?.Usable(preparation, leftOut, isPrivate) is { Rows.Length: > 0 } tests
                 ? PreparedTable.Of(preparation, tests, "the hospital's query")
                 : null;
         }
@@ -177,7 +171,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         {
             return e.Faults[0] with { Number = FaultNumber.HospitalUnfit };
         }
-        (_preparedFor, _preparedWithNoise) = (plan.Meaning, isPrivate);
+        (_preparedFor, _preparedWithNoise, _leftOut) = (plan.Meaning, isPrivate, leftOut);
         return null;
     }
 

@@ -34,8 +34,9 @@ internal sealed class ImageTable : IDisposable
             new TextFieldParser(Path.Combine(folder, "patients.csv")) { Delimiters = [","], TrimWhiteSpace = false })
         {
             var header = csv.ReadFields()!;
-            var (file, label, side) =
-                (Array.IndexOf(header, "file"), Array.IndexOf(header, target), Array.IndexOf(header, "held_out"));
+            int PlaceOf(string name) =>
+                Array.FindIndex(header, column => column.Equals(name, StringComparison.OrdinalIgnoreCase));
+            var (file, label, side) = (PlaceOf(PatientSource.FileColumn), PlaceOf(target), PlaceOf("held_out"));
             if (file < 0)
                 throw new InvalidDataException(
                     "The patients have no column 'file'. Let the query return the names of the images as 'file'.");

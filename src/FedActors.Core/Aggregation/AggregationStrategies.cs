@@ -13,16 +13,18 @@ public static class AggregationStrategies
     {
         if (plan is { Training.Algorithm: Algorithm.Sum, Privacy.Mode: not PrivacyMode.Off })
             return new NoisySum(plan.Privacy);
-        var strategy = Create(plan.Training, layout, plan.Patients);
+        var strategy = Create(plan.Training, layout, plan.Patients, plan.Model.Features);
         return plan.Privacy.IsDistributed ? new NoisyGradientStep(plan, layout, strategy) : strategy;
     }
 
     /// <summary>The strategy of <paramref name="plan"/>.</summary>
     /// <param name="patients">Number of training patients at all hospitals (<see cref="JobPlan.Patients"/>). SCAFFOLD
     /// uses it as a weight.</param>
-    public static IAggregationStrategy Create(TrainingPlan plan, ModelLayout layout, long patients = 0)
+    /// <param name="inputs">The names of the model's inputs, for faults.</param>
+    public static IAggregationStrategy Create(
+        TrainingPlan plan, ModelLayout layout, long patients = 0, IReadOnlyList<string>? inputs = null)
     {
-        var strategy = Create(plan.Algorithm, plan, layout, patients);
+        var strategy = OfAllLayers(plan, layout, patients, inputs ?? []);
         return plan.LocalLayers.IsEmpty ? strategy : new SharedLayers(plan, layout, strategy);
     }
 
@@ -31,10 +33,10 @@ public static class AggregationStrategies
         this IAggregationStrategy strategy, ReadOnlySpan<double> parameters, AggregatedUpdate sum) =>
         strategy.Next(parameters, [], sum);
 
-    private static IAggregationStrategy Create(
-        Algorithm algorithm, TrainingPlan plan, ModelLayout layout, long patients)
+    private static IAggregationStrategy OfAllLayers(
+        TrainingPlan plan, ModelLayout layout, long patients, IReadOnlyList<string> inputs)
     {
-        var server = plan.Server;
+        var (algorithm, server) = (plan.Algorithm, plan.Server);
         return algorithm switch
         {
             Algorithm.FedAvg or Algorithm.FedProx => new FedAvg(),
@@ -45,11 +47,11 @@ public static class AggregationStrategies
                 new FederatedAdaptive(SecondMoment.Yogi, server.Rate, server.Beta1, server.Beta2, server.Tau),
             Algorithm.FedAdagrad => new FederatedAdaptive(SecondMoment.Adagrad, server.Rate, 0, 0, server.Tau),
             Algorithm.Scaffold => new Scaffold(server.Rate, plan.LocalSteps, plan.LearningRate, patients),
-            Algorithm.Newton => new FederatedNewton(layout.Tensors, plan.L2),
+            Algorithm.Newton => new FederatedNewton(layout.Tensors, plan.L2) { Inputs = inputs },
             Algorithm.Sum => new ExactSum(),
             // The robust rule has already combined all updates into one. The strategy only adds it to the model.
             _ when algorithm.IsRobust() => new FedAvg(),
-            _ => throw new ArgumentOutOfRangeException(nameof(algorithm), algorithm, "Unknown algorithm."),
+            _ => throw new ArgumentOutOfRangeException(nameof(plan), algorithm, "Unknown algorithm."),
         };
     }
 }

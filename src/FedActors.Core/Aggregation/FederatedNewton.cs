@@ -21,6 +21,10 @@ namespace FedActors.Core.Aggregation;
 public sealed class FederatedNewton(ImmutableArray<ModelTensor> views, double l2) : IAggregationStrategy
 {
     private const double Rounding = 1.1e-16;
+    private const int MostNamed = 8;
+
+    /// <summary>The names of the first parameters, for faults.</summary>
+    public IReadOnlyList<string> Inputs { get; init; } = [];
 
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
@@ -63,7 +67,7 @@ public sealed class FederatedNewton(ImmutableArray<ModelTensor> views, double l2
         return NextModel.Finite(next);
     }
 
-    private static Vector<double> Solve(Matrix<double> matrix, Vector<double> right)
+    private Vector<double> Solve(Matrix<double> matrix, Vector<double> right)
     {
         try
         {
@@ -78,9 +82,24 @@ public sealed class FederatedNewton(ImmutableArray<ModelTensor> views, double l2
         }
         throw new FaultException(ExitCode.Failed, new Fault(
             FaultNumber.Singular,
-            "Newton's method has no single solution. Inputs depend on each other, never change, or are not scaled.",
+            "Newton's method has no single solution. " + (DependentIn(matrix) is [_, _, ..] names
+                ? $"These inputs follow from each other: '{string.Join("', '", names.Take(MostNamed))}'"
+                    + (names.Count > MostNamed ? $" and {names.Count - MostNamed} more." : ".")
+                : "Inputs depend on each other, never change, or are not scaled."),
             "job.training.l2",
             "Leave out inputs that follow from other inputs, such as 'female' beside 'sex', or set job.training.l2 "
                 + "above 0. If the job gives scales, check them."));
+    }
+
+    // The matrix has no curvature in a direction in which inputs cancel each other. Without the division by the
+    // diagonal, an input with small values would look the same.
+    private List<string> DependentIn(Matrix<double> matrix)
+    {
+        if (Inputs.Count == 0 || matrix.Diagonal().Minimum() <= 0)
+            return [];
+        var eigen = matrix.MapIndexed((i, j, value) => value / Math.Sqrt(matrix[i, i]) / Math.Sqrt(matrix[j, j]))
+            .Evd(Symmetricity.Symmetric);
+        var flat = eigen.EigenVectors.EnumerateColumns().Where((_, k) => eigen.EigenValues[k].Real < 1e-10).ToList();
+        return [.. Inputs.Take(matrix.RowCount).Where((_, i) => flat.Exists(direction => Math.Abs(direction[i]) > 1e-3))];
     }
 }

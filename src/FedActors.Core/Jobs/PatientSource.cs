@@ -12,6 +12,9 @@ public sealed record PatientSource(string Query, string Where)
     /// <summary>The column that tells which rows are of one patient.</summary>
     public const string PatientColumn = "patient";
 
+    /// <summary>The column that names a file for each row, such as an image.</summary>
+    public const string FileColumn = "file";
+
     /// <summary>Reads files: CSV, Parquet and JSON.</summary>
     public const string Files = "duckdb";
 

@@ -111,6 +111,10 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         try
         {
             var json = parse();
+            if ((string?)json["schema"] == "fedactors.statistics/1")
+                throw new FaultException(new Fault(FaultNumber.ResultUnreadable,
+                    "This job made statistics. It has no model.", file,
+                    "To get its report, run 'fedactors stats JOB.conf --node ADDRESS' again. The hub keeps the sums."));
             if ((string?)json["schema"] != Schema)
                 throw new FormatException();
             var model = new ModelPlan(EnumText.Parse<ModelKind>((string)json["kind"]!), [])

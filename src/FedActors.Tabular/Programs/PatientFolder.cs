@@ -19,7 +19,6 @@ namespace FedActors.Tabular.Programs;
 public sealed class PatientFolder
 {
     private const string TableFile = "patients.csv";
-    private const string FileColumn = "file";
 
     // A node or a simulation links the patients' files into this folder for its programs.
     private const string WorkFolder = "trainers";
@@ -51,7 +50,7 @@ public sealed class PatientFolder
     /// <inheritdoc cref="PatientSource.MayQuote"/>
     public bool MayQuote => _source.MayQuote;
 
-    private IEnumerable<string> Names => _train.Table.Find(FileColumn) is { IsText: true } column
+    private IEnumerable<string> Names => _train.Table.Files is { } column
         ? _train.Rows.Concat(_heldOut.Rows).Select(column.Text).OfType<string>().Distinct()
         : [];
 
@@ -78,7 +77,7 @@ public sealed class PatientFolder
     /// smallest folder that holds all named files.</summary>
     public IEnumerable<string> Unlisted()
     {
-        var listed = (_train.Table.Find(FileColumn)?.Words ?? []).Select(name => Find(_source, name)).OfType<string>()
+        var listed = (_train.Table.Files?.Words ?? []).Select(name => Find(_source, name)).OfType<string>()
             .ToHashSet();
         var endings = listed.Select(Path.GetExtension).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var folders = listed.Select(file => Path.GetDirectoryName(file)!).ToHashSet();
@@ -224,7 +223,7 @@ public sealed class PatientFolder
     private static string AloneText(Column column, int row)
     {
         var word = column.Text(row) ?? "";
-        var number = column.Name == FileColumn ? double.NaN : Column.NumberOf(word);
+        var number = column.NamesFiles ? double.NaN : Column.NumberOf(word);
         return double.IsNaN(number) ? word : NumberText(number);
     }
 

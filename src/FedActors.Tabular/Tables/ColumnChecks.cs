@@ -144,7 +144,7 @@ public static partial class ColumnChecks
     {
         var (rows, firstRows) = (records.InTableOrder.Rows, records.FirstRows);
         // The column file names images.
-        foreach (var column in records.Table.Columns.Where(one => rows.Length >= Enough && one.Name != "file"))
+        foreach (var column in records.Table.Columns.Where(one => rows.Length >= Enough && !one.NamesFiles))
         {
             var values = rows.Where(row => !column.IsMissing(row))
                 .Select(row => column.IsText ? column.Code(row) : column.Number(row)).Distinct().Take(2).Count();
@@ -170,7 +170,7 @@ public static partial class ColumnChecks
     public static string? WithoutTarget(TargetPlan target, Table table, bool mayQuote)
     {
         var column = table.WithYesOrNo(target).Find(target.Name);
-        var files = mayQuote ? table.Find("file") : null;
+        var files = mayQuote ? table.Files : null;
         string[] rows = [.. Enumerable.Range(0, column is null ? 0 : table.Rows).Where(row => column!.IsMissing(row))
             .Select(row => files?.Text(row) ?? $"row {row + 1}")];
         return rows.Length == 0 ? null : $"Records without a value in the target '{column!.Name}': {rows.Length:#,0} "

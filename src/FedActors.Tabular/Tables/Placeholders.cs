@@ -92,6 +92,13 @@ public static class Placeholders
                 far.Add($"Values of '{input.Column}' far from all that the model knows: {others:#,0}. "
                     + "Check their unit. The answers for these rows mean nothing if it is wrong.");
         }
+        foreach (var input in preparation.Inputs.Where(input => input is { Kind: ColumnKind.Number, Shares: [_] }))
+        {
+            if (table.Find(input.Column) is { } column
+                && rows.Count(row => column.Number(row) is not (0 or 1 or double.NaN)) is > 0 and var others)
+                far.Add($"Values of '{input.Column}' other than 0 and 1: {others:#,0}. The model knows only these two, "
+                    + "so the answers for these rows mean nothing.");
+        }
         // An encoder's hundreds of columns always have a few such values.
         foreach (var note in far.Count <= MostNamed ? far
             : [far[0], $"{far.Count - 1:#,0} more columns have values far from all that the model knows."])

@@ -160,7 +160,7 @@ internal static class QueryReader
                     where, "Read it as text, under its name in the file: read_csv('FILE', types = {'COLUMN': "
                         + "'VARCHAR'}). If another program wrote 7 as 7.0, this is enough: COLUMN::BIGINT."));
         // Images are often named by a number.
-        if (name == "file" && code is TypeCode.Int32 or TypeCode.Int64)
+        if (SyntaxTree.Same(name, PatientSource.FileColumn) && code is TypeCode.Int32 or TypeCode.Int64)
             return new WordReader(name);
         if (IsDate(type))
             return new WordReader(name, holdsDates: true);

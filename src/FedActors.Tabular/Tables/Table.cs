@@ -22,6 +22,9 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     /// <summary>Rows whose image cannot be read. Null if nobody has checked.</summary>
     public IReadOnlySet<int>? RowsWithoutImage { get; init; }
 
+    /// <summary>The column that names a file for each row, such as an image; null if there is none.</summary>
+    public Column? Files => Columns.FirstOrDefault(column => column.NamesFiles);
+
     /// <summary>The column with this name, in upper or lower case; null if there is none.</summary>
     public Column? Find(string name) =>
         Columns.FirstOrDefault(column => string.Equals(column.Name, name, StringComparison.OrdinalIgnoreCase));
@@ -99,6 +102,9 @@ public sealed partial class Column
 
     /// <summary>Whether the words are dates or times of day. No model can use them as they are.</summary>
     public bool HoldsDates { get; init; }
+
+    /// <summary>Whether this is the column <see cref="PatientSource.FileColumn"/>. It is never an input.</summary>
+    public bool NamesFiles => IsText && Name.Equals(PatientSource.FileColumn, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Whether the database returned text.</summary>
     public bool IsText => _numbers is null;

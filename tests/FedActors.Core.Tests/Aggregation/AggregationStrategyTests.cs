@@ -45,6 +45,18 @@ public class AggregationStrategyTests
     }
 
     [Test]
+    public void The_fault_names_the_inputs_that_follow_from_each_other()
+    {
+        // male + female = 1, as the bias is. The weight is in tonnes, so its values are small.
+        double[][] patients = [[1, 7e-5, 0, 1], [1, 9e-5, 0, 1], [0, 6e-5, 1, 1], [0, 8e-5, 1, 1]];
+        var hessian = Enumerable.Range(0, 4).SelectMany(i =>
+            Enumerable.Range(i, 4 - i).Select(j => patients.Average(row => row[i] * row[j])));
+        var newton = new FederatedNewton([], l2: 0) { Inputs = ["male", "weight", "female"] };
+        Assert.That(() => newton.Next([0, 0, 0, 0], new AggregatedUpdate((double[])[1, 1, 1, 1, .. hessian], 4, 2)),
+            Throws.InstanceOf<FaultException>().With.Message.Contains("each other: 'male', 'female'."));
+    }
+
+    [Test]
     public void Lengths_that_do_not_fit_are_refused()
     {
         Assert.That(() => new FedAvg().Next([1, 2], new AggregatedUpdate(new[] { 1.0 }, 1, 1)),

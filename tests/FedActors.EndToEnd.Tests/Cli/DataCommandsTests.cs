@@ -46,6 +46,17 @@ public sealed class DataCommandsTests
         Assert.That(File.ReadAllText(In("job.conf")), Is.EqualTo("my changes"));
     }
 
+    [Test]
+    public void A_prediction_for_a_value_that_the_model_never_saw_gets_a_note()
+    {
+        WritePatients("patients.csv");
+        Run("data", "describe", "--write", In("job.conf"),
+            "--query", $"SELECT age, sex = 'M' AS male, died FROM '{In("patients.csv")}'");
+        Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison");
+        Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50, 1), (50, 2), (5000, 0)) t(age, male)"),
+            Does.Contain("'male' other than 0 and 1: 1.").And.Contain("'age' far from all that the model knows: 1."));
+    }
+
     private string In(string name) => Path.Combine(_folder, name);
 
     // Most patients above 60 have died.

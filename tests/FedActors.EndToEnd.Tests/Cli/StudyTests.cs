@@ -1,0 +1,82 @@
+using System.Text.Json.Nodes;
+
+namespace FedActors.EndToEnd.Tests.Cli;
+
+/// <summary>One command runs a job over parts, seeds and settings.</summary>
+public sealed class StudyTests
+{
+    private const int Patients = 240;
+
+    private string _folder = "";
+
+    [SetUp]
+    public void WriteJob()
+    {
+        _folder = Directory.CreateTempSubdirectory("fedactors-study-").FullName;
+        File.WriteAllText(Path.Combine(_folder, "job.conf"), $$""""
+            job {
+              name = study, seed = 7, target = ill, model.kind = logistic-regression, training.rounds = 3
+              data.query = """
+                SELECT range AS patient, 'h' || range % 3 AS hospital, range % 41 AS age, age % 2 AS male,
+                       1 - male AS female, age + range % 23 > 30 AS ill FROM range({{Patients}})
+              """
+            }
+            """");
+    }
+
+    [TearDown]
+    public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public void Each_patient_tests_once_and_the_table_gives_the_mean_of_the_parts_with_its_interval()
+    {
+        var auroc = Rows("--folds", "3").Single()!["federated"]!["auroc"]!;
+
+        var parts = Enumerable.Range(1, 3).Select(part => Summary($"seed7-part{part}")["federated"]!).ToList();
+        Assert.That(parts.Sum(part => (int)part["n"]!), Is.EqualTo(Patients));
+        var values = parts.ConvertAll(part => (double)part["auroc"]!);
+        var mean = values.Average();
+        // 4.30265 is the 97.5 % point of Student's distribution with two degrees of freedom.
+        var half = 4.30265 * Math.Sqrt(values.Sum(value => (value - mean) * (value - mean)) / 2 / 3);
+        Assert.That((double)auroc["mean"]!, Is.EqualTo(mean).Within(1e-12));
+        Assert.That((double)auroc["interval"]![0]!, Is.EqualTo(mean - half).Within(1e-5));
+    }
+
+    [TestCase("--repeat", "2", "seed7", "seed8")]
+    [TestCase("--sweep", "job.seed=3,4", "3-seed3", "4-seed4")]
+    public void Seeds_begin_with_the_seed_of_the_job_and_give_different_models(
+        string option, string value, string first, string second)
+    {
+        Rows(option, value);
+        Assert.That((string?)Summary(first)["modelSha256"], Is.Not.EqualTo((string?)Summary(second)["modelSha256"]));
+    }
+
+    [Test]
+    public void A_setting_that_fails_has_its_row_and_the_other_settings_still_run()
+    {
+        var rows = Rows("--set", "job.training.algorithm=newton", "--set", "job.training.l2=0",
+            "--sweep", "job.inputs=[age,male,female],[age,male]");
+        Assert.That(rows.Select(row => ((string?)row!["setting"], (int)row["runs"]!, (string?)row["failed"])),
+            Is.EqualTo(new[] { ("job.inputs=[age,male,female]", 0, "FA-4005"), ("job.inputs=[age,male]", 1, null) }));
+    }
+
+    [Test]
+    public void A_wrong_value_is_refused_before_the_first_run()
+    {
+        var (exit, _, error) = Simulate("--sweep", "job.training.l2=1,-1");
+        Assert.That((exit, Directory.Exists(Path.Combine(_folder, "out"))), Is.EqualTo((4, false)), error);
+    }
+
+    private (int Exit, string Output, string Error) Simulate(params string[] options) => Fedactors.RunHere(
+        ["simulate", Path.Combine(_folder, "job.conf"), "--out", Path.Combine(_folder, "out"), "--no-comparison", .. options]);
+
+    private JsonArray Rows(params string[] options)
+    {
+        var (exit, output, error) = Simulate([.. options, "--json"]);
+        Assert.That(exit, Is.Zero, error);
+        return JsonNode.Parse(output)!.AsArray();
+    }
+
+    private JsonNode Summary(string run) =>
+        JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "out", run, "summary.json")))!;
+}
