@@ -100,6 +100,7 @@ public sealed class FederatedNewton(ImmutableArray<ModelTensor> views, double l2
         var eigen = matrix.MapIndexed((i, j, value) => value / Math.Sqrt(matrix[i, i]) / Math.Sqrt(matrix[j, j]))
             .Evd(Symmetricity.Symmetric);
         var flat = eigen.EigenVectors.EnumerateColumns().Where((_, k) => eigen.EigenValues[k].Real < 1e-10).ToList();
-        return [.. Inputs.Take(matrix.RowCount).Where((_, i) => flat.Exists(direction => Math.Abs(direction[i]) > 1e-3))];
+        return [.. Inputs.Take(matrix.RowCount)
+            .Where((_, i) => flat.Exists(direction => Math.Abs(direction[i]) > 1e-3))];
     }
 }

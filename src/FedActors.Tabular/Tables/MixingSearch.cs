@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using static FedActors.Tabular.Tables.SyntaxTree;
-using With = System.Collections.Immutable.ImmutableDictionary<string, System.Text.Json.Nodes.JsonNode>;
 
 namespace FedActors.Tabular.Tables;
 
@@ -9,13 +8,26 @@ namespace FedActors.Tabular.Tables;
 internal sealed class MixingSearch
 {
     private readonly HashSet<string> _aggregates;
+
+    // Each part of a long chain of WITH can read the part before it several times.
+    private readonly Dictionary<(JsonNode Query, string Ids), List<Scan>> _searched = [];
+    private bool _namesIds;
     private string? _found;
 
     private MixingSearch(HashSet<string> aggregates) => _aggregates = aggregates;
 
     /// <summary>One place where the query reads a table or a file.</summary>
-    /// <param name="Ids">The columns that tell the patient there. Empty for a list of codes.</param>
-    private sealed record Scan(string Table, IReadOnlySet<string> Ids);
+    /// <param name="Ids">The expressions that identify the patient there. Empty for a list of codes.</param>
+    private sealed record Scan(string Schema, string Table, List<Term> Ids);
+
+    /// <summary>A query after FROM or in WITH.</summary>
+    /// <param name="Outputs">The names of its columns, after a list such as t(a, b) has renamed them.</param>
+    /// <param name="With">The named queries that it can read.</param>
+    private sealed record Subquery(JsonNode Query, List<string> Outputs, ImmutableDictionary<string, Subquery> With)
+    {
+        public Subquery Renamed(List<string> names) =>
+            this with { Outputs = [.. names, .. Outputs.Where((name, k) => k >= names.Count || name == Star)] };
+    }
 
     /// <summary>The first part that can mix patients, in words; null if there is none.</summary>
     /// <param name="tree">DuckDB's syntax tree of the query.</param>
@@ -23,78 +35,98 @@ internal sealed class MixingSearch
     public static string? Find(JsonNode tree, HashSet<string> aggregates)
     {
         var search = new MixingSearch(aggregates);
-        var nothing = ImmutableDictionary.Create<string, JsonNode>(StringComparer.OrdinalIgnoreCase);
+        var nothing = ImmutableDictionary.Create<string, Subquery>(StringComparer.OrdinalIgnoreCase);
         foreach (var statement in tree.Items("statements"))
-            search.InQuery(statement!["node"]!, [PatientRoles.Patient], nothing);
+            search.InQuery(statement!["node"]!, [Term.Of(PatientRoles.Patient)], nothing);
         return search._found;
     }
 
-    // ids: the columns of the query's result that tell the patient. with: the queries that WITH has named so far.
-    private List<Scan> InQuery(JsonNode query, List<string> ids, With with)
+    // ids: the expressions over the query's result that identify the patient.
+    private List<Scan> InQuery(JsonNode query, List<Term> ids, ImmutableDictionary<string, Subquery> with)
     {
+        if (_searched.TryGetValue((query, string.Concat(ids)), out var known))
+            return known;
         foreach (var named in query["cte_map"].Items("map"))
-            with = with.SetItem(named.Text("key"), named!["value"]!);
-        if (query["left"] is not { } left || query["right"] is not { } right)
-            return InSelect(query, ids, with);
-        Search(query, isGrouped: false);
-        var kind = query.Text("setop_type");
-        var idsOfRight = kind == "UNION_BY_NAME" ? ids : ByPlace(ids, left.Outputs(), right.Outputs());
-        if (kind is "EXCEPT" or "INTERSECT" && !(Lists(left.Outputs(), ids) && Lists(right.Outputs(), idsOfRight)))
-            _found ??= $"{kind} without the column patient";
-        return [.. InQuery(left, ids, with), .. InQuery(right, idsOfRight, with)];
+            with = with.SetItem(named.Text("key"),
+                SubqueryOf(named!["value"]!["query"]!["node"]!, with).Renamed(named["value"].Names("aliases")));
+        var scans = query["right"] is null ? InSelect(query, ids, with) : InUnion(query, ids, with);
+        return _searched[(query, string.Concat(ids))] =
+            [.. scans.DistinctBy(scan => (scan.Schema, scan.Table, string.Concat(scan.Ids)))];
     }
 
-    private List<Scan> InSelect(JsonNode select, List<string> ids, With with)
+    private List<Scan> InUnion(JsonNode union, List<Term> ids, ImmutableDictionary<string, Subquery> with)
+    {
+        Search(union, isGrouped: false);
+        var (left, right, kind) = (union["left"]!, union["right"]!, union.Text("setop_type"));
+        var idsOfRight = kind == "UNION_BY_NAME" ? ids : ByPlace(ids, left.Outputs(), right.Outputs());
+        if (kind is "EXCEPT" or "INTERSECT"
+            && !(HoldAnId(left.Outputs(), ids) && HoldAnId(right.Outputs(), idsOfRight)))
+            _found ??= $"{kind} without the column patient";
+        // The second part of a recursive query reads the rows of the first part.
+        var withLeft = union.Text("cte_name") is [_, ..] name
+            ? with.SetItem(name, SubqueryOf(left, with).Renamed(union.Names("aliases")))
+            : with;
+        return [.. InQuery(left, ids, with), .. InQuery(right, idsOfRight, withLeft)];
+    }
+
+    private List<Scan> InSelect(JsonNode select, List<Term> ids, ImmutableDictionary<string, Subquery> with)
     {
         if ((select["from_table"] ?? select["source"]) is not { } from)
         {
             _found ??= "something that this program cannot check";
             return [];
         }
-        var patients = new PatientIds(select, ids, table => OutputsOf(table, with));
-        Search(select, select["groups"] is not null ? Lists(select.Names("groups"), ids) : IsGrouped(select, patients));
-        return InFrom(from, patients, with);
+        var patients = new PatientIds(select, ids, table => SubqueryIn(table, with)?.Outputs ?? []);
+        _namesIds |= patients.AreListed;
+        var isPivot = select.Text("type") == "PIVOT";
+        Search(select, isPivot ? HoldAnId(select.Names("groups"), ids) : IsGrouped(select, patients));
+        return InFrom(from);
+
+        List<Scan> InFrom(JsonNode table)
+        {
+            if (table.Text("type") == "PIVOT")
+                return InSelect(table, patients.In(table), with);
+            Search(table, isGrouped: false);
+            if (table.Text("type") == "JOIN")
+                return Joined(InFrom(table["left"]!), InFrom(table["right"]!), _namesIds && !patients.HaveParts);
+            if (SubqueryIn(table, with) is var (query, outputs, scope))
+                return InQuery(query, ByPlace(patients.In(table), outputs, query.Outputs()), scope);
+            return NameOf(table) is [_, ..] name ? [new Scan(table.Text("schema_name"), name, patients.In(table))] : [];
+        }
     }
 
-    private List<Scan> InFrom(JsonNode from, PatientIds patients, With with)
+    // knowsCodes: whether a table without ids is a list of codes. Else it may hold patients.
+    private List<Scan> Joined(List<Scan> left, List<Scan> right, bool knowsCodes)
     {
-        if (from.Text("type") == "PIVOT")
-            return InSelect(from, [.. patients.In(from)], with);
-        Search(from, isGrouped: false);
-        if (from.Text("type") == "JOIN")
-            return Joined(InFrom(from["left"]!, patients, with), InFrom(from["right"]!, patients, with));
-        if (QueryOf(from, with) is { } query)
-            // A recursive query names itself.
-            return InQuery(query, ByPlace([.. patients.In(from)], OutputsOf(from, with), query.Outputs()),
-                with.Remove(from.Text("table_name")));
-        return NameOf(from) is { Length: > 0 } name ? [new Scan(name, patients.In(from))] : [];
-    }
-
-    // A table of patients may be read twice, if the same column tells the patient both times. A list of codes may be
-    // read several times. If no table has ids, the rows of the first one are the patients.
-    private List<Scan> Joined(List<Scan> left, List<Scan> right)
-    {
-        var first = left.TrueForAll(scan => scan.Ids.Count == 0) ? left.FirstOrDefault() : null;
-        if (left.Exists(one => right.Exists(other => Same(one.Table, other.Table) && !AreSamePatient(one, other)
-            && (one == first || one.Ids.Count + other.Ids.Count > 0))))
-            _found ??= "a join of a table with itself, not by patient";
+        if (left.Find(one => right.Exists(other => IsSameTable(one, other) && !MayMeet(one, other, knowsCodes)))
+            is { } twice)
+            _found ??= $"a join of the table {Path.GetFileName(twice.Table)} with itself, not by patient";
         return [.. left, .. right];
 
-        // In FHIR, one file can hold a patient's id, and references to it in a structure.
-        static bool AreSamePatient(Scan one, Scan other) => one.Ids.Overlaps(other.Ids)
-            || one.Ids.Count > 0 && other.Ids.Count > 0 && one.Ids.Concat(other.Ids).Any(id => id.Contains('.'));
+        static bool IsSameTable(Scan one, Scan other) => Same(one.Table, other.Table)
+            && (Same(one.Schema, other.Schema) || one.Schema.Length == 0 || other.Schema.Length == 0);
     }
+
+    private static bool MayMeet(Scan one, Scan other, bool knowsCodes) => (one.Ids, other.Ids) switch
+    {
+        ([], []) => knowsCodes,
+        ([], _) or (_, []) => false,
+        // One file of FHIR can hold a patient and the patient's findings.
+        _ => one.Ids.Intersect(other.Ids).Any() || one.Ids.Concat(other.Ids).SelectMany(id => id.Columns).Any(column =>
+            column.EndsWith("subject.reference", StringComparison.OrdinalIgnoreCase)
+            || column.EndsWith("patient.reference", StringComparison.OrdinalIgnoreCase)),
+    };
 
     // Looks at a node and its expressions. isGrouped: whether each group of the surrounding SELECT is one patient.
     private void Search(JsonNode node, bool isGrouped)
     {
         _found ??= Mixing(node, isGrouped);
-        foreach (var child in node.Children().Where(child => !IsFollowed(node, child)))
+        foreach (var child in node.Children().Where(child => !HasOwnIds(node, child)))
             Search(child, isGrouped);
     }
 
-    // The other methods look at these parts, because each has ids of its own.
-    private static bool IsFollowed(JsonNode node, JsonNode child) => node is JsonObject && node["class"] is null
+    // The methods above search these parts.
+    private static bool HasOwnIds(JsonNode node, JsonNode child) => node is JsonObject && node["class"] is null
         && child.GetPropertyName() is "cte_map" or "from_table" or "source" or "subquery" or "left" or "right";
 
     private string? Mixing(JsonNode node, bool isGrouped) =>
@@ -104,27 +136,32 @@ internal sealed class MixingSearch
             ("DISTINCT_MODIFIER", _, _) when node.Items("distinct_on_targets").Count > 0 => "DISTINCT ON",
             ("SHOW_REF", _, _) => "SUMMARIZE or DESCRIBE",
             ("JOIN", _, _) when node.Text("ref_type") == "POSITIONAL" => "a positional join",
-            (_, "SUBQUERY", _) => "a subquery inside an expression",
+            // x = ANY (ARRAY[1, 2]) is a subquery without a table.
+            (_, "SUBQUERY", _) when node["subquery"]!["node"]!["from_table"].Text("type") != "EMPTY" =>
+                "a subquery inside an expression",
             (_, "WINDOW", _) => "a window function",
-            (_, _, "query" or "query_table" or "json_execute_serialized_sql" or "query_to_xml") =>
-                "a query inside a text",
+            (_, _, "query" or "query_table" or "json_execute_serialized_sql" or "query_to_xml" or "dblink"
+                or "crosstab" or "crosstab2" or "crosstab3" or "crosstab4") => "a query inside a text",
             (_, _, "read_text" or "read_blob" or "parquet_metadata" or "parquet_file_metadata"
                 or "parquet_full_metadata") => "a function that describes a whole file",
-            (_, "FUNCTION", var name) when !isGrouped
-                && (_aggregates.Contains(name) || name.EndsWith("_agg", StringComparison.Ordinal)) =>
+            (_, "FUNCTION", var name) when !isGrouped && IsAggregate(name) =>
                 $"the aggregate {name} over several patients",
             _ when FunctionOf(node) == "random" || (node as JsonObject)?["sample"] is JsonObject => "a sample",
-            _ when node.Text("with_ordinality") == "WITH_ORDINALITY" && FunctionOf(node["function"]) != "unnest"
+            _ when node.Text("with_ordinality") == "WITH_ORDINALITY" && ReadsFile(node)
                 || node.Names("column_names").LastOrDefault()?.ToLowerInvariant()
-                    is "file_row_number" or "rowid" or "ctid" => "the numbers of rows",
+                    is "file_row_number" or "rowid" or "ctid" => "row numbers",
             _ => null,
         };
+
+    // PostgreSQL has aggregates such as xmlagg and jsonb_agg_strict.
+    private bool IsAggregate(string function) => _aggregates.Contains(function)
+        || function.Split('_').Any(word => word.EndsWith("agg", StringComparison.Ordinal));
 
     private bool IsGrouped(JsonNode select, PatientIds patients)
     {
         List<JsonNode> items = [.. select.Selected().OfType<JsonNode>()];
         if (select.Text("aggregate_handling") == "FORCE_AGGREGATES")            // GROUP BY ALL
-            return patients.AreAmong(items.FindAll(item => !item.Parts().Select(FunctionOf).Any(_aggregates.Contains)));
+            return patients.FollowFrom(items.Where(item => !item.OwnParts().Select(FunctionOf).Any(IsAggregate)));
         // A group can name an item of the SELECT by its place or by its alias.
         var groups = select.Items("group_expressions").Select(group => items
             .Where((item, k) => group!["value"].Text("value") == $"{k + 1}"
@@ -132,36 +169,35 @@ internal sealed class MixingSearch
             .Append(group!)).ToList();
         // ROLLUP, CUBE and GROUPING SETS have several sets of columns. Each set needs the patient.
         return select.Items("group_sets") is { Count: > 0 } sets
-            && sets.All(set => patients.AreAmong([.. set.Children().SelectMany(place => groups[(int)place])]));
+            && sets.All(set => patients.FollowFrom(set.Children().SelectMany(place => groups[(int)place])));
     }
 
-    // The names that the same places have in another list. The places after a star are not known.
-    private static List<string> ByPlace(List<string> ids, List<string> names, List<string> others) =>
-        [.. ids.Select(id => names.FindIndex(name => Same(name, id)) is >= 0 and var place && place < others.Count
-            && !names[..place].Concat(others[..(place + 1)]).Contains(Star) ? others[place] : id)];
+    // Gives each column the name that its place has in another list. The places after a star are not known.
+    private static List<Term> ByPlace(List<Term> ids, List<string> names, List<string> others) =>
+        ids.ConvertAll(id => id.With(column =>
+            names.FindIndex(name => Same(name, column)) is >= 0 and var place && place < others.Count
+            && !names[..place].Concat(others[..(place + 1)]).Contains(Star)
+                ? Term.Of(others[place])
+                : Term.Of(column))!);
 
-    // Empty for a table or a file, whose columns the query does not show. A list after an alias renames columns.
-    private static List<string> OutputsOf(JsonNode table, With with)
-    {
-        var names = QueryOf(table, with).Outputs();
-        foreach (var renamed in new[] { with.GetValueOrDefault(table.Text("table_name")).Names("aliases"),
-            table.Names("column_name_alias") })
-            names = names is [] ? [] : [.. renamed, .. names.Where((name, k) => k >= renamed.Count || name == Star)];
-        return names;
-    }
+    private static bool HoldAnId(List<string> columns, List<Term> ids) =>
+        ids.Exists(id => !id.Columns.Except(columns, StringComparer.OrdinalIgnoreCase).Any());
 
-    private static JsonNode? QueryOf(JsonNode table, With with) =>
-        (table["subquery"] ?? with.GetValueOrDefault(table.Text("table_name"))?["query"])?["node"];
+    private static Subquery SubqueryOf(JsonNode query, ImmutableDictionary<string, Subquery> with) =>
+        new(query, query.Outputs(), with);
 
-    // The name of a table, or the file of a function such as read_csv. Empty for other functions.
-    private static string NameOf(JsonNode table) =>
-        (FunctionOf(table["function"]).StartsWith("read_", StringComparison.Ordinal)
-            ? table["function"]!.Parts().Select(part => part.Text("is_null").Length > 0 ? part.Text("value") : "")
-                .FirstOrDefault(file => file.Length > 0, "")
-            : table.Text("table_name")).Replace("./", "", StringComparison.Ordinal);
+    // Null for a table or a file.
+    private static Subquery? SubqueryIn(JsonNode table, ImmutableDictionary<string, Subquery> with) =>
+        (table["subquery"]?["node"] is { } query ? SubqueryOf(query, with)
+            : table.Text("schema_name").Length == 0 ? with.GetValueOrDefault(table.Text("table_name"))
+            : null)?.Renamed(table.Names("column_name_alias"));
 
-    private static bool Lists(List<string> names, List<string> ids) =>
-        names.Intersect(ids, StringComparer.OrdinalIgnoreCase).Any();
+    // The name of a table, or the last file of a function such as read_csv. Empty for other functions.
+    private static string NameOf(JsonNode table) => !ReadsFile(table) ? table.Text("table_name")
+        : table["function"].Items("children").FirstOrDefault(argument => argument.Text("class") != "COMPARISON")
+            ?.OwnParts().LastOrDefault(part => part.Text("class") == "CONSTANT")?["value"].Text("value") ?? "";
+
+    private static bool ReadsFile(JsonNode table) => FunctionOf(table["function"]).Split('_')[0] is "read" or "parquet";
 
     private static string FunctionOf(JsonNode? node) => node.Text("function_name").ToLowerInvariant();
 }

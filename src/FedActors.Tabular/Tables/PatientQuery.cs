@@ -21,8 +21,6 @@ public static class PatientQuery
         PatientSource source, Func<string, bool> isName, Func<string, bool>? isCopied,
         Func<DbConnection, string, string> wrap, CancellationToken stop)
     {
-        if (source.KeepsPatientsApart)
-            QueryRules.Check(source);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(source.TimeLimit);
         try
@@ -112,6 +110,8 @@ public static class PatientQuery
     private static DbConnection Connect(PatientSource source, out string query)
     {
         query = source.Query;
+        if (source.KeepsPatientsApart)
+            QueryRules.Check(source);
         var driver = source.Database == PostgreSql ? PostgreSqlDriver : source.Database;
         var factory = Type.GetType(driver)?.GetField("Instance")?.GetValue(null) as DbProviderFactory
             ?? throw new FaultException(new Fault(FaultNumber.UnknownName,

@@ -107,6 +107,8 @@ internal static partial class QueryFiles
             SET streaming_buffer_size = '32MB';
             SET enable_external_access = false; SET lock_configuration = true
             """);
+        if (source.KeepsPatientsApart)
+            QueryRules.Check(source with { Query = Rewrite(_ => "") });
         var tree = Sql.TreeOf(connection, Rewrite(_ => ""));
         if (tree["statements"] is JsonArray and [{ } first] && first["named_param_map"] is JsonArray { Count: > 0 })
             throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query has a parameter, such as $1 or ?.",

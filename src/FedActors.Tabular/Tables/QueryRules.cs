@@ -15,22 +15,24 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Checks a query at a hospital that has a privacy ledger.</summary>
 internal static class QueryRules
 {
-    // So many rows can belong to one patient.
+    // Up to this many rows can belong to one patient.
     private const int FewRows = 10;
 
-    // Aggregates of PostgreSQL that DuckDB does not have. Those that end in _agg are recognised by this ending.
-    private static readonly string[] ServerAggregates = ["every", "xmlagg", "percentile_cont", "percentile_disc"];
+    // Aggregates of PostgreSQL that DuckDB does not have. Those with agg in their names need no list.
+    private static readonly string[] ServerAggregates = ["every", "percentile_cont", "percentile_disc"];
 
+    /// <param name="source">Has the query as the database will get it.</param>
     /// <exception cref="FaultException">FA-2040: one patient can change another patient's row.</exception>
     public static void Check(PatientSource source)
     {
         using var connection = new DuckDBConnection("DataSource=:memory:");
         connection.Open();
         var tree = Sql.TreeOf(connection, source.Query);
-        // A query that is not SQL fails later, with the database's own message.
+        // DuckDB itself refuses a text that is not SQL, with a message that names the line.
         var found = !(bool)tree["error"]!
             ? MixingSearch.Find(tree, AggregatesOf(connection))
-            : source.Database == PatientSource.Files ? null : "something that this program cannot check";
+            : source.Database == PatientSource.Files && tree.Text("error_type") == "parser" ? null
+            : $"something that this program cannot check ({tree.Text("error_message").TrimEnd('!', '.')})";
         if (found is not null)
             throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
                 $"The query has {found}. With it, one patient can change the row of another, and the privacy ledger "

@@ -13,7 +13,8 @@ internal static class SyntaxTree
     public static string Text(this JsonNode? node, string field) => $"{(node as JsonObject)?[field] as JsonValue}";
 
     /// <summary>A list of names, such as the columns after USING.</summary>
-    public static List<string> Names(this JsonNode? node, string field) => [.. node.Items(field).Select(one => $"{one}")];
+    public static List<string> Names(this JsonNode? node, string field) =>
+        [.. node.Items(field).Select(one => $"{one}")];
 
     /// <summary>Names in SQL ignore case.</summary>
     public static bool Same(string one, string other) => string.Equals(one, other, StringComparison.OrdinalIgnoreCase);
@@ -31,20 +32,8 @@ internal static class SyntaxTree
     public static IEnumerable<JsonNode> Children(this JsonNode? node) =>
         (node is JsonObject part ? part.Select(field => field.Value) : node as JsonArray ?? []).OfType<JsonNode>();
 
-    /// <summary>The node, and all nodes inside it.</summary>
-    public static IEnumerable<JsonNode> Parts(this JsonNode node) => node.Children().SelectMany(Parts).Prepend(node);
-
-    /// <summary>The columns that an expression uses, each one once.</summary>
-    public static List<JsonNode> Columns(this JsonNode expression) =>
-        [.. expression.Parts().Where(part => part.Text("type") == "COLUMN_REF").DistinctBy(Form)];
-
-    /// <summary>The same text for the same expression, wherever it stands and whatever its alias is.</summary>
-    public static string Form(this JsonNode? node) => node switch
-    {
-        JsonObject part when part["column_names"] is { } names => names.ToJsonString().ToLowerInvariant(),
-        JsonObject part => $"({string.Join(' ', part
-            .Where(field => field.Key is not ("alias" or "query_location")).Select(field => field.Value.Form()))})",
-        JsonArray items => $"[{string.Join(' ', items.Select(Form))}]",
-        _ => $"{node}",
-    };
+    /// <summary>The node and all nodes inside it, without those of its subqueries.</summary>
+    public static IEnumerable<JsonNode> OwnParts(this JsonNode node) => node.Children()
+        .Where(child => node is JsonArray || child.GetPropertyName() is not ("subquery" or "cte_map"))
+        .SelectMany(OwnParts).Prepend(node);
 }

@@ -51,6 +51,16 @@ public sealed class QueryRulesTests
     [TestCase("SELECT p.id AS patient FROM p JOIN concept a ON a.code = p.sex JOIN (SELECT code FROM concept) b ON b.code = p.race")]
     [TestCase("WITH RECURSIVE c AS (SELECT 1 AS code UNION SELECT child FROM tree JOIN c ON parent = code) SELECT d.id AS patient FROM d JOIN c USING (code)")]
     [TestCase("WITH p AS (SELECT id, max(x) FROM p GROUP BY id) SELECT id AS patient FROM p")]
+    [TestCase("SELECT o.person_id AS patient FROM o JOIN (SELECT d.id FROM concept c JOIN tree t ON t.up = c.id JOIN concept d ON d.id = t.down) s ON s.id = o.code")]
+    [TestCase("WITH m AS (SELECT who, max(x) x FROM labs JOIN concept ON code = test GROUP BY who) SELECT p.id AS patient, g.name, x FROM p JOIN concept g ON g.code = p.sex JOIN m ON m.who = p.id")]
+    [TestCase("SELECT * FROM labs WHERE test = ANY (ARRAY[1, 2])")]
+    [TestCase("SELECT coalesce(a.id, b.id) AS patient FROM (SELECT id, max(v) FROM labs GROUP BY id) a FULL JOIN (SELECT id, max(v) FROM vitals GROUP BY id) b ON a.id = b.id")]
+    [TestCase("SELECT p.site || '-' || p.id AS patient, m FROM p JOIN (SELECT site, id, max(v) m FROM labs GROUP BY site, id) l USING (site, id)")]
+    [TestCase("SELECT p.id AS patient FROM read_csv(delim = ';', 'a.csv') p JOIN read_csv(delim = ';', 'b.csv') USING (k)")]
+    [TestCase("SELECT p.id AS patient, m FROM p JOIN (SELECT id, max(v) m FROM labs GROUP BY id) l ON l.id IS NOT DISTINCT FROM p.id")]
+    [TestCase("SELECT p.id AS patient FROM hosp.patients p JOIN icu.patients h ON h.subject = p.id")]
+    [TestCase("SELECT p.id AS patient, m FROM sites JOIN p ON p.site = code JOIN (SELECT who, max(v) m FROM labs GROUP BY 1) ON who = id")]
+    [TestCase("SELECT * FROM p, jsonb_array_elements(codes) WITH ORDINALITY")]
     public void A_query_whose_rows_each_depend_on_one_patient_is_allowed(string query) =>
         Assert.That(() => QueryRules.Check(SourceOf(query)), Throws.Nothing);
 
@@ -78,8 +88,8 @@ public sealed class QueryRulesTests
     [TestCase("SELECT patient, max(a) FROM 'p.csv' PIVOT (sum(x) FOR w IN (1 AS a) GROUP BY ward) GROUP BY patient", "sum")]
     [TestCase("SELECT * FROM 'p.csv', (SUMMARIZE 'p.csv')", "SUMMARIZE")]
     [TestCase("SELECT * FROM 'p.csv' POSITIONAL JOIN 'q.csv'", "a positional join")]
-    [TestCase("SELECT * FROM read_csv('p.csv') WITH ORDINALITY", "the numbers of rows")]
-    [TestCase("SELECT * FROM read_parquet('p.parquet', file_row_number = true)", "the numbers of rows")]
+    [TestCase("SELECT * FROM read_csv('p.csv') WITH ORDINALITY", "row numbers")]
+    [TestCase("SELECT * FROM read_parquet('p.parquet', file_row_number = true)", "row numbers")]
     [TestCase("FROM query('FROM person LIMIT 100')", "a query inside a text")]
     [TestCase("SELECT * FROM 'p.parquet', parquet_metadata('p.parquet')", "a whole file")]
     [TestCase("SELECT * FROM 'p.csv' WHERE random() < 0.5", "a sample")]
@@ -103,11 +113,32 @@ public sealed class QueryRulesTests
     [TestCase("SELECT id AS patient, x FROM a UNION ALL SELECT ward, avg(x) AS patient FROM b GROUP BY ward, 3 UNION ALL SELECT 1, avg(id) FROM b", "avg")]
     [TestCase("WITH m AS (SELECT id, max(x) x FROM q GROUP BY id) SELECT p.id AS patient, o.x FROM p JOIN m USING (id) JOIN m o ON o.id = p.mother", "max")]
     [TestCase("SELECT p.id AS patient, child.died FROM p JOIN p child ON child.mother = p.id", "with itself")]
-    [TestCase("SELECT id AS patient, y FROM 'p.csv' JOIN (SELECT ward, died AS y FROM './p.csv') USING (ward)", "with itself")]
+    [TestCase("SELECT id AS patient, y FROM 'p.csv' JOIN (SELECT ward, died AS y FROM 'p.csv') USING (ward)", "with itself")]
     [TestCase("SELECT id AS patient, o.x FROM p JOIN labs m USING (id) JOIN labs o ON o.day = m.day", "with itself")]
     [TestCase("SELECT r.id AS patient, max(x) FROM 'p.json' GROUP BY r.gender", "max")]
     [TestCase("SELECT * FROM 'a.csv' UNION ALL SELECT * FROM 'b.csv' LIMIT 5", "LIMIT")]
     [TestCase("SELECT * FROM p JOIN q ON p.x = (SELECT max(x) FROM p)", "a subquery")]
+    [TestCase("SELECT pid AS patient, avg(b.v) FROM people JOIN labs a ON a.id = pid JOIN labs b ON b.day = a.day GROUP BY pid", "labs with itself")]
+    [TestCase("SELECT id AS patient, o.died FROM p JOIN (SELECT COLUMNS('ward|died') FROM p) o USING (ward)", "with itself")]
+    [TestCase("SELECT p.site || p.id AS patient, b.v FROM p JOIN labs a USING (site, id) JOIN labs b ON b.day = a.day", "with itself")]
+    [TestCase("SELECT coalesce(p.id, a.id) AS patient, b.v FROM p FULL JOIN labs a ON a.id = p.id JOIN labs b ON b.day = a.day", "with itself")]
+    [TestCase("SELECT p.site || p.id AS patient, m FROM p JOIN (SELECT site, avg(v) m FROM labs GROUP BY site) USING (site)", "avg")]
+    [TestCase("SELECT a.age, b.died FROM wards w JOIN p a ON a.ward = w.ward JOIN p b ON b.ward = w.ward", "with itself")]
+    [TestCase("SELECT a.\"Pat.Nr\" AS patient, b.age FROM g a JOIN g b ON b.mother = a.\"Pat.Nr\"", "with itself")]
+    [TestCase("SELECT p.id AS patient, m.died FROM 'f.json' p JOIN 'f.json' m ON m.link.reference = 'Patient/' || p.id", "with itself")]
+    [TestCase("SELECT a.id AS patient, b.died FROM p a JOIN p b ON a.id = b.id - 1", "with itself")]
+    [TestCase("SELECT a.r->>'id' AS patient, b.r FROM p a JOIN p b ON (b.r->>'mother') = (a.r->>'id')", "with itself")]
+    [TestCase("WITH c AS (SELECT id, avg(age) OVER () FROM p) SELECT id AS patient FROM (WITH c AS (FROM c) FROM c)", "a window function")]
+    [TestCase("SELECT p.id AS patient, b.v FROM p JOIN labs a ON a.id = p.id JOIN labs b ON b.day = a.day NATURAL JOIN sexes", "with itself")]
+    [TestCase("SELECT a.id AS patient, b.v FROM labs a ASOF JOIN labs b USING (day, id)", "with itself")]
+    [TestCase("WITH RECURSIVE f AS (SELECT id, mother FROM p UNION ALL SELECT f.id, p.mother FROM f JOIN p ON p.id = f.mother) SELECT id AS patient FROM f", "with itself")]
+    [TestCase("SELECT p.id AS patient, a FROM p JOIN (SELECT k, avg(x) a FROM q GROUP BY k) m ON m.k = rtrim(p.id, '0123456789')", "avg")]
+    [TestCase("SELECT * FROM crosstab('SELECT id, t, v FROM labs LIMIT 5') AS t(patient, crp)", "a query inside a text")]
+    [TestCase("SELECT jsonb_agg_strict(age) FROM p", "jsonb_agg_strict")]
+    [TestCase("SELECT *, (SELECT (SELECT avg(age) FROM p)) FROM p", "a subquery")]
+    [TestCase("PIVOT labs ON test USING max(v) GROUP BY patient", "cannot check")]
+    [TestCase("SELECT * EXCLUDE (age), avg(age) FROM p GROUP BY ALL", "avg")]
+    [TestCase("SELECT p.site || p.id AS patient, b.v FROM p JOIN labs a ON a.id = p.id JOIN labs b ON b.day = a.day", "with itself")]
     public void A_query_in_which_one_patient_can_change_anothers_row_is_refused(string query, string why)
     {
         var fault = Assert.Throws<FaultException>(() => QueryRules.Check(SourceOf(query)))!.Faults.Single();
@@ -139,6 +170,27 @@ public sealed class QueryRulesTests
         var fault = Assert.Throws<FaultException>(() => PatientFiles.Read(source))!.Faults.Single();
         Assert.That(fault.Fix, Does.Contain(advice));
         Assert.That($"{fault}", Does.Not.Contain(odd));
+    }
+
+    [TestCase("FROM ['p.csv', 'q.csv'] LIMIT 1", "LIMIT")]
+    [TestCase("SELECT id AS patient, older FROM 'p.csv' JOIN (SELECT age AS older FROM './p.csv') ON older > age", "p.csv with itself")]
+    public void The_check_reads_the_query_that_the_database_gets(string query, string why)
+    {
+        using var files = new PatientFiles();
+        files.Write("p.csv", "id,age\n1,40\n2,50\n");
+        files.Write("q.csv", "id,age\n3,60\n");
+        Assert.That(() => PatientFiles.Read(files.Query(query) with { KeepsPatientsApart = true }),
+            Throws.TypeOf<FaultException>().With.Message.Contain("FA-2040").And.Message.Contain(why));
+    }
+
+    // Following each use of each step would never end.
+    [Test]
+    public void A_long_chain_whose_steps_each_read_the_last_one_twice_is_allowed()
+    {
+        var steps = Enumerable.Range(1, 40).Select(k =>
+            $"s{k} AS (SELECT a.id, m.x FROM s{k - 1} a JOIN (SELECT id, min(x) x FROM s{k - 1} GROUP BY id) m USING (id))");
+        Assert.That(() => QueryRules.Check(SourceOf($"WITH {string.Join(", ", steps)} SELECT id AS patient FROM s40")),
+            Throws.Nothing);
     }
 
     [Test]
