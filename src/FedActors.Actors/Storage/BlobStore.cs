@@ -100,11 +100,13 @@ public sealed class BlobStore : ReceiveActor
                 _connection?.Dispose();
                 _connection = _database.Connect();
             }
-            Sender.Tell(work(_connection));
+            var answer = work(_connection);
+            // After the answer, this success could hide a failure of the sender's next write.
             if (isWrite)
                 _storage.EndWithWrite();
             else
                 _storage.EndWithRead();
+            Sender.Tell(answer);
         }
         catch (DbException e)
         {
