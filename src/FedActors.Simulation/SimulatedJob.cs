@@ -88,8 +88,7 @@ public sealed record SimulatedJob(
         var data = FederatedData.Of(cohort, preparation, source.Where);
         if (options.Fold is not null && cohort.Patients - cohort.PatientsOf(cohort.OfHospitals) is > 0 and var others)
             data = data with { LeftOut = data.LeftOut.Add(new("", others, "no hospital trains on them")) };
-        var (counted, units) = (PatientsOf(data, plan, said, path), data.Hospitals.Sum(one => (long)one.Train.Units));
-        plan = plan with { Patients = counted, DistinctPatients = units < counted ? units : 0 };
+        plan = plan with { Patients = PatientsOf(data, plan, said, path) };
         var faults = ModelRules.Faults(plan, Names.OfAny, path).ToList();
         if (faults.Count > 0)
             throw new FaultException(faults);

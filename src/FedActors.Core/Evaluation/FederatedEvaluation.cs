@@ -3,8 +3,9 @@
 //      follow the update in the same secure sum. So the hub sees the metrics over all patients, but not those of one
 //      hospital.
 //  Layout:   the number of hospitals that counted, then the counts for the model's outcome:
-//            BinaryCounts, ClassCounts, RealCounts, SurvivalCounts. These count records. If patients have several
-//            records, the number of patients follows.
+//            BinaryCounts, ClassCounts, RealCounts, SurvivalCounts. These count records.
+//  Repeats:  records that repeat a patient are a second digit of the first count, in base parties + 1. A count of their
+//            own would make the sum longer, and hospitals with an earlier version could not take part.
 //  Error:    none for counts. For sums of reals, each hospital rounds its own sum to 2^-FractionBits. So a mean over N
 //            patients of h hospitals is off by at most h/(2N) of such steps.
 //  Proof:    FederatedEvaluation.md
@@ -23,7 +24,7 @@ public static class FederatedEvaluation
     private const int MostFractionBits = 24;
 
     /// <summary>How many counts a hospital sends for the plan's model.</summary>
-    public static int Counts(JobPlan plan) => CountsOf(plan).Length + (plan.DistinctPatients > 0 ? 1 : 0);
+    public static int Counts(JobPlan plan) => CountsOf(plan).Length;
 
     /// <summary>Sums of reals are in steps of 2^-this. Below 0 if the ring has no room for them.</summary>
     public static int FractionBits(JobPlan plan, FixedPointCode code) => FractionBits(CountsOf(plan), code);
@@ -43,16 +44,17 @@ public static class FederatedEvaluation
     {
         var counting = CountsOf(plan);
         var bits = FractionBits(counting, code);
-        if (counts.Length != Counts(plan) || bits < 0)
+        if (counts.Length != counting.Length || bits < 0)
             throw new ArgumentException(
-                $"There are {counts.Length} counts instead of {Counts(plan)}, or the ring has no room for them.",
+                $"There are {counts.Length} counts instead of {counting.Length}, or the ring has no room for them.",
                 nameof(counts));
         counts.Clear();
         // If the counts of two jobs whose caps differ by one differed by one patient, they would reveal that patient.
         var cases = predictions.Truth.Rows;
         var counted = cases <= code.WeightCap ? cases : 1 << BitOperations.Log2((uint)code.WeightCap);
-        counting.Count(predictions.First(counted), predictions.Truth, bits, counts[..counting.Length]);
-        counts[counting.Length..].Fill(predictions.PatientsOf(counted));
+        counting.Count(predictions.First(counted), predictions.Truth, bits, counts);
+        var repeats = counted - predictions.PatientsOf(counted);
+        counts[0] += (code.Parties + 1) * Math.Min(repeats, (code.CountCap - 1) / (code.Parties + 1));
         // The encoder would refuse such a count, and a refusal tells the hub something about the patients.
         foreach (var count in counts)
         {
@@ -68,12 +70,11 @@ public static class FederatedEvaluation
     /// <param name="counts">Sums over hospitals; empty if the round had no evaluation.</param>
     public static Metrics? Of(JobPlan plan, ReadOnlySpan<long> counts, FixedPointCode code)
     {
-        if (counts.IsEmpty || counts.Length != Counts(plan))
+        if (counts.IsEmpty || counts.Length != Counts(plan) || counts[0] < 0)
             return null;
-        var counting = CountsOf(plan);
-        var figures = counting.Of(counts[..counting.Length], FractionBits(counting, code));
-        var patients = plan.DistinctPatients > 0 ? counts[^1] : figures?.N;
-        return patients >= plan.Evaluation.MinimumPatients && patients <= figures?.N ? figures : null;
+        var (counting, (repeats, hospitals)) = (CountsOf(plan), Math.DivRem(counts[0], code.Parties + 1));
+        var figures = counting.Of([hospitals, .. counts[1..]], FractionBits(counting, code));
+        return figures?.N - repeats >= plan.Evaluation.MinimumPatients ? figures : null;
     }
 
     private static int FractionBits(OutcomeCounts counts, FixedPointCode code) =>

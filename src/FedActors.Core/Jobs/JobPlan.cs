@@ -41,8 +41,7 @@ public sealed record JobPlan(
     public Digest? Start { get; init; }
 
     /// <summary>The number of training patients, if <see cref="Patients"/> counts records and some patients have
-    /// several; else 0. Only the minimums of a policy and of the evaluation need this number. It changes no model, so
-    /// the plan's hash leaves it out.</summary>
+    /// several; else 0. Only a hospital's policy reads this number, so the plan's hash leaves it out.</summary>
     public long DistinctPatients { get; init; }
 
     [Setting("Statistics in a federation also count the patients of several hospitals, and each hospital's log names "

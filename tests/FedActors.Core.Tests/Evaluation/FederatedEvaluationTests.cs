@@ -279,7 +279,7 @@ public class FederatedEvaluationTests
     [TestCase(5, true)]
     public void The_minimum_counts_patients_and_not_their_records(int patients, bool isShown)
     {
-        var plan = Plan(minimum: 5) with { DistinctPatients = 50 };
+        var plan = Plan(minimum: 5);
         var cases = Enumerable.Range(0, 20).ToList();
         var predictions = new Predictions(
             cases.Select(_ => 0.5).ToArray(), Outcomes.Binary([.. cases.Select(i => i % 2.0)]))
@@ -288,7 +288,9 @@ public class FederatedEvaluationTests
         };
         var counts = new long[CodeOf(plan).Counts];
         FederatedEvaluation.Count(plan, predictions, CodeOf(plan), counts);
-        Assert.That(FederatedEvaluation.Of(plan, counts, CodeOf(plan))?.N, Is.EqualTo(isShown ? 20 : null));
+        var metrics = FederatedEvaluation.Of(plan, counts, CodeOf(plan));
+        Assert.That(metrics?.N, Is.EqualTo(isShown ? 20 : null));
+        Assert.That(metrics?.Hospitals, Is.EqualTo(isShown ? 1 : null));
     }
 
     private static JobPlan Plan(
