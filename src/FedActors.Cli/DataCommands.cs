@@ -230,22 +230,22 @@ internal static class DataCommands
                 .Concat(ColumnChecks.UnknownWords(preparation, records)))
                 terminal.ProgressText.WriteLine($"note: {note}");
             // As text, no value changes.
-            var copy = !parsed.GetValue(json) && files.Length > 0 && files.All(PatientQuery.IsCsv)
+            var (path, isJson) = (parsed.GetValue(output), parsed.GetValue(json));
+            var copy = (path is not null || !isJson) && files.Length > 0 && files.All(PatientQuery.IsCsv)
                 ? Read(SourceOf([],
                     $"SELECT * FROM {Csv(files.Select(Path.GetFullPath), [], "all_varchar = true", "header = true")}"))
                 : table;
             table = copy.Rows == table.Rows ? copy : table;
-            if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(
-                    JsonSerializer.Serialize(new { Predictions = answers }, ResultJson.Indented));
-            else if (parsed.GetValue(output) is not { } path)
-                WriteCsv(terminal.OutputText, table, answers);
-            else
+            if (path is not null)
             {
                 using (var file = Create(path))
                     WriteCsv(file, table, answers);
                 terminal.ProgressText.WriteLine($"{table.Rows:#,0} predictions are in {path}.");
             }
+            if (isJson)
+                terminal.OutputText.WriteLine(Document(model, numbers, answers));
+            else if (path is null)
+                WriteCsv(terminal.OutputText, table, answers);
             return (int)ExitCode.Done;
 
             Tabular.Tables.Table Read(PatientSource source) => PatientQuery.ReadAny(source,
@@ -255,6 +255,18 @@ internal static class DataCommands
                 cancel).Table;
         });
         return command;
+    }
+
+    private static string Document(TrainedModel model, double[] numbers, object?[] answers)
+    {
+        var classes = model.Model.Outcome == OutcomeKind.Class ? model.Model.Classes.ToArray() : null;
+        return JsonSerializer.Serialize(new
+        {
+            Predictions = answers,
+            Classes = classes,
+            Probabilities = classes is null ? null : numbers.Chunk(classes.Length),
+            model.Baseline?.Horizon,
+        }, ResultJson.Indented);
     }
 
     // Images lie in the folder of their table, or in the current one.

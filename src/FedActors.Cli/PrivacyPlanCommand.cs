@@ -119,6 +119,8 @@ internal static class PrivacyPlanCommand
         else
             Line("signal to noise", "unknown, because the job's data are not there");
         output.WriteLine();
+        output.WriteLine("The clip is the most that one patient or hospital can add to a sum. Spare rounds pay for "
+            + "attempts that fail. If the signal to noise is below 1, the noise outweighs the data in each step.");
         output.WriteLine(forecast.Meaning(plan.Privacy.Mode));
         output.WriteLine(
             "Not covered: patients of several hospitals (their epsilons add up), facts about whole groups of patients, "

@@ -79,11 +79,8 @@ internal static class SimulateCommand
             };
             var study = Study.Of(parsed.GetValue(folds), parsed.GetValue(repeat), parsed.GetValue(sweep) ?? []);
             if (!study.IsSingleRun)
-            {
-                await study.RunAsync(options, one => RoundProgress.WatchAsync(
+                return (int)await study.RunAsync(options, one => RoundProgress.WatchAsync(
                     terminal, observer => simulate(one, observer, cancellation)), terminal, parsed.GetValue(json));
-                return (int)ExitCode.Done;
-            }
             var outcome = await RoundProgress.WatchAsync(
                 terminal, observer => simulate(options, observer, cancellation));
             if (parsed.GetValue(json))

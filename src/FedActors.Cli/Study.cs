@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Text;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using FedActors.Actors.Configuration;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
@@ -20,21 +21,26 @@ namespace FedActors.Cli;
 /// <param name="Folds">Parts of the cross-validation; 1 for none.</param>
 /// <param name="Repeats">Seeds for each setting.</param>
 /// <param name="Sweeps">Keys with their values. All combinations are run.</param>
-internal sealed partial record Study(
-    int Folds, int Repeats, ImmutableArray<(string Key, ImmutableArray<string> Values)> Sweeps)
+internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key, ImmutableArray<string> Values)> Sweeps)
 {
-    /// <param name="Runs">The federated model of each run. Empty if a run failed.</param>
-    private sealed record Row(string Setting, List<Metrics> Runs, FaultException? Failure = null)
+    /// <param name="Runs">Empty if a run failed.</param>
+    private sealed record Row(string Setting, List<RunSummary> Runs, FaultException? Failure = null)
     {
+        /// <summary>The metrics of each model in the runs that have this model.</summary>
+        public IEnumerable<(string Name, List<Metrics> Runs)> Models => new[]
+        {
+            ("federated", Made(run => run.Federated)), ("pooled", Made(run => run.Pooled)),
+            ("alone", Made(run => run.Alone.Mean)),
+        }.Where(model => model.Item2.Count > 0);
+
         /// <summary>The number of the fault, such as FA-4004; null if all runs succeeded.</summary>
-        public string? Failed => Failure is null ? null : $"FA-{(int)Failure.Faults[0].Number}";
+        public string? Failed => Failure is null ? null : Failure.Faults[0].Number.Code();
+
+        private List<Metrics> Made(Func<RunSummary, ComparedMetrics> model) =>
+            [.. Runs.Select(model).Where(metrics => metrics.Failed is null)];
     }
 
     public bool IsSingleRun => Folds == 1 && Repeats == 1 && Sweeps.IsEmpty;
-
-    // A comma inside a list belongs to the value: [8],[16,8] are two values.
-    [GeneratedRegex(@",(?![^\[]*\])")]
-    private static partial Regex Commas();
 
     /// <exception cref="FaultException">A number or a sweep cannot be used.</exception>
     public static Study Of(int? folds, int? repeats, string[] sweeps)
@@ -47,10 +53,13 @@ internal sealed partial record Study(
         foreach (var text in sweeps)
         {
             var equals = text.IndexOf('=', StringComparison.Ordinal);
-            var values = equals > 0 ? Array.ConvertAll(Commas().Split(text[(equals + 1)..]), one => one.Trim()) : [];
-            if (values.Length == 0 || values.Any(value => value.Length == 0))
+            var values = equals > 0 ? Split(text[(equals + 1)..]) : [];
+            if (values.Count == 0 || values.Contains(""))
                 faults.Add(new Fault(FaultNumber.Usage, $"'--sweep {text}' is not path=a,b,c.", "command line",
                     "Write, for example, --sweep job.training.l2=0.1,1,10."));
+            else if (keys.Any(key => key.Item1 == text[..equals].Trim()))
+                faults.Add(new Fault(FaultNumber.Usage, $"Two sweeps set {text[..equals]}.", "command line",
+                    "Give all its values in one --sweep."));
             else
                 keys.Add((text[..equals].Trim(), [.. values]));
         }
@@ -59,12 +68,27 @@ internal sealed partial record Study(
             : throw new FaultException(faults);
     }
 
-    /// <summary>Runs everything, one run after the other. A setting whose training fails gets a row that says
-    /// so.</summary>
+    // A comma inside brackets or quotes belongs to the value: [8],[16,8] are two values.
+    private static List<string> Split(string text)
+    {
+        var (values, start, depth, isQuoted) = (new List<string>(), 0, 0, false);
+        for (var i = 0; i < text.Length; i++)
+        {
+            isQuoted ^= text[i] == '"' && (i == 0 || text[i - 1] != '\\');
+            depth += isQuoted ? 0 : text[i] is '[' or '{' ? 1 : text[i] is ']' or '}' ? -1 : 0;
+            if (text[i] != ',' || isQuoted || depth > 0)
+                continue;
+            values.Add(text[start..i].Trim());
+            start = i + 1;
+        }
+        return [.. values, text[start..].Trim()];
+    }
+
+    /// <summary>Runs everything, one run after the other. A setting that fails gets a row that says so.</summary>
+    /// <returns>The exit code of the first setting that failed.</returns>
     /// <param name="options">The job. Each run has a folder of its own below the job's folder.</param>
-    /// <exception cref="FaultException">A setting or the data cannot be used, or the training fails with every
-    /// setting.</exception>
-    public async Task RunAsync(
+    /// <exception cref="FaultException">A setting cannot be read, or all settings fail.</exception>
+    public async Task<ExitCode> RunAsync(
         SimulationOptions options, Func<SimulationOptions, Task<RunOutcome>> simulate, Terminal terminal, bool isJson)
     {
         // A wrong value in the last setting must not show only after all other runs.
@@ -81,10 +105,10 @@ internal sealed partial record Study(
                 {
                     terminal.ProgressText.WriteLine(
                         $"Run {++started} of {settings.Count * Repeats * Folds}: {run.OutDirectory}");
-                    row.Runs.Add((await simulate(run)).Summary.Federated);
+                    row.Runs.Add((await simulate(run)).Summary);
                 }
             }
-            catch (FaultException e) when (e.ExitCode == ExitCode.Failed && settings.Count > 1)
+            catch (FaultException e) when (settings.Count > 1)
             {
                 terminal.ProgressText.WriteLine(e.Message);
                 row = row with { Runs = [], Failure = e };
@@ -98,6 +122,7 @@ internal sealed partial record Study(
             terminal.OutputText.WriteLine(Document(rows).ToJsonString(ResultJson.Indented));
         else
             Print(terminal.Output, rows);
+        return rows.Find(row => row.Failure is not null)?.Failure!.ExitCode ?? ExitCode.Done;
     }
 
     private static JobPlan PlanOf(SimulationOptions options, ImmutableArray<KeyValuePair<string, string>> setting)
@@ -112,11 +137,10 @@ internal sealed partial record Study(
         from repeat in Enumerable.Range(0, Repeats)
         let seed = (firstSeed + repeat).ToString(CultureInfo.InvariantCulture)
         from fold in Enumerable.Range(0, Folds)
-        let folder = string.Concat(setting.Select(pair => $"{pair.Value}-"))
-            + $"seed{seed}{(Folds > 1 ? $"-part{fold + 1}" : "")}"
+        let folder = $"{FolderOf(setting)}seed{seed}{(Folds > 1 ? $"-part{fold + 1}of{Folds}" : "")}"
         select options with
         {
-            OutDirectory = Path.Combine(options.OutDirectory!, SafeName(folder)),
+            OutDirectory = Path.Combine(options.OutDirectory!, folder),
             Overrides = [.. options.Overrides, .. setting, new("job.seed", seed)],
             Fold = Folds > 1 ? (Folds, fold) : null,
             IsRepeated = Repeats > 1,
@@ -127,54 +151,78 @@ internal sealed partial record Study(
         (before, sweep) => before.SelectMany(one => sweep.Values.Select(value =>
             one.Add(KeyValuePair.Create(sweep.Key, value)))));
 
-    private static string SafeName(string text) =>
-        new([.. text.Select(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' ? c : '_')]);
+    // If the name cannot spell the values, a hash tells them apart.
+    private static string FolderOf(ImmutableArray<KeyValuePair<string, string>> setting)
+    {
+        var text = string.Concat(setting.Select(pair => $"{pair.Key.Split('.')[^1]}={pair.Value}-"));
+        var safe = string.Concat(text.Where(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '=').Take(80));
+        return safe == text ? text : $"{safe}{$"{Digest.Of(Encoding.UTF8.GetBytes(text))}"[..8]}-";
+    }
 
     private static void Print(IAnsiConsole console, List<Row> rows)
     {
-        var metrics = ComparisonColumns.MetricsOf(rows.SelectMany(row => row.Runs).First().Outcome);
-        var table = new Table().Border(TableBorder.Simple).AddColumns("Setting", "Runs");
+        var metrics = rows.SelectMany(row => row.Runs)
+            .SelectMany(run => ComparisonColumns.MetricsOf(run.Federated.Outcome)).Distinct().ToList();
+        var table = new Table().Border(TableBorder.Simple).AddColumns("Setting", "Model", "Runs");
         foreach (var metric in metrics)
             table.AddColumn(new TableColumn(MetricInfo.Of(metric).Name).RightAligned());
         foreach (var row in rows)
-            table.AddRow((row.Failed is { } fault
-                    ? [$"failed: {fault}"]
-                    : metrics.Select(metric => TextOf(metric, row.Runs)).Prepend($"{row.Runs.Count}"))
-                .Prepend(row.Setting).Select(text => new Text(text)));
+        {
+            if (row.Failed is { } fault)
+                table.AddRow(new Text(row.Setting), new Text($"failed: {fault}"));
+            foreach (var (k, (model, runs)) in row.Models.Index())
+                table.AddRow(((string[])[k == 0 ? row.Setting : "", model, $"{runs.Count}",
+                    .. metrics.Select(metric => TextOf(metric, runs))]).Select(text => new Text(text)));
+        }
         console.Write(table);
-        console.WriteLine("The federated model on held-out patients: the mean over the runs, and its 95 % interval.");
+        console.WriteLine("Each number is the mean over the runs, on held-out patients. If the runs differ, its 95 % "
+            + "interval follows.");
+        if (rows.SelectMany(row => row.Models).Any(model => metrics.Exists(metric => IsPartial(metric, model.Runs))))
+            console.WriteLine("'from N': only N runs have this metric. In the others, all test patients may have the "
+                + "same outcome. Use fewer folds.");
     }
 
     private static string TextOf(Metric metric, List<Metrics> runs)
     {
         var (mean, interval) = IntervalOf(metric, runs);
-        return interval is var (low, high)
-            ? $"{FigureText.Of(metric, mean)} ({FigureText.Of(metric, low)} to {FigureText.Of(metric, high)})"
-            : FigureText.Of(metric, mean);
+        return FigureText.Of(metric, mean)
+            + (interval is var (low, high) ? $" ({FigureText.Of(metric, low)} to {FigureText.Of(metric, high)})" : "")
+            + (IsPartial(metric, runs) ? $" from {ValuesOf(metric, runs).Length}" : "");
     }
 
     private static JsonArray Document(List<Row> rows) => new([.. rows.Select(row =>
     {
+        var document = new JsonObject { ["setting"] = row.Setting, ["runs"] = row.Runs.Count };
         if (row.Failed is { } fault)
-            return new JsonObject { ["setting"] = row.Setting, ["runs"] = 0, ["failed"] = fault };
-        var figures = new JsonObject();
-        foreach (var metric in ComparisonColumns.MetricsOf(row.Runs[0].Outcome))
+            document["failed"] = fault;
+        foreach (var (model, runs) in row.Models)
         {
-            var (mean, interval) = IntervalOf(metric, row.Runs);
-            figures[EnumText.Of(metric)] = new JsonObject
+            var figures = document[model] = new JsonObject();
+            foreach (var metric in ComparisonColumns.MetricsOf(row.Runs[0].Federated.Outcome))
             {
-                ["mean"] = mean,
-                ["interval"] = interval is var (low, high) ? new JsonArray(low, high) : null,
-            };
+                var (mean, interval) = IntervalOf(metric, runs);
+                figures[EnumText.Of(metric)] = new JsonObject
+                {
+                    ["mean"] = mean,
+                    ["interval"] = interval is var (low, high) ? new JsonArray(low, high) : null,
+                    ["runs"] = ValuesOf(metric, runs).Length,
+                };
+            }
         }
-        return new JsonObject { ["setting"] = row.Setting, ["runs"] = row.Runs.Count, ["federated"] = figures };
+        return document;
     })]);
+
+    private static double[] ValuesOf(Metric metric, List<Metrics> runs) =>
+        [.. runs.Select(run => run.Of(metric)).Where(double.IsFinite)];
+
+    private static bool IsPartial(Metric metric, List<Metrics> runs) =>
+        ValuesOf(metric, runs).Length is > 0 and var known && known < runs.Count;
 
     // Student's interval for a mean, within the range of the metric. Parts of a cross-validation share patients, so the
     // interval is somewhat too narrow there.
     private static (double Mean, (double Low, double High)?) IntervalOf(Metric metric, List<Metrics> runs)
     {
-        var values = runs.Select(run => run.Of(metric)).Where(double.IsFinite).ToArray();
+        var values = ValuesOf(metric, runs);
         if (values.Distinct().Count() < 2)
             return (values.Length == 0 ? double.NaN : values[0], null);
         var mean = values.Average();

@@ -88,7 +88,10 @@ public sealed class FederatedNewton(ImmutableArray<ModelTensor> views, double l2
                 : "Inputs depend on each other, never change, or are not scaled."),
             "job.training.l2",
             "Leave out inputs that follow from other inputs, such as 'female' beside 'sex', or set job.training.l2 "
-                + "above 0. If the job gives scales, check them."));
+                + "above 0. If the job gives scales, check them."
+                // Of the models for Newton's method, only Cox regression has no bias.
+                + (views is [_] ? " Cox regression compares patients within a hospital. So leave out an input that is "
+                    + "the same for all patients of a hospital." : "")));
     }
 
     // The matrix has no curvature in a direction in which inputs cancel each other. Without the division by the

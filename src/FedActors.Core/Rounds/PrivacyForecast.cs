@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
+using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Core.Rounds;
 
@@ -83,10 +84,14 @@ public sealed record PrivacyForecast(
         var needed = plan.Privacy.IsDistributed
             ? Math.Max(plan.Cohort.Minimum, plan.Privacy.SurvivorsOf(size.Hospitals))
             : plan.Cohort.Minimum;
-        if (left >= Math.Max(1, needed))
+        // A secure sum needs its quorum, whatever the noise is.
+        var quorum = plan.SecureAggregation.Enabled && size.Hospitals >= Thresholds.LeastHospitals
+            ? Thresholds.For(size.Hospitals).MinSurvivors
+            : 1;
+        if (left >= Math.Max(quorum, needed))
             return new DropoutForecast(share, left, Ratio(plan, noise, size, left), null);
         var honest = left - plan.Privacy.AssumedColluders;
-        var canBeAllowed = plan.Privacy.IsDistributed && left >= plan.Cohort.Minimum && honest > 0;
+        var canBeAllowed = plan.Privacy.IsDistributed && left >= Math.Max(quorum, plan.Cohort.Minimum) && honest > 0;
         return new DropoutForecast(share, left, null, canBeAllowed
             ? Math.Sqrt((double)plan.Privacy.HonestSharesOf(size.Hospitals) / honest)
             : null);

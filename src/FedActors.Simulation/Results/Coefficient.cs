@@ -82,8 +82,9 @@ public sealed record Coefficient(
         if (hasRatio && all.Where((_, i) => errors[i] > HugeError).Select(one => $"'{one.Input}'").ToList()
             is [_, ..] endless)
             warnings?.Add($"No ratio can be estimated for {string.Join(", ", endless.Take(3))}. Either all patients "
-                + "with this input have the same outcome, or inputs repeat each other. Leave the input out, or set "
-                + "job.training.l2 to 1.");
+                + "with this input have the same outcome, or inputs repeat each other"
+                + (model.Model.Kind == ModelKind.Cox ? ", or the input varies within no hospital" : "")
+                + ". Leave the input out, or set job.training.l2 to 1.");
         return [.. all.Where(one => !double.IsNaN(one.StandardError))];
     }
 

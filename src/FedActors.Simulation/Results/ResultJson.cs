@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using FedActors.Core.Evaluation;
 
 namespace FedActors.Simulation.Results;
@@ -31,7 +32,13 @@ public static class ResultJson
             RespectNullableAnnotations = true,
             Converters = { new DoubleOrNull(), new FigureOrNull(), new IntervalAsList() },
         };
-        options.MakeReadOnly(populateMissingResolver: true);
+        // A key that is left out for null cannot be required.
+        options.TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(type =>
+        {
+            foreach (var property in type.Properties.Where(property => property.IsSetNullable))
+                property.IsRequired = false;
+        });
+        options.MakeReadOnly();
         return options;
     }
 

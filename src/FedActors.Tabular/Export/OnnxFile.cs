@@ -32,7 +32,9 @@ public static class OnnxFile
     private static IEnumerable<string> Number(OnnxGraph graph, InputPlan input)
     {
         var value = graph.Input(input.Column, OnnxGraph.Doubles);
-        var missing = graph.Constant(double.NaN);
+        // ONNX Runtime warns of a constant that nothing uses.
+        var missing = input is { Minimum: null, Maximum: null, Transform: Transform.None } ? ""
+            : graph.Constant(double.NaN);
         if (input.Minimum is { } minimum)
             value = graph.Add("Where", graph.Add("Less", value, graph.Constant(minimum)), missing, value);
         if (input.Maximum is { } maximum)

@@ -201,7 +201,7 @@ public sealed class PatientFolder
     {
         var columns = _train.Table.Columns.Select(column => (Column: column, column.HoldsWords)).ToArray();
         foreach (var (column, _) in columns)
-            text.Write(Field(column.Name) + ",");
+            text.Write(Field(column.NamesFiles ? PatientSource.FileColumn : column.Name) + ",");
         text.WriteLine(PatientRoles.HeldOut);
         foreach (var (records, side) in new[] { (_train, "0"), (_heldOut, "1") })
         {

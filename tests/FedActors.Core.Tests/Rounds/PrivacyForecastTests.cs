@@ -39,6 +39,19 @@ public sealed class PrivacyForecastTests
     }
 
     [Test]
+    public void A_secure_sum_needs_its_quorum_even_if_the_job_allows_fewer_hospitals()
+    {
+        var plan = Plan with
+        {
+            Cohort = Plan.Cohort with { Minimum = 3 },
+            SecureAggregation = Plan.SecureAggregation with { Enabled = true },
+        };
+        Assert.That(PrivacyForecast.Of(plan, Size with { Hospitals = 5 }).Dropouts
+            .Select(dropout => (dropout.Hospitals, dropout.SignalToNoise is null)),
+            Is.EqualTo(new[] { (4, false), (4, false), (3, true) }));
+    }
+
+    [Test]
     public void A_sum_that_too_few_are_left_for_tells_what_noise_would_allow_it()
     {
         var shared = Plan with

@@ -25,7 +25,7 @@ public sealed class DataCommandsTests
             Does.Contain("300 rows, 3 columns").And.Not.Contain("makes up"));
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "10");
         File.WriteAllText(In("new.csv"), "age,sex\n42,F\n78,F\n");
-        Run("predict", In("out"), "--data", In("new.csv"), "--out", In("answers.csv"));
+        Run("predict", In("out"), "--data", In("new.csv"), "--out", In("answers.csv"), "--json");
 
         var summary = JsonNode.Parse(File.ReadAllText(In("out/summary.json")))!;
         Assert.That(summary["alone"]!["byHospital"]!.AsArray().Select(one => (string)one!["hospital"]!), Is.EqualTo(hospitals));

@@ -32,7 +32,7 @@ public sealed class StudyTests
     {
         var auroc = Rows("--folds", "3").Single()!["federated"]!["auroc"]!;
 
-        var parts = Enumerable.Range(1, 3).Select(part => Summary($"seed7-part{part}")["federated"]!).ToList();
+        var parts = Enumerable.Range(1, 3).Select(part => Summary($"seed7-part{part}of3")["federated"]!).ToList();
         Assert.That(parts.Sum(part => (int)part["n"]!), Is.EqualTo(Patients));
         var values = parts.ConvertAll(part => (double)part["auroc"]!);
         var mean = values.Average();
@@ -43,7 +43,7 @@ public sealed class StudyTests
     }
 
     [TestCase("--repeat", "2", "seed7", "seed8")]
-    [TestCase("--sweep", "job.seed=3,4", "3-seed3", "4-seed4")]
+    [TestCase("--sweep", "job.seed=3,4", "seed=3-seed3", "seed=4-seed4")]
     public void Seeds_begin_with_the_seed_of_the_job_and_give_different_models(
         string option, string value, string first, string second)
     {
@@ -54,10 +54,42 @@ public sealed class StudyTests
     [Test]
     public void A_setting_that_fails_has_its_row_and_the_other_settings_still_run()
     {
-        var rows = Rows("--set", "job.training.algorithm=newton", "--set", "job.training.l2=0",
-            "--sweep", "job.inputs=[age,male,female],[age,male]");
-        Assert.That(rows.Select(row => ((string?)row!["setting"], (int)row["runs"]!, (string?)row["failed"])),
+        var (exit, output, error) = Simulate("--set", "job.training.algorithm=newton", "--set", "job.training.l2=0",
+            "--sweep", "job.inputs=[age,male,female],[age,male]", "--json");
+        Assert.That(exit, Is.EqualTo(1), error);
+        Assert.That(JsonNode.Parse(output)!.AsArray().Select(row => ((string?)row!["setting"], (int)row["runs"]!, (string?)row["failed"])),
             Is.EqualTo(new[] { ("job.inputs=[age,male,female]", 0, "FA-4005"), ("job.inputs=[age,male]", 1, null) }));
+    }
+
+    [TestCase("logistic-regression", "ill")]
+    [TestCase("linear-regression", "age")]
+    [TestCase("mlp", "age")]
+    [TestCase("cox", "{ time = age, event = ill }")]
+    [TestCase("softmax", "{ column = male, classes = [\"0\", \"1\"] }")]
+    public void A_finished_study_gives_the_same_table_again(string kind, string target)
+    {
+        string[] options = ["--set", $"job.model.kind={kind}", "--set", $"job.target={target}", "--folds", "2"];
+        var first = Rows(options).ToJsonString();
+        Assert.That(Rows(options).ToJsonString(), Is.EqualTo(first));
+    }
+
+    [Test]
+    public void Other_keys_with_the_same_values_and_values_that_no_folder_can_spell_are_other_runs()
+    {
+        Rows("--sweep", "job.training.l2=0.1,1");
+        Rows("--sweep", "job.training.learning-rate=0.1,1");
+        Assert.That(Rows("--sweep", "job.data.title=\"年, 齢\",\"血, 圧\""), Has.Count.EqualTo(2));
+        Assert.That(Directory.GetDirectories(Path.Combine(_folder, "out")), Has.Length.EqualTo(6));
+    }
+
+    [Test]
+    public void The_table_compares_the_models_and_says_if_some_runs_lack_a_metric()
+    {
+        var job = Path.Combine(_folder, "job.conf");
+        File.WriteAllText(job, File.ReadAllText(job).Replace("age + range % 23 > 30", "range < 3", StringComparison.Ordinal));
+        var (exit, output, error) = Fedactors.RunHere("simulate", job, "--out", Path.Combine(_folder, "out"), "--folds", "4");
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(output, Does.Contain("pooled").And.Contain("alone").And.Match(@"\d\)? from [123]\b"));
     }
 
     [Test]
