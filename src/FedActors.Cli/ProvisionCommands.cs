@@ -122,7 +122,8 @@ internal static class ProvisionCommands
                 .Sign(parsed.GetValue(request)!, isRotation, TimeSpan.FromDays(parsed.GetValue(days)));
             return Say(terminal, parsed.GetValue(json), new { Site = name, Days = parsed.GetValue(days) },
                 $"'{name}' has a certificate for {parsed.GetValue(days)} days. Now package the kits of all sites "
-                    + "again, because each kit holds the list of members.");
+                    + "again, because each kit holds the list of members."
+                    + (isRotation ? " If the key is the same as before, only this site needs a new kit." : ""));
         });
         return command;
     }

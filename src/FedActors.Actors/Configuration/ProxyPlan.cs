@@ -26,6 +26,4 @@ public sealed record ProxyPlan(Uri? Address, string User, string PasswordFile)
                 "Write system, none, or an address such as http://proxy.example.org:3128. The login has its own keys.");
         return new ProxyPlan(address, user, file.Length == 0 ? "" : resolve(file)) { IsNone = text == "none" };
     }
-
-    public override string ToString() => Address is null ? "that the system names" : $"{Address.Host}:{Address.Port}";
 }

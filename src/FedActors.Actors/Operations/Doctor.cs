@@ -361,7 +361,9 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         catch (HubException trouble)
         {
             var fault = trouble.Fault;
-            Add("access to the hub", fault.Number == FaultNumber.HubUnreachable ? Health.Warn : Health.Fail,
+            // A hub that is away can come back by itself. A refusal needs a person.
+            var isAway = fault.Number == FaultNumber.HubUnreachable && trouble is { IsFinal: false, WasCut: false };
+            Add("access to the hub", isAway ? Health.Warn : Health.Fail,
                 $"{hub}: {fault.What}", fault.Number, $"{fault.Fix} The hospital keeps trying.");
         }
         catch (FaultException refused)

@@ -292,9 +292,8 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
             NodeMetrics.Count(record);
             if (_progress.TryGetValue(record.Id.Job, out var progress))
                 _progress[record.Id.Job] = progress.After(record, _hub.Clock.GetUtcNow());
-            // With noise, hospitals do not report their loss.
-            _log.Info("Round {Round} is committed with {Hospitals} hospitals{Loss}", record.Id.Round,
-                record.Included.Length, double.IsFinite(record.Loss) ? $", loss {record.Loss}" : "");
+            // The loss comes from patients, so only 'rounds list' shows it.
+            _log.Info("Round {Round} is committed with {Hospitals} hospitals", record.Id.Round, record.Included.Length);
         });
         Command<JobProtocol.AttemptReported>(attempt =>
         {

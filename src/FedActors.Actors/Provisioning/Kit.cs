@@ -101,16 +101,15 @@ public sealed class Kit
         }
     }
 
-    /// <summary>A digest of the folder's list of members. It changes even if the list was only partly copied.</summary>
+    /// <summary>A digest of the kit's files in the folder. It changes with each file that is copied there.</summary>
     public Digest Imprint()
     {
         try
         {
-            return Digest.Of(
-            [
-                .. File.ReadAllBytes(Path.Combine(Folder, ManifestFile)),
-                .. File.ReadAllBytes(Path.Combine(Folder, SignatureFile)),
-            ]);
+            using var all = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+            foreach (var file in Manifest.Files.Keys.Concat([ManifestFile, SignatureFile]))
+                all.AppendData(File.ReadAllBytes(Path.Combine(Folder, file)));
+            return new Digest(all.GetHashAndReset());
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

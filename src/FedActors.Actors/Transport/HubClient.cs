@@ -5,6 +5,7 @@ using System.Net.Security;
 using System.Runtime.Serialization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
@@ -17,7 +18,7 @@ namespace FedActors.Actors.Transport;
 /// A hospital's HTTPS requests to its hub, through a proxy if there is one. <see cref="HospitalPort"/> answers them. If
 /// the hub has several nodes, the client finds the one that leads. Thread-safe.
 /// </summary>
-public sealed class HubClient : IHubClient
+public sealed partial class HubClient : IHubClient
 {
     private const int PieceBytes = 1 << 18;
 
@@ -27,11 +28,13 @@ public sealed class HubClient : IHubClient
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
     private readonly ImmutableArray<HostPort> _hubs;
-    private readonly HttpClient _http;
+    private readonly Func<HttpClient> _open;
+    private readonly Lock _gate = new();
     private readonly Admission _admission;
     private readonly ProxyPlan _proxy;
+    private (HttpClient Client, SitePublicKey HubKey) _http;
     private volatile HostPort _hub;
-    private volatile string? _stranger;
+    private volatile Fault? _stranger;
 
     /// <param name="hubs">The hub's nodes, in the order in which they are tried.</param>
     /// <param name="key">The private key of the kit's certificate.</param>
@@ -43,7 +46,7 @@ public sealed class HubClient : IHubClient
         _admission = new Admission(kit, IsHubWelcome: true, () => [], clock);
         var login = proxy.User.Length == 0 ? null : new NetworkCredential(
             proxy.User, proxy.PasswordFile.Length == 0 ? "" : PrivateFile.ReadPassword(proxy.PasswordFile));
-        _http = new HttpClient(new SocketsHttpHandler
+        _open = () => new HttpClient(new SocketsHttpHandler
         {
             AllowAutoRedirect = false,
             UseCookies = false,
@@ -64,9 +67,30 @@ public sealed class HubClient : IHubClient
             },
         })
         { Timeout = Timeout.InfiniteTimeSpan };
+        _http = (_open(), kit.Roster.Coordinator);
     }
 
-    public void Dispose() => _http.Dispose();
+    // TLS checks the hub's key only when a connection begins. So all connections end when the kit has another key.
+    private HttpClient Http
+    {
+        get
+        {
+            lock (_gate)
+            {
+                if (_admission.Kit.Roster.Coordinator is var key && !key.Equals(_http.HubKey))
+                {
+                    _http.Client.Dispose();
+                    _http = (_open(), key);
+                }
+                return _http.Client;
+            }
+        }
+    }
+
+    public void Dispose() => Http.Dispose();
+
+    [GeneratedRegex(@"status code '(\d+)'")]
+    private static partial Regex StatusInMessage();
 
     public async Task<IWireMessage> AskAsync(
         SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
@@ -170,7 +194,7 @@ public sealed class HubClient : IHubClient
 
     private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken stop)
     {
-        var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop);
+        var response = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop);
         if (response.IsSuccessStatusCode || response.StatusCode == HttpStatusCode.Conflict)
             return response;
         using var _ = response;
@@ -203,10 +227,31 @@ public sealed class HubClient : IHubClient
 
     private bool IsHub(X509Certificate2? shown)
     {
-        var refusal = _admission.RefusalOf(shown);
-        _stranger = refusal is null ? null : $"its certificate is from '{shown?.Issuer}'";
-        return refusal is null;
+        var isHub = _admission.RefusalOf(shown) is null;
+        _stranger = isHub ? null : StrangerWith(shown);
+        return isHub;
     }
+
+    private Fault StrangerWith(X509Certificate2? shown)
+    {
+        var kit = _admission.Kit;
+        // Another federation can have the same name.
+        if (shown?.Issuer == kit.HubRoot.Subject && kit.FaultOf(shown, true, _admission.Clock.GetUtcNow(), "")
+            is var fault and not { Number: FaultNumber.CertificateUntrusted })
+            return new Fault(FaultNumber.HubNotGenuine,
+                $"The hub's certificate does not fit this kit. {fault?.What ?? "The kit has another key for the hub."}",
+                $"{_hub}", "Hub and hospital both need the newest kit. A hub with a new key must restart.");
+        return new Fault(FaultNumber.HubNotGenuine,
+            $"Another server answers in place of the hub: its certificate is from '{shown?.Issuer}'.", $"{_hub}",
+            "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
+                + "The connection needs certificates on both sides, so it cannot pass such a device.");
+    }
+
+    // Only host and port, because the system's address can hold a password. Null if there is no proxy.
+    private string? ProxyTo(HostPort hub) => _proxy.IsNone ? null
+        : _proxy.Address is { } own ? own.Authority
+        : HttpClient.DefaultProxy.IsBypassed(new Uri($"https://{hub}")) ? null
+        : HttpClient.DefaultProxy.GetProxy(new Uri($"https://{hub}"))?.Authority;
 
     private HubException Unreadable(string what) => new(new Fault(FaultNumber.HubUnreachable,
         $"The hub's answer cannot be used: {what}", $"{_hub}",
@@ -220,23 +265,27 @@ public sealed class HubClient : IHubClient
         {
             HubException known => known,
             HttpRequestException { InnerException: HubException own } => own,
-            HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } http
-                when http.StatusCode is HttpStatusCode.ProxyAuthenticationRequired or HttpStatusCode.Unauthorized
-                    || http.Message.Contains("407") || http.Message.Contains("401") =>
-                Trouble(FaultNumber.ProxyLoginNeeded, $"The proxy {_proxy} demands a login, or refuses the one it got.",
-                    "Set node.hospital.proxy.user and password-file."),
-            HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } http =>
-                Trouble(FaultNumber.HubUnreachable, $"The proxy {_proxy} does not connect to the hub: {Cause(http)}.",
-                    "Ask the proxy's administrator to allow connections to this address."),
+            // The exception's message has the proxy's address with its password.
+            HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } =>
+                StatusInMessage().Match(failure.Message).Groups[1].Value switch
+                {
+                    "407" or "401" => Trouble(FaultNumber.ProxyLoginNeeded,
+                        $"The proxy {ProxyTo(hub)} demands a login, or refuses the one it got.",
+                        "Set node.hospital.proxy.user and password-file."),
+                    var status => Trouble(FaultNumber.HubUnreachable,
+                        $"The proxy {ProxyTo(hub)} does not connect to the hub. Its answer has the status {status}.",
+                        "Check that the hub runs. Ask the proxy's administrator to allow connections to this address.",
+                        isFinal: status == "403"),
+                },
             HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
-                when _stranger is { } stranger =>
-                Trouble(FaultNumber.HubNotGenuine, $"Another server answers in place of the hub: {stranger}.",
-                    "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
-                        + "The connection needs certificates on both sides, so it cannot pass such a device."),
-            HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } http
-                when _proxy.Address is not null =>
-                Trouble(FaultNumber.HubUnreachable, $"The proxy {_proxy} does not answer: {Cause(http)}.",
-                    "Check node.hospital.proxy.address, and that the proxy runs."),
+                when _stranger is { } stranger => new HubException(stranger, cause: failure),
+            HttpRequestException
+            {
+                HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError,
+            } http when ProxyTo(hub) is { } proxy =>
+                Trouble(FaultNumber.HubUnreachable, $"The proxy {proxy} does not answer: {Cause(http)}.",
+                    $"Check {(_proxy.Address is null ? "the variable HTTPS_PROXY" : "node.hospital.proxy.address")}, "
+                        + "and that the proxy runs."),
             // With TLS 1.3, a client hears of a refused certificate only in this way.
             HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
                 Trouble(FaultNumber.HubUnreachable, "The hub ended the connection without an answer.",
@@ -251,8 +300,8 @@ public sealed class HubClient : IHubClient
             _ => null,
         };
 
-        HubException Trouble(FaultNumber number, string what, string fix) =>
-            new(new Fault(number, what, $"{hub}", fix), cause: failure);
+        HubException Trouble(FaultNumber number, string what, string fix, bool isFinal = false) =>
+            new(new Fault(number, what, $"{hub}", fix), isFinal, failure);
 
         static string Cause(Exception e) => e.GetBaseException().Message.Split('\n')[0].TrimEnd('.');
     }

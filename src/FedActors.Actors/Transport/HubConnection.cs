@@ -41,7 +41,9 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private const int OutboxLimit = 4096;
 
     // How long the hub may wait for a message before it answers. Proxies cut connections that are silent for longer.
-    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(15);
+    // So each cut halves the time, and each answer adds the shortest time.
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ShortestWait = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
@@ -77,6 +79,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private SessionEndpoint? _end;
     private Digest? _hubNonce;
     private long _epoch;
+    private SitePublicKey? _hubKey;
+    private TimeSpan _wait = LongestWait;
     private TimeSpan _pause = Pause;
     private FaultNumber? _logged;
     private int? _kitLogged;
@@ -104,7 +108,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         // The hub learns the new list of members at once.
         Receive<KitWatch.Changed>(_ =>
         {
-            if (_wanted is not null)
+            if (!LeaveFormerHub() && _wanted is not null)
                 AskForMail();
         });
     }
@@ -128,9 +132,21 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             new SessionProtocol.Hello(_settings.Hospital, new Digest(nonce)) { Version = SoftwareVersion.Text });
     }
 
+    // The office may have replaced the hub's key because it was stolen. Nothing that this key has said counts any more.
+    private bool LeaveFormerHub()
+    {
+        if (_hubKey is null || _hubKey.Equals(_settings.Roster().Coordinator))
+            return false;
+        _log.Warning("The kit has a new key of the hub. {Hospital} ends its session", _settings.Hospital);
+        (_hubKey, _epoch) = (null, 0);
+        Forget();
+        Connect();
+        return true;
+    }
+
     private void Ask(SessionProtocol.IQuestion question)
     {
-        var patience = question is SessionProtocol.MailWanted ? Wait + Patience : Patience;
+        var patience = question is SessionProtocol.MailWanted ? LongestWait + Patience : Patience;
         _settings.Hub.AskAsync(question, patience, _stopped.Token).PipeTo(Self,
             success: reply => new Answered(question, reply, null), failure: e => new Answered(question, null, e));
     }
@@ -141,8 +157,15 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     private void OnAnswered(Answered answered)
     {
-        if (!IsOpen(answered.Question))
+        if (LeaveFormerHub() || !IsOpen(answered.Question))
             return;
+        if (answered is { Question: SessionProtocol.MailWanted, Failure: HubException { WasCut: true } }
+            && _wait > ShortestWait)
+        {
+            _wait = _wait / 2 > ShortestWait ? _wait / 2 : ShortestWait;
+            AskForMail();
+            return;
+        }
         if (answered.Reply is null)
         {
             LogTrouble(answered.Failure!);
@@ -171,6 +194,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                     AskForMail();
                 break;
             case SessionProtocol.Mail mail when ReferenceEquals(answered.Question, _wanted):
+                _wait = _wait + ShortestWait < LongestWait ? _wait + ShortestWait : LongestWait;
                 CompareKits(mail);
                 if (mail.Messages.All(Take))
                     AskForMail();
@@ -233,14 +257,14 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     private void Attach(SessionProtocol.Challenge challenge)
     {
-        _epoch = challenge.Epoch;
+        (_hubKey, _epoch) = (_settings.Roster().Coordinator, challenge.Epoch);
         // Another start of the hub: the actors that asked are gone. The new ones ask again.
         if (_hubNonce != challenge.HubNonce)
             Forget();
         _hubNonce = challenge.HubNonce;
         var session = SessionProtocol.SessionOf(_settings.Hospital, challenge.Nonce, challenge.HubNonce);
         _end = new SessionEndpoint(
-            session, _settings.Hospital, isHospital: true, _settings.Key, _settings.Roster().Coordinator, MessageBytes);
+            session, _settings.Hospital, isHospital: true, _settings.Key, _hubKey, MessageBytes);
         _log.Info("{Hospital} is attached to its hub", _settings.Hospital);
         _hello = null;
         Seal(0, new SessionProtocol.Attach(challenge.Nonce));
@@ -282,7 +306,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private void AskForMail()
     {
         var roster = _settings.Roster();
-        var wanted = new SessionProtocol.MailWanted(_settings.Hospital, _end!.Session, _end.Heard, Wait)
+        var wanted = new SessionProtocol.MailWanted(_settings.Hospital, _end!.Session, _end.Heard, _wait)
         {
             Roster = roster.Hash,
             Kit = roster.Version,

@@ -31,4 +31,8 @@ public sealed class HubException(Fault fault, bool isFinal = false, Exception? c
     public Fault Fault => fault;
 
     public bool IsFinal => isFinal;
+
+    /// <summary>Whether the connection ended without an answer. A proxy cuts a silent connection in this way. The hub
+    /// refuses a certificate in this way.</summary>
+    public bool WasCut => InnerException is HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded };
 }

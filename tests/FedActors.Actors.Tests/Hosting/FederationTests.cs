@@ -4,6 +4,7 @@ using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
+using FedActors.Actors.Provisioning;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
@@ -312,6 +313,39 @@ public sealed class FederationTests : IAsyncDisposable
         await noticed;
         await _federation.StartHub("");
         await attached;
+    }
+
+    // The hub that keeps running stands for a thief of its key.
+    [Test]
+    public async Task A_hospital_leaves_a_hub_whose_key_was_replaced_and_does_not_return_to_it()
+    {
+        var (office, berlin) = (_federation.Office, (await _federation.StartHospital("berlin")).Systems[0]);
+        var attached = LogLine.Of(berlin, "is attached to its hub");
+        await _federation.StartHub("");
+        await attached;
+
+        var refused = LogLine.Of(berlin, "The hub's certificate does not fit this kit");
+        office.Federation.Sign(
+            CertificateAuthority.Request(office.PathOf("new-hub"), "hub"), isRotation: true, TimeSpan.FromDays(30));
+        office.Federation.Package("berlin", office.KitOf("berlin"));
+        await refused;
+    }
+
+    [Test]
+    public async Task A_kit_that_is_copied_slowly_counts_when_its_last_file_is_there()
+    {
+        var (office, berlin) = (_federation.Office, (await _federation.StartHospital("berlin")).Systems[0]);
+        office.Federation.Sign(office.PathOf("berlin", "berlin.csr"), isRotation: true, TimeSpan.FromDays(30));
+        office.Federation.Revoke("paris");
+        office.Federation.Package("berlin", office.PathOf("new-kit"));
+
+        foreach (var (files, expected) in new[] { ("manifest.*", "FA-7031"), ("*", "Left: paris") })
+        {
+            var said = LogLine.Of(berlin, expected);
+            foreach (var file in Directory.GetFiles(office.PathOf("new-kit"), files))
+                File.Copy(file, Path.Combine(office.KitOf("berlin"), Path.GetFileName(file)), overwrite: true);
+            await said;
+        }
     }
 
     [Test]

@@ -2,9 +2,14 @@ using System.Diagnostics;
 using System.Net.Sockets;
 using System.Runtime.Versioning;
 using Akka.Actor;
+using FedActors.Actors.Configuration;
 using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
+using FedActors.Actors.Provisioning;
+using FedActors.Actors.Storage;
 using FedActors.Actors.Tests.TestKit;
+using FedActors.Actors.Transport;
+using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Tests.Transport;
@@ -51,6 +56,26 @@ public sealed class ProxyTests : IAsyncDisposable
         }
 
         await EndsWithTheModelOf(job, hub);
+    }
+
+    // The variable HTTPS_PROXY can hold a password in this form.
+    [TestCase(true, "has the status 403")]
+    [TestCase(false, "does not answer")]
+    public async Task A_fault_names_the_proxy_but_not_its_password(bool isRunning, string expected)
+    {
+        if (isRunning)
+            await StartProxy("");
+        using var key = PrivateFile.Read(_federation.Office.KeyOf("berlin"));
+        using var client = new HubClient(
+            Kit.Open(_federation.Office.KitOf("berlin")), key, [new HostPort("127.0.0.1", 1)],
+            new ProxyPlan(new Uri($"http://user:secret407@127.0.0.1:{_port}"), "", ""), TimeProvider.System);
+
+        var trouble = Assert.ThrowsAsync<HubException>(() => client.AskAsync(
+            new SessionProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromMinutes(1), default))!;
+
+        Assert.That($"{trouble.Fault}",
+            Does.Contain($"The proxy 127.0.0.1:{_port} ").And.Contain(expected).And.Not.Contain("secret"));
+        Assert.That(trouble.IsFinal, Is.EqualTo(isRunning));
     }
 
     // Each hospital's open question is cut every second.
