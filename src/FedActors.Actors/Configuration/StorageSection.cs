@@ -15,7 +15,11 @@ public static class StorageSection
             $"{server.File}: {server.PathOf()}", Needed("host"), (int)server.Integer("port", 1, 65535),
             Needed("database"), Needed("user"), Whole("password-file"), server.Switch("tls"),
             Whole("root-certificate"));
-        if (!plan.Tls && !IsLoopback(plan.Host))
+        // Such a text can hold a password, so no message repeats it.
+        if (plan.Host.AsSpan().ContainsAny('@', '='))
+            server.Report(FaultNumber.AddressMalformed, "This is not the name of a host.", "host",
+                "Write only the name, such as db.example.org. The login has its own keys.");
+        else if (!plan.Tls && !IsLoopback(plan.Host))
             server.Report(FaultNumber.DatabaseUnencrypted,
                 $"The connection to the database at '{plan.Host}' would not be encrypted.",
                 "tls", "Turn TLS on at the server and set tls = on. Only a database on this machine may "

@@ -129,7 +129,8 @@ public sealed class Node : IAsyncDisposable
     // After the certificate has expired, this node can neither connect to other nodes nor accept connections.
     private void RemindOfCertificate(TimeProvider clock)
     {
-        if (Kit.NoticeOf(clock.GetUtcNow()) is { } notice)
+        if (Kit.NoticeOf(clock.GetUtcNow(), isInCluster: _systems.Any(one => HubCluster.Of(one) is not null))
+            is { } notice)
             Log.Warning("{Notice}", notice);
     }
 

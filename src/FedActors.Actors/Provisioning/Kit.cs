@@ -174,13 +174,17 @@ public sealed class Kit
     }
 
     /// <summary>FA-7030 if this site's certificate expires soon; else null.</summary>
-    public Fault? NoticeOf(DateTimeOffset now)
+    /// <param name="isInCluster">A node in a cluster keeps the certificate of its start.</param>
+    public Fault? NoticeOf(DateTimeOffset now, bool isInCluster = false)
     {
-        var until = new DateTimeOffset(NewestCertificate.NotAfter).ToUniversalTime();
+        var used = isInCluster ? Certificate : NewestCertificate;
+        var until = new DateTimeOffset(used.NotAfter).ToUniversalTime();
         return until - now >= Certificates.Notice ? null : new Fault(
             FaultNumber.CertificateExpiresSoon,
             string.Create(CultureInfo.InvariantCulture, $"The certificate of '{Manifest.Site}' expires on {until:u}."),
-            Folder, "Send a new certificate request to the office now. Make it with 'fedactors provision csr'.");
+            Folder, used.Equals(NewestCertificate)
+                ? "Send a new certificate request to the office now. Make it with 'fedactors provision csr'."
+                : "The kit has a newer certificate. Restart this node, so that the cluster uses it too.");
     }
 
     /// <summary>

@@ -306,12 +306,13 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             _log.Warning(
                 "{Hospital} is not a member any more, or has another key. The hub ends its connections", hospital);
             box.Reply(new SessionProtocol.NotLeading(""));
-            HubCluster.PutOut(box.Address, Context.System);
             _files.Forget(hospital);
         }
         // All hospitals learn the new list at once.
         foreach (var box in _boxes.Values)
             SendMail(box, []);
+        if (_open is not null && !changed.Left.IsEmpty)
+            HubCluster.PutOutOthers(_boxes.Values.Select(box => box.Address).OfType<Address>(), Context.System);
     }
 
     private void Forget()
@@ -388,7 +389,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         /// <summary>Answers the open question, if there is one.</summary>
         public void Reply(IWireMessage answer)
         {
-            Address = Reader?.Path.Address ?? Address;
+            Address = Reader?.Path.Address is { HasGlobalScope: true } node ? node : Address;
             Reader?.Tell(answer);
             (Reader, Question) = (null, null);
         }

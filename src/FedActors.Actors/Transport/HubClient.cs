@@ -273,7 +273,8 @@ public sealed partial class HubClient : IHubClient
                         $"The proxy {ProxyTo(hub)} demands a login, or refuses the one it got.",
                         "Set node.hospital.proxy.user and password-file."),
                     var status => Trouble(FaultNumber.HubUnreachable,
-                        $"The proxy {ProxyTo(hub)} does not connect to the hub. Its answer has the status {status}.",
+                        $"The proxy {ProxyTo(hub)} does not connect to the hub."
+                            + (status.Length > 0 ? $" Its answer has the status {status}." : ""),
                         "Check that the hub runs. Ask the proxy's administrator to allow connections to this address.",
                         isFinal: status == "403"),
                 },

@@ -64,11 +64,19 @@ public static class HubCluster
     public static IActorRef AggregatorsOf(Address node, ActorSystem hub) =>
         ((ExtendedActorSystem)hub).Provider.ResolveActorRef($"{node}/user/{AggregatorsName}");
 
-    /// <summary>Removes a revoked hospital from the cluster, if this is the address of a hospital there.</summary>
-    public static void PutOut(Address? address, ActorSystem system)
+    /// <summary>The cluster of a node; null if the node is in none.</summary>
+    public static Cluster? Of(ActorSystem system) =>
+        ((ExtendedActorSystem)system).Provider is IClusterActorRefProvider ? Cluster.Get(system) : null;
+
+    /// <summary>Removes the nodes of revoked hospitals from the cluster. Akka does not say with which certificate a
+    /// node joined. So a hospital's node stays only if a current member has used it.</summary>
+    /// <param name="ofMembers">The addresses from which current members have sent signed questions.</param>
+    public static void PutOutOthers(IEnumerable<Address> ofMembers, ActorSystem system)
     {
-        if (address is { HasGlobalScope: true } && Cluster.Get(system) is var cluster && cluster.State.Members.Any(
-            member => member.Address == address && member.HasRole(ClusterRole.Hospital)))
+        if (Of(system) is not { } cluster)
+            return;
+        foreach (var address in cluster.State.Members.Where(node => node.HasRole(ClusterRole.Hospital))
+            .Select(node => node.Address).Except(ofMembers))
             cluster.Down(address);
     }
 

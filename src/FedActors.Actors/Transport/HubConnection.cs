@@ -172,7 +172,6 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             AskLater(answered.Question);
             return;
         }
-        MarkHeard();
         switch (answered.Reply)
         {
             case SessionProtocol.Challenge challenge when ReferenceEquals(answered.Question, _hello):
@@ -209,6 +208,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 AskLater(answered.Question);
                 return;
         }
+        MarkHeard();
         if (_logged is not null)
             _log.Info("{Hospital} is connected to its hub again", _settings.Hospital);
         (_pause, _logged) = (Pause, null);

@@ -66,6 +66,13 @@ public sealed class KitWatch : ReceiveActor, IWithTimers
         var left = before.Hospitals.Except(now.Hospitals).ToArray();
         _log.Info("The node now uses the kit of version {Version}. Joined: {Joined}. Left: {Left}",
             now.Version, Names(joined), Names(left));
+        if (!now.Coordinator.Equals(before.Coordinator) && HubCluster.Of(Context.System) is not null)
+        {
+            _log.Error("The hub has a new key, but this node is in the cluster of its old key. The node stops and "
+                + "must be started again");
+            Context.System.Terminate();
+            return;
+        }
         // Also disconnect members with a new key, because they connected with the old one.
         _listener.Tell(new Changed(
             [.. before.Hospitals.Where(hospital => !before.KeyOf(hospital)!.Equals(now.KeyOf(hospital)))]));

@@ -131,13 +131,17 @@ public static class PatientQuery
             }
             return connection;
         }
-        catch (Exception e) when (e is DbException or ArgumentException or InvalidOperationException)
+        catch (Exception e) when (e is DbException or ArgumentException or InvalidOperationException
+            or FormatException)
         {
             connection.Dispose();
-            // The message of a faulty connection string can contain the password.
+            // The message of a faulty connection string can contain the password. So can that of the server, if a
+            // semicolon is missing: role "reader Password=..." does not exist.
+            var mayQuote = e is DbException && !e.Message.AsSpan().ContainsAny('=', '@');
             throw new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.DatabaseUnreachable,
-                "The database with the patients cannot be reached" + (e is DbException ? $": {e.Message}" : "."),
-                source.Where, "Check the connection-file beside the query, and that the server runs."));
+                "The database with the patients cannot be reached" + (mayQuote ? $": {e.Message}" : "."),
+                source.Where, "Check that the server runs, and check the connection-file beside the query. "
+                    + "Its settings are separated by semicolons."));
         }
     }
 }

@@ -79,9 +79,12 @@ public sealed class PostgresQueryTests
         Assert.That((refused.ExitCode, refused.Faults.Single().Number),
             Is.EqualTo((ExitCode.CannotConnect, FaultNumber.DatabaseUnreachable)));
         Assert.That(refused.Message, Does.Contain("\"nowhere\" does not exist").And.Not.Contain(Postgres.Password));
-        Assert.That(() =>
-            PatientQuery.Read(source with { Connection = $"Hots=a;Password={Postgres.Password}" }, _ => false),
-            Throws.TypeOf<FaultException>().With.Message.Not.Contain(Postgres.Password));
+        // The first one lacks a semicolon, so the server repeats the password as a part of the database's name.
+        foreach (var mistake in (string[])[
+            $"{source.Connection};Database=omop Password={Postgres.Password}", $"Hots=a;Password={Postgres.Password}",
+            $"Host=reader:{Postgres.Password}@localhost"])
+            Assert.That(() => PatientQuery.Read(source with { Connection = mistake }, _ => false),
+                Throws.TypeOf<FaultException>().With.Message.Not.Contain(Postgres.Password));
     }
 
     [Test]

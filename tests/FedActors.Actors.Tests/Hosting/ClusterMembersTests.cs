@@ -88,6 +88,43 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         await berlin.WhenEnded.WaitAsync(Patience);
     }
 
+    [Test]
+    public async Task A_revocation_removes_no_other_hospital_from_the_hubs_nodes()
+    {
+        _federation.WriteJob();
+        var hub = await StartHub("hospitals = [berlin, madrid]");
+        var members = new List<Node>();
+        foreach (var hospital in (string[])["berlin", "madrid"])
+        {
+            var attached = LogLine.Of(hub.Systems[^1], $"{hospital} is attached");
+            members.Add(await _federation.StartHospital(hospital, Member()));
+            await attached;
+            await ClusterMember.IsUp(members[^1]);
+        }
+
+        _federation.Office.Federation.Revoke("berlin");
+        _federation.Office.Federation.Package("hub", _federation.Office.KitOf("hub"));
+
+        await members[0].WhenEnded.WaitAsync(Patience);
+        Assert.That((await Ask(hub, "cluster", "show"))["nodes"]!.AsArray()
+            .Count(node => $"{node!["roles"]![0]} {node["status"]}" == "hospital up"), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_hospital_leaves_the_nodes_of_a_hub_whose_key_was_replaced()
+    {
+        _federation.WriteJob();
+        await StartHub("hospitals = [berlin]");
+        var (office, berlin) = (_federation.Office, await _federation.StartHospital("berlin", Member()));
+        await ClusterMember.IsUp(berlin);
+
+        office.Federation.Sign(Actors.Provisioning.CertificateAuthority.Request(office.PathOf("new-hub"), "hub"),
+            isRotation: true, TimeSpan.FromDays(30));
+        office.Federation.Package("berlin", office.KitOf("berlin"));
+
+        await berlin.WhenEnded.WaitAsync(Patience);
+    }
+
     /// <summary>A member speaks to the hub's own system, where no untrusted mode is:
     /// what it may not say is not read.</summary>
     [Test]

@@ -42,6 +42,8 @@ public sealed class NodeFileTests
             "node.storage.provider");
         yield return Case("node { role = hub, storage { postgresql { password = x } } }", FaultNumber.UnknownKey,
             "node.storage.postgresql.password");
+        yield return Case("node { role = hub, storage { postgresql { host = \"u:secret@db\" } } }",
+            FaultNumber.AddressMalformed, "node.storage.postgresql.host");
         yield return Case("node { role = hub, storage { postgresql { host = \"\" } } }", FaultNumber.MissingKey,
             "node.storage.postgresql.host");
         yield return Case("node { role = hub, storage { postgresql { port = 0 } } }", FaultNumber.ValueOutOfRange,
