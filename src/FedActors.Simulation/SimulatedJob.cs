@@ -262,8 +262,8 @@ public sealed record SimulatedJob(
         // A run with another version of the program is another run.
         if (program is not null && !isNetwork && plan.Model.Program.Length == 0)
             plan = plan with { Model = plan.Model with { Program = $"{ProgramFiles.DigestOf(program)}" } };
-        var earlier = isStatistics ? null : EarlierOf(plan, options);
         var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
+        var earlier = isStatistics ? null : EarlierOf(plan, options, table);
         var (notes, target) = (new List<string>(), Preparation.Of(plan.Model).Target);
         if (!plan.Model.IsUnknownProgram)
             table = table.WithYesOrNo(target);
@@ -309,18 +309,32 @@ public sealed record SimulatedJob(
     public ImmutableArray<double>? Start { get; private init; }
 
     // The weights of a model only fit the inputs that they were trained on. So the earlier job also decides the inputs.
-    private static TrainedModel? EarlierOf(JobPlan plan, SimulationOptions options)
+    private static TrainedModel? EarlierOf(JobPlan plan, SimulationOptions options, Table table)
     {
         if (plan.StartFrom is not { } name)
             return null;
-        var model = TrainedModel.Read(OutputFolder.Beside(options.FolderOf(plan), name));
-        return (model.Model.Kind, model.Preparation.Target.Name)
-                == (plan.Model.Kind, Preparation.Of(plan.Model).Target.Name)
-            && model.Model.Hidden.SequenceEqual(plan.Model.Hidden)
-            ? model
-            : throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom,
-                "The model to start from is of another kind, or has another target.",
-                $"{options.JobFile}: job.start-from", "Give both jobs the same job.model and job.target."));
+        const string Tested = "This run would test the model on patients that the earlier job trained on.";
+        var drawsTests = table.Find(PatientRoles.HeldOut) is null;
+        if (options.Fold is not null || options.IsRepeated && drawsTests)
+            throw Refusal(Tested, "Leave out start-from, or --folds and --repeat.");
+        var folder = OutputFolder.Beside(options.FolderOf(plan), name);
+        var (model, wanted) = (TrainedModel.Read(folder), Preparation.Of(plan.Model));
+        if ((model.Model.Kind, model.Preparation.Target.Name) != (plan.Model.Kind, wanted.Target.Name)
+            || !model.Model.Hidden.SequenceEqual(plan.Model.Hidden))
+            throw Refusal("The model to start from is of another kind, or has another target.",
+                "Give both jobs the same job.model and job.target.");
+        var listed = wanted.Inputs.Select(input => input.Column).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        if (listed.Count > 0 && !listed.Contains("*")
+            && model.Preparation.Inputs.FirstOrDefault(input => !listed.Contains(input.Column)) is { } other)
+            throw Refusal($"The model to start from has the input '{other.Column}', which this job does not list.",
+                "Give both jobs the same job.inputs.");
+        if (drawsTests && new ResultFolder(folder).Read()?.Summary.Seed is { } seed && seed != plan.Seed)
+            throw Refusal($"The seed decides who is held out, and the earlier job had another one. {Tested}",
+                $"Set job.seed to {seed}.");
+        return model;
+
+        FaultException Refusal(string what, string fix) =>
+            new(new Fault(FaultNumber.NoModelToStartFrom, what, $"{options.JobFile}: job.start-from", fix));
     }
 
     /// <summary>The job's plan, and the number of hospitals.</summary>

@@ -98,9 +98,17 @@ public static class SimulationRun
         var lines = LinesOf(plan, data.Hospitals.Length, records);
         var finishedBefore = committedBefore == records.Length;
         var words = WordsOf(story, plan.Model);
-        if (finishedBefore && results.Read() is { } stored && stored.Summary.ModelSha256 == model!.Model.ToString())
-            return new RunOutcome(
-                stored.Summary, stored.Rounds, words, folder.Path, AlreadyFinished: true, committedBefore);
+        if (records.Length > plan.LastRound)
+            observer.Note($"The run in this folder has {records.Length:#,0} rounds already. For fewer, use --fresh.");
+        var tested = TestHashOf(plan, data, threshold);
+        if (finishedBefore && results.Read() is { Summary: var stored, Rounds: var storedLines }
+            && (stored.ModelSha256, stored.TestSha256) == ($"{model!.Model}", tested)
+            && (stored.IsCompared || !options.Compares))
+        {
+            foreach (var warning in stored.Warnings)
+                observer.Note(warning);
+            return new RunOutcome(stored, storedLines, words, folder.Path, AlreadyFinished: true, committedBefore);
+        }
         var file = TrainedModelOf(plan, job, model!, threshold);
         results.WriteModel(lines, file);
         if (comparing is { IsCompleted: false })
@@ -121,10 +129,14 @@ public static class SimulationRun
         {
             Coefficients = Coefficient.Of(file, data, job.Cohort.Table, plan.Training.L2, warnings),
         };
-        warnings?.ForEach(observer.Note);
-        var reversed = summary.Federated.Contradicting(summary.Alone.ByHospital).Union(SwappedTargets(job, file))
+        var remarks = summary.Federated.Contradicting(summary.Alone.ByHospital).Union(SwappedTargets(job, file))
             .Select(hospital => $"{hospital}: {HospitalChecks.SwappedTarget}").ToList();
-        reversed.ForEach(observer.Note);
+        if (plan.Evaluation.Keep == KeptModel.Best)
+            remarks.Add($"The job keeps the model of round {model!.Round:#,0} of {records.Length:#,0}. The hospitals "
+                + "chose it on their test patients, so its figures are somewhat too good.");
+        summary = summary with { Warnings = [.. warnings ?? [], .. remarks], TestSha256 = tested };
+        foreach (var warning in summary.Warnings)
+            observer.Note(warning);
         var gallery = answers is null ? null : new ImageGallery(answers, plan.Model.Classes, threshold);
         var tests = Records.All(data.TestRecords);
         if (tests.Table.Files is { } files)
@@ -135,7 +147,7 @@ public static class SimulationRun
         {
             HeldOut = answers,
             Images = gallery,
-            Notes = [.. job.Notes, .. reversed],
+            Notes = [.. job.Notes, .. remarks],
             Warnings = [.. warnings ?? []],
             Characteristics = Characteristics.Of(
                 job.Cohort, file.Preparation, Capital(words.Case), Capital(story.Plural)),
@@ -225,11 +237,39 @@ public static class SimulationRun
         {
             var sizes = $"{hospital.Hospital} {hospital.Train.Rows} {hospital.Train.Units}\n";
             hash.AppendData(System.Text.Encoding.UTF8.GetBytes(sizes));
-            hash.AppendData(MemoryMarshal.AsBytes(hospital.Train.Values));
-            hash.AppendData(MemoryMarshal.AsBytes(hospital.Train.Labels));
-            hash.AppendData(MemoryMarshal.AsBytes(hospital.Train.Outcomes.Times));
+            Append(hash, hospital.Train);
         }
         return new Digest(hash.GetHashAndReset());
+    }
+
+    // With other test patients, a finished run keeps its model and gets new figures.
+    private static string TestHashOf(JobPlan plan, FederatedData data, double threshold)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        double[] settings = [threshold, plan.Evaluation.Specificity, .. data.Hospitals.Select(one => one.Test.Rows)];
+        hash.AppendData(MemoryMarshal.AsBytes(settings.AsSpan()));
+        Append(hash, data.Test);
+        return $"{new Digest(hash.GetHashAndReset())}";
+    }
+
+    private static void Append(IncrementalHash hash, PatientTable patients)
+    {
+        hash.AppendData(MemoryMarshal.AsBytes(patients.Values));
+        hash.AppendData(MemoryMarshal.AsBytes(patients.Labels));
+        hash.AppendData(MemoryMarshal.AsBytes(patients.Outcomes.Times));
+    }
+
+    private static IEnumerable<string> CaveatsOf(SimulatedJob job)
+    {
+        var (privacy, earlier) = (job.Plan.Privacy, job.Plan.StartFrom);
+        if (privacy.Declared)
+            yield return $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}.";
+        else if (privacy.Groups is not null && ProgramTrainer.WhatIsNotEnforced(job.Program!).Count > 0)
+            yield return "Trainer trusted: this machine did not isolate the training program. "
+                + "Epsilon holds only if the program keeps the groups of patients apart.";
+        if (privacy.Mode != PrivacyMode.Off && earlier is not null)
+            yield return $"Epsilon does not cover the model of '{earlier}', from which this job started. For patients "
+                + "of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.";
     }
 
     // The share of positive patients, to two digits: a number that people can remember. A job with noise may not reveal
@@ -292,14 +332,7 @@ public static class SimulationRun
             AloneSummary.Of([.. alone]),
             ComparedMetrics.Of(baselines.Ensemble, federated.N, baselines.EnsembleFailed),
             SecurityOf(plan, hospitals.Length),
-            PrivacyOf(plan, hospitals, privacy) with
-            {
-                Caveat = plan.Privacy.Declared ? $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}."
-                    : plan.Privacy.Groups is not null && ProgramTrainer.WhatIsNotEnforced(job.Program!).Count > 0
-                    ? "Trainer trusted: this machine did not isolate the training program. "
-                        + "Epsilon holds only if the program keeps the groups of patients apart."
-                    : "",
-            },
+            PrivacyOf(plan, hospitals, privacy) with { Caveat = string.Join(' ', CaveatsOf(job)) },
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
             ParticipationOf(hospitals, records),
             model.Model.ToString(),

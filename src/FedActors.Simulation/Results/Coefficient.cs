@@ -7,6 +7,7 @@ using FedActors.Tabular.Export;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
 using FedActors.Tabular.Training;
+using MathNet.Numerics.Distributions;
 
 namespace FedActors.Simulation.Results;
 
@@ -16,7 +17,7 @@ namespace FedActors.Simulation.Results;
 /// <param name="Ratio">The odds ratio or hazard ratio; null for a predicted number.</param>
 /// <param name="Interval">The interval of the ratio, or of the estimate if there is no ratio.</param>
 /// <param name="Per">The step of the column that the estimate belongs to.</param>
-/// <param name="P">Two-sided, from the normal distribution.</param>
+/// <param name="P">Two-sided, from the normal distribution. For a predicted number, from Student's.</param>
 public sealed record Coefficient(
     string Input, double Estimate, double StandardError, double? Ratio, Interval Interval, string Per, double P)
 {
@@ -34,6 +35,9 @@ public sealed record Coefficient(
     [JsonIgnore]
     public string StepText { get; private init; } = "";
 
+    // For a predicted number: the patients minus the parameters. Null for a ratio.
+    private int? DegreesOfFreedom { get; init; }
+
     /// <summary>The estimate for a typical step.</summary>
     [JsonIgnore]
     public double StepEstimate => Estimate * Step;
@@ -41,7 +45,7 @@ public sealed record Coefficient(
     /// <summary>The effect of a typical step: a ratio, or a number if there is no ratio.</summary>
     [JsonIgnore]
     public (double Value, Interval Interval) Effect =>
-        EffectOf(Estimate * Step, StandardError * Step, Ratio is not null);
+        EffectOf(Estimate * Step, StandardError * Step, Ratio is not null, DegreesOfFreedom);
 
     /// <summary>The model's inputs, in order, without those that no patient has. Empty for a model without a
     /// Hessian.</summary>
@@ -59,6 +63,8 @@ public sealed record Coefficient(
         var (preparation, all) = (model.Preparation, ImmutableArray.CreateBuilder<Coefficient>());
         var (unit, hasRatio) = (model.Model.Outcome == OutcomeKind.Real ? preparation.Target.Scale!.Value : 1,
             model.Model.Outcome != OutcomeKind.Real);
+        int? freedom = hasRatio ? null
+            : Math.Max(1, data.Hospitals.Sum(one => one.Train.Units) - errors.Count(double.IsFinite));
         foreach (var column in preparation.Inputs)
         {
             foreach (var input in column.Inputs)
@@ -66,11 +72,14 @@ public sealed record Coefficient(
                 var (step, per, stepText) = StepOf(column, input, table);
                 var perUnit = unit / step;
                 var (estimate, error) = (perUnit * model.Parameters[all.Count], Math.Abs(perUnit) * errors[all.Count]);
-                var (value, interval) = EffectOf(estimate, error, hasRatio);
+                var (value, interval) = EffectOf(estimate, error, hasRatio, freedom);
+                var z = Math.Abs(estimate / error);
                 all.Add(new Coefficient(
                     input, estimate, error, hasRatio ? value : null, interval, per,
-                    2 * StandardNormal.UpperTail(Math.Abs(estimate / error)))
+                    2 * (freedom is { } df && double.IsFinite(z) ? StudentT.CDF(0, 1, df, -z)
+                        : StandardNormal.UpperTail(z)))
                 {
+                    DegreesOfFreedom = freedom,
                     Step = Math.Abs(step),
                     StepText = stepText,
                 });
@@ -88,9 +97,12 @@ public sealed record Coefficient(
         return [.. all.Where(one => !double.IsNaN(one.StandardError))];
     }
 
-    private static (double Value, Interval Interval) EffectOf(double estimate, double error, bool isRatio)
+    private static (double Value, Interval Interval) EffectOf(
+        double estimate, double error, bool isRatio, int? freedom)
     {
-        var interval = Interval.Around(estimate, error);
+        var interval = freedom is { } df && StudentT.InvCDF(0, 1, df, 0.975) * error is var half
+            ? new Interval(estimate - half, estimate + half)
+            : Interval.Around(estimate, error);
         return isRatio
             ? (Math.Exp(estimate), new Interval(Math.Exp(interval.Low), Math.Exp(interval.High)))
             : (estimate, interval);

@@ -170,7 +170,7 @@ internal sealed partial class Report
             OutcomeKind.Binary => ("Odds ratio",
                 $"An odds ratio of 2 doubles the odds of “{_words.Positive}”, 0.5 halves them, and 1 changes nothing."),
             OutcomeKind.Survival => ("Hazard ratio",
-                $"A hazard ratio of 2 doubles the risk of “{_words.Positive}” at any time, 0.5 halves it, "
+                $"A hazard ratio of 2 doubles the rate of “{_words.Positive}” at any time, 0.5 halves it, "
                 + "and 1 changes nothing."),
             OutcomeKind.Real => ("Change", $"The change of “{Target}” that the model expects."),
             _ => throw new InvalidOperationException($"An outcome of kind {_outcome} has no coefficients."),

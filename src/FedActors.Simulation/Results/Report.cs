@@ -85,7 +85,7 @@ internal sealed partial class Report(
                 {Tested}.
                 """),
             OutcomeKind.Survival => Html.Of($"""
-                In <strong>{FigureText.Percent(federated.CIndex)}</strong> of all pairs of {Tested}, the federated model gives
+                In <strong>{FigureText.Percent(federated.CIndex)}</strong> of the comparable pairs of {Tested}, the federated model gives
                 the higher risk to the one with the earlier {_words.Positive}.
                 """),
             OutcomeKind.Class => Html.Of($"""

@@ -65,6 +65,12 @@ public sealed record RunSummary(
     /// <summary>The inputs of a regression, in the order of the model. Empty for other models.</summary>
     public ImmutableArray<Coefficient> Coefficients { get; init; } = [];
 
+    /// <summary>What a reader must know before using these numbers, one sentence each.</summary>
+    public ImmutableArray<string> Warnings { get; init; } = [];
+
+    /// <summary>A hash of the test patients and of the settings that only the evaluation uses.</summary>
+    public string TestSha256 { get; init; } = "";
+
     /// <summary>The held-out patients in words, and their records if there are more of them.</summary>
     public string HeldOutText(CaseWords words) => Test.N == Patients.HeldOut
         ? $"{Test.N:#,0} held-out {words.Case}"
@@ -148,8 +154,8 @@ public sealed record PrivacySummary(
     /// hospital adds all the noise itself.</summary>
     public int Shares { get; init; } = 1;
 
-    /// <summary>What people must read beside epsilon, because it relies on the hospitals' own program; empty if the
-    /// hospitals enforce it.</summary>
+    /// <summary>What people must read beside epsilon, because it relies on the hospitals' own program or leaves out
+    /// an earlier job; else empty.</summary>
     public string Caveat { get; init; } = "";
 
     /// <summary>The difference between the two data sets that the bound compares.</summary>

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace FedActors.EndToEnd.Tests.Cli;
 
-/// <summary>One command runs a job over parts, seeds and settings.</summary>
+/// <summary>A researcher runs one job several times: over parts, seeds and settings, or from an earlier result.</summary>
 public sealed class StudyTests
 {
     private const int Patients = 240;
@@ -98,6 +98,60 @@ public sealed class StudyTests
         var (exit, _, error) = Simulate("--sweep", "job.training.l2=1,-1");
         Assert.That((exit, Directory.Exists(Path.Combine(_folder, "out"))), Is.EqualTo((4, false)), error);
     }
+
+    [TestCase("--seed 8", "Set job.seed to 7.")]
+    [TestCase("--folds 2", "--folds")]
+    [TestCase("--set job.inputs=[male]", "the input 'age'")]
+    public void A_job_cannot_start_from_a_model_with_other_test_patients_or_other_inputs(string options, string why)
+    {
+        Simulate();
+        var (exit, _, error) = Further(options.Split(' '));
+        Assert.That(exit, Is.EqualTo(4));
+        Assert.That(error, Does.Contain("FA-4008").And.Contain(why));
+    }
+
+    [Test]
+    public void Epsilon_says_that_it_does_not_cover_the_model_that_the_job_started_from()
+    {
+        Simulate();
+        Assert.That(Further("--set", "job.privacy={ mode = patient-local, epsilon = 1 }").Output,
+            Does.Contain("Epsilon does not cover the model of 'out'"));
+    }
+
+    [Test]
+    public void A_finished_run_gets_its_comparison_later_and_new_figures_for_other_test_patients()
+    {
+        var job = Path.Combine(_folder, "job.conf");
+        File.WriteAllText(job, File.ReadAllText(job).Replace(" AS ill", " AS ill, range >= 150 AS held_out", StringComparison.Ordinal));
+        Simulate();
+        var model = (string?)Summary("")["modelSha256"];
+        Assert.That(Summary("")["warnings"]!.ToJsonString(), Does.Contain("has not reached the best fit"));
+
+        Fedactors.RunHere("simulate", job, "--out", Path.Combine(_folder, "out"));
+        Assert.That((double?)Summary("")["pooled"]!["auroc"], Is.GreaterThan(0.5));
+
+        File.WriteAllText(job, File.ReadAllText(job).Replace($"range({Patients})", "range(200)", StringComparison.Ordinal));
+        Simulate();
+        Assert.That(((int)Summary("")["test"]!["n"]!, (string?)Summary("")["modelSha256"]), Is.EqualTo((50, model)));
+    }
+
+    [Test]
+    public void The_interval_of_a_linear_regression_follows_Students_distribution()
+    {
+        var job = Path.Combine(_folder, "job.conf");
+        File.WriteAllText(job, File.ReadAllText(job).Replace(" AS ill", " AS ill, range >= 12 AS held_out", StringComparison.Ordinal));
+        Simulate("--set", "job={ model.kind = linear-regression, target = age, inputs = [male] }",
+            "--set", "job.training={ algorithm = newton, l2 = 0 }");
+        var male = Summary("")["coefficients"]![0]!;
+        // The ages 0 to 11 give the estimate 1 and the error sqrt(14 / 3). 2.228139 is the 97.5 % point for 10 degrees.
+        Assert.That((double)male["interval"]![1]!, Is.EqualTo(1 + 2.228139 * Math.Sqrt(14 / 3.0)).Within(1e-4));
+    }
+
+    private (int Exit, string Output, string Error) Further(params string[] options) => Fedactors.RunHere(
+    [
+        "simulate", Path.Combine(_folder, "job.conf"), "--out", Path.Combine(_folder, "further"), "--no-comparison",
+        "--set", "job.name=further", "--set", "job.start-from=out", .. options,
+    ]);
 
     private (int Exit, string Output, string Error) Simulate(params string[] options) => Fedactors.RunHere(
         ["simulate", Path.Combine(_folder, "job.conf"), "--out", Path.Combine(_folder, "out"), "--no-comparison", .. options]);

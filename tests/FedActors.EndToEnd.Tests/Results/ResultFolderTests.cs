@@ -41,6 +41,7 @@ public sealed class ResultFolderTests
             "ensemble", "secureAggregation", "privacy", "traffic", "participation", "modelSha256", "test",
             "peakMemoryMb",
             "modelRound", "stoppedEarly", "byHospitals", "patients", "threshold", "atSpecificity", "coefficients",
+            "warnings", "testSha256",
         ]));
         Assert.That((string?)summary["schema"], Is.EqualTo("fedactors.summary/2"));
         Assert.That(summary["patients"]!.ToJsonString(), Is.EqualTo("""
