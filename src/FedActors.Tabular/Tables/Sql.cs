@@ -16,7 +16,7 @@ public static class Sql
     /// <summary>The start of a query that gives a column another value, for advice.</summary>
     public static string Replacing(string column, string value) => $"SELECT * REPLACE ({value} AS {Name(column)})";
 
-    /// <summary>DuckDB's syntax tree of a query. <see cref="SyntaxTree"/> reads it.</summary>
+    /// <summary>DuckDB's syntax tree of a query.</summary>
     internal static JsonNode TreeOf(DbConnection connection, string query) => JsonNode.Parse(
         ((string)Run(connection, $"SELECT json_serialize_sql({Text(query)})")!)
         // DuckDB writes 1e999 as Infinity, which is not JSON.
