@@ -91,10 +91,10 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
     public async Task<ExitCode> RunAsync(
         SimulationOptions options, Func<SimulationOptions, Task<RunOutcome>> simulate, Terminal terminal, bool isJson)
     {
-        // A wrong value in the last setting must not show only after all other runs.
+        // Read all settings first, so that a wrong value stops the study before its first run.
         var settings = Settings().Select(setting => (Keys: setting, Plan: PlanOf(options, setting))).ToList();
         var top = options.OutDirectory ?? Path.Combine("out", $"{settings[0].Plan.Name}.study");
-        var (rows, started) = (new List<Row>(), 0);
+        var (rows, runsOfEach) = (new List<Row>(), Repeats * Folds);
         foreach (var (keys, plan) in settings)
         {
             var name = string.Join(", ", keys.Select(pair => $"{pair.Key}={pair.Value}"));
@@ -104,7 +104,8 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
                 foreach (var run in RunsOf(options with { OutDirectory = top }, keys, plan.Seed))
                 {
                     terminal.ProgressText.WriteLine(
-                        $"Run {++started} of {settings.Count * Repeats * Folds}: {run.OutDirectory}");
+                        $"Run {rows.Count * runsOfEach + row.Runs.Count + 1} of {settings.Count * runsOfEach}: "
+                            + run.OutDirectory);
                     row.Runs.Add((await simulate(run)).Summary);
                 }
             }
@@ -114,7 +115,6 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
                 row = row with { Runs = [], Failure = e };
             }
             rows.Add(row);
-            started = rows.Count * Repeats * Folds;
         }
         if (rows.TrueForAll(row => row.Failure is not null))
             throw rows[0].Failure!;

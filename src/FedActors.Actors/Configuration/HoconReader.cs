@@ -316,8 +316,7 @@ public sealed class HoconReader
     private static string Show(HoconValue value)
     {
         var text = value.IsString() ? value.GetString() : value.IsArray() ? "[...]" : value.IsObject() ? "{...}" : "";
-        // An address or a connection string in the wrong place can hold a password.
-        if (text.AsSpan().ContainsAny('@', '='))
+        if (Fault.MayHoldPassword(text))
             return "...";
         return text.Length <= 60 ? text : text[..60] + "...";
     }

@@ -15,8 +15,7 @@ public static class StorageSection
             $"{server.File}: {server.PathOf()}", Needed("host"), (int)server.Integer("port", 1, 65535),
             Needed("database"), Needed("user"), Whole("password-file"), server.Switch("tls"),
             Whole("root-certificate"));
-        // Such a text can hold a password, so no message repeats it.
-        if (plan.Host.AsSpan().ContainsAny('@', '='))
+        if (Fault.MayHoldPassword(plan.Host))
             server.Report(FaultNumber.AddressMalformed, "This is not the name of a host.", "host",
                 "Write only the name, such as db.example.org. The login has its own keys.");
         else if (!plan.Tls && !IsLoopback(plan.Host))

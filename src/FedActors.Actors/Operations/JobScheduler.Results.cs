@@ -109,7 +109,7 @@ public sealed partial class JobScheduler
     {
         var result = new JsonObject
         {
-            ["schema"] = plan.Model.Kind == ModelKind.Statistics ? "fedactors.statistics/1" : "fedactors.model/2",
+            ["schema"] = plan.Model.Kind == ModelKind.Statistics ? StatisticsJob.Schema : "fedactors.model/2",
             ["job"] = plan.Name,
             ["kind"] = Names.Of(plan.Model.Kind),
             ["rounds"] = rounds,

@@ -101,7 +101,7 @@ public sealed class BlobStore : ReceiveActor
                 _connection = _database.Connect();
             }
             var answer = work(_connection);
-            // After the answer, this success could hide a failure of the sender's next write.
+            // Note the success before answering. Else the note could erase a failure of the sender's next write.
             if (isWrite)
                 _storage.EndWithWrite();
             else

@@ -365,8 +365,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
         public DateTimeOffset Until { get; set; }
 
-        /// <summary>The address of the last question. It names a node if the hospital is a member of the hub's
-        /// cluster.</summary>
+        /// <summary>The cluster node from which the hospital last asked. Null if it has asked only over
+        /// HTTPS.</summary>
         public Address? Address { get; private set; }
 
         /// <summary>When a connection ended, if the hospital has not asked again since.</summary>

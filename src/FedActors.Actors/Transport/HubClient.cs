@@ -87,7 +87,11 @@ public sealed partial class HubClient : IHubClient
         }
     }
 
-    public void Dispose() => Http.Dispose();
+    public void Dispose()
+    {
+        lock (_gate)
+            _http.Client.Dispose();
+    }
 
     [GeneratedRegex(@"status code '(\d+)'")]
     private static partial Regex StatusInMessage();

@@ -70,9 +70,12 @@ public static class FederatedEvaluation
     /// <param name="counts">Sums over hospitals; empty if the round had no evaluation.</param>
     public static Metrics? Of(JobPlan plan, ReadOnlySpan<long> counts, FixedPointCode code)
     {
-        if (counts.IsEmpty || counts.Length != Counts(plan) || counts[0] < 0)
+        if (counts.IsEmpty)
             return null;
-        var (counting, (repeats, hospitals)) = (CountsOf(plan), Math.DivRem(counts[0], code.Parties + 1));
+        var counting = CountsOf(plan);
+        if (counts.Length != counting.Length || counts[0] < 0)
+            return null;
+        var (repeats, hospitals) = Math.DivRem(counts[0], code.Parties + 1);
         var figures = counting.Of([hospitals, .. counts[1..]], FractionBits(counting, code));
         return figures?.N - repeats >= plan.Evaluation.MinimumPatients ? figures : null;
     }

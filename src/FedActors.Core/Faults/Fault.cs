@@ -12,6 +12,10 @@ namespace FedActors.Core.Faults;
 /// <param name="Fix">What to do, in one or two sentences.</param>
 public sealed record Fault(FaultNumber Number, string What, string Where, string Fix)
 {
+    /// <summary>Whether a text looks like a part of a connection string, or like an address with a login. No fault may
+    /// repeat such a text.</summary>
+    public static bool MayHoldPassword(string text) => text.AsSpan().ContainsAny('@', '=');
+
     public string Code => Number.Code();
 
     public override string ToString() =>

@@ -8,6 +8,9 @@ namespace FedActors.Core.Jobs;
 /// </summary>
 public static class StatisticsJob
 {
+    /// <summary>The schema of a hub's result file for such a job.</summary>
+    public const string Schema = "fedactors.statistics/1";
+
     /// <summary>Largest number that a hospital sends in one place.</summary>
     public const int LargestNumber = 15 * 65_536;
 

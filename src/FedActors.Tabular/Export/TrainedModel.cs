@@ -111,7 +111,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         try
         {
             var json = parse();
-            if ((string?)json["schema"] == "fedactors.statistics/1")
+            if ((string?)json["schema"] == StatisticsJob.Schema)
                 throw new FaultException(new Fault(FaultNumber.ResultUnreadable,
                     "This job made statistics. It has no model.", file,
                     "To get its report, run 'fedactors stats JOB.conf --node ADDRESS' again. The hub keeps the sums."));

@@ -242,7 +242,7 @@ public sealed record PatientStatistics(
     /// <exception cref="FaultException">The file holds no statistics.</exception>
     public static PatientStatistics Of(JsonNode result)
     {
-        if ((string?)result["schema"] != "fedactors.statistics/1")
+        if ((string?)result["schema"] != StatisticsJob.Schema)
             throw new FaultException(new Fault(FaultNumber.ResultUnreadable, "The result holds no statistics.", "",
                 "Run the command again with a hub of this version."));
         var plan = new ModelPlan(ModelKind.Statistics, [])

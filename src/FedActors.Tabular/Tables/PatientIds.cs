@@ -1,6 +1,7 @@
 //  Which expressions identify the patient
-//      The result's column patient does. So does the expression that makes this column, and each expression that a
-//      join or WHERE sets equal to it. A name alone proves nothing, because a subquery can write sex AS patient.
+//      The result's column patient identifies the patient. So does the expression that makes this column, and each
+//      expression that a join or WHERE sets equal to it. A name alone proves nothing, because a subquery can write
+//      sex AS patient.
 //  Names:    inside this file, "2.id" is the column id of the third table after FROM.
 
 using System.Text.Json.Nodes;
@@ -44,7 +45,7 @@ internal sealed class PatientIds
             Add(id, equalities);
     }
 
-    /// <summary>Whether the list of the SELECT names an id. A star only may hold one.</summary>
+    /// <summary>Whether the list of the SELECT names an id. A star does not count.</summary>
     public bool AreListed { get; private set; }
 
     /// <summary>Whether an id is made of several columns, as in site || number.</summary>

@@ -135,9 +135,9 @@ public static class PatientQuery
             or FormatException)
         {
             connection.Dispose();
-            // The message of a faulty connection string can contain the password. So can that of the server, if a
-            // semicolon is missing: role "reader Password=..." does not exist.
-            var mayQuote = e is DbException && !e.Message.AsSpan().ContainsAny('=', '@');
+            // The message of a faulty connection string can contain the password. If a semicolon is missing, the
+            // server's message can contain it too: role "reader Password=..." does not exist.
+            var mayQuote = e is DbException && !Fault.MayHoldPassword(e.Message);
             throw new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.DatabaseUnreachable,
                 "The database with the patients cannot be reached" + (mayQuote ? $": {e.Message}" : "."),
                 source.Where, "Check that the server runs, and check the connection-file beside the query. "

@@ -107,9 +107,10 @@ internal static partial class QueryFiles
             SET streaming_buffer_size = '32MB';
             SET enable_external_access = false; SET lock_configuration = true
             """);
+        var withPaths = Rewrite(_ => "");
         if (source.KeepsPatientsApart)
-            QueryRules.Check(source with { Query = Rewrite(_ => "") });
-        var tree = Sql.TreeOf(connection, Rewrite(_ => ""));
+            QueryRules.Check(source with { Query = withPaths });
+        var tree = Sql.TreeOf(connection, withPaths);
         if (tree["statements"] is JsonArray and [{ } first] && first["named_param_map"] is JsonArray { Count: > 0 })
             throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query has a parameter, such as $1 or ?.",
                 source.Where, "Write its value into the query."));
