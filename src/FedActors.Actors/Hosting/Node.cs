@@ -108,6 +108,9 @@ public sealed class Node : IAsyncDisposable
     /// <summary>The hospital's policy and ledger. Null at a hub, and at a hospital without them.</summary>
     internal SitePrivacy? Privacy { get; private set; }
 
+    /// <summary>How this hospital's kit differs from the hub's; null if they agree.</summary>
+    internal Fault? KitDifference { get; private set; }
+
     /// <summary>Completes when one of the node's actor systems ends. The node then no longer works, and should be
     /// started again.</summary>
     public Task WhenEnded => Task.WhenAny(_systems.Select(system => system.WhenTerminated));
@@ -288,6 +291,7 @@ public sealed class Node : IAsyncDisposable
             me, _identity.SiteKey, () => kit.Roster, _hub, SecureRandomSource.Instance, clock)
         {
             Mark = Path.Combine(plan.Data, HubConnection.HeardMark),
+            KitsCompared = difference => KitDifference = difference,
         };
         var downloads = Path.Combine(plan.Data, "models");
         var connection = edge.ActorOf(HubConnection.Props(settings, agent, models, downloads), "connection");

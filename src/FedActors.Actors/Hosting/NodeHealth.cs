@@ -133,6 +133,8 @@ public sealed class NodeHealth : IDisposable
                 ? "The node has not reached the hub yet."
                 : $"The last contact with the hub was {RoundReport.Ago(heard, now)}.", "",
                 "The node keeps trying. Its log shows why the hub does not answer.");
+        if (_node.KitDifference is { } difference)
+            yield return difference;
         // The original text is about a hub.
         if (trouble is not null)
             yield return new Fault(

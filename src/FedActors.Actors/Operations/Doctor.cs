@@ -346,12 +346,17 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         {
             using var client = new HubClient(kit, key, [hub], proxy, clock);
             var asked = clock.GetUtcNow();
-            var answer = await client.AskAsync(new SessionProtocol.Hello(
-                new HospitalId(kit.Manifest.Site), Digest.Of(Guid.NewGuid().ToByteArray())), Patience,
-                CancellationToken.None);
+            var me = new HospitalId(kit.Manifest.Site);
+            var answer = await client.AskAsync(new SessionProtocol.Hello(me, Digest.Of(Guid.NewGuid().ToByteArray())),
+                Patience, CancellationToken.None);
             Add("access to the hub", $"{hub} is the hub and accepts this site");
             if (answer is SessionProtocol.Challenge { At: { } said })
                 Compare("the hub's", Ahead(asked, said, clock.GetUtcNow()));
+            if (answer is SessionProtocol.Challenge { Roster: { } roster, Kit: { } version })
+                Check("kit against the hub's", () =>
+                    Kit.Difference(me, (kit.Roster.Hash, kit.Roster.Version), (roster, version)) is { } difference
+                        ? throw new FaultException(difference)
+                        : "both have the same members");
         }
         catch (HubException trouble) when (trouble.Fault.Number == FaultNumber.HubNotReady)
         {

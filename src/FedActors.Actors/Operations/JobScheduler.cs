@@ -120,6 +120,9 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     {
         /// <summary>The version of the hospital's software; empty if it has not connected yet.</summary>
         public string Version { get; init; } = "";
+
+        /// <summary>How the hospital's kit differs from the hub's; null if they agree.</summary>
+        public string? OtherKit { get; init; }
     }
 
     /// <summary>
@@ -237,7 +240,11 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
             [.. _state.Jobs.Select(ViewOf)],
             [.. _hospitals.Members.Select(one =>
                 new HospitalView(one, _hospitals.IsAttached(one), _hospitals.LastHeard(one),
-                    _state.Suspended.GetValueOrDefault(one)) { Version = _hospitals.VersionOf(one) })])
+                    _state.Suspended.GetValueOrDefault(one))
+                {
+                    Version = _hospitals.VersionOf(one),
+                    OtherKit = _hospitals.OtherKitOf(one),
+                })])
         {
             Patience = _hospitals.Patience,
         }));

@@ -22,6 +22,9 @@ public sealed class Kit
 
     private volatile Lists _lists;
 
+    // A newer kit with a new key for this site. Only its revocations count before the next start.
+    private volatile Kit? _next;
+
     private Kit(
         string folder, KitManifest manifest, X509Certificate2 hubRoot, X509Certificate2 siteRoot,
         X509Certificate2 certificate, Roster roster)
@@ -48,6 +51,10 @@ public sealed class Kit
 
     /// <summary>The current members of the federation. <see cref="TakeUpMembers"/> updates them.</summary>
     public Roster Roster => _lists.Roster;
+
+    /// <summary>The newest list of members, even if this node must restart to use it. A member that it does not name
+    /// with the same key is revoked.</summary>
+    public Roster NewestRoster => (_next ?? this).Roster;
 
     /// <summary>The hub's address for hospitals, unless a node file names another.</summary>
     public HostPort HubAddress => new(Manifest.Hub.Host, Manifest.Hub.Port);
@@ -122,7 +129,7 @@ public sealed class Kit
     /// other members.
     /// </summary>
     /// <returns>Null, or FA-7031 if the kit is older, belongs to another site, or has a new key for this site. Then the
-    /// previous list stays in use.</returns>
+    /// previous list stays in use. The revocations in a kit with a new key count all the same.</returns>
     public Fault? TakeUpMembers()
     {
         var (trouble, fix) = ("",
@@ -132,13 +139,14 @@ public sealed class Kit
             var newer = Open(Folder);
             if (newer.Fingerprint != Fingerprint || newer.Manifest.Site != Manifest.Site)
                 trouble = "it belongs to another federation or another site";
-            else if (newer.Manifest.Version < Roster.Version)
+            else if (newer.Manifest.Version < NewestRoster.Version)
                 trouble = $"it has version {newer.Manifest.Version}, which is older";
             else if (!Certificates.KeyOf(newer.Certificate).Equals(Certificates.KeyOf(Certificate)))
-                (trouble, fix) = ("it holds a new key for this site", "Restart this node with its new key.");
+                (trouble, fix, _next) = ("it holds a new key for this site",
+                    "Restart this node with its new key. Revoked members are refused already.", newer);
             else
             {
-                _lists = newer._lists;
+                (_lists, _next) = (newer._lists, null);
                 return null;
             }
         }
@@ -192,7 +200,19 @@ public sealed class Kit
     /// until it expires: the member uses the new one after its next start.
     /// </summary>
     public bool Revokes(X509Certificate2 certificate) =>
-        _lists.Manifest.Revoked.Contains(certificate.SerialNumber) && !IsOfMember(certificate);
+        _lists.Manifest.Revoked.Contains(certificate.SerialNumber) && !IsOfMember(certificate)
+        || _next?.Revokes(certificate) == true
+            && !Certificates.KeyOf(certificate).Equals(Certificates.KeyOf(Certificate));
+
+    /// <summary>FA-7040 if a hospital and its hub have different lists of members; else null.</summary>
+    /// <param name="own">The hash and the version of the hospital's list.</param>
+    /// <param name="hub">The same of the hub's list.</param>
+    public static Fault? Difference(
+        HospitalId hospital, (Digest Hash, int Version) own, (Digest Hash, int Version) hub) =>
+        own.Hash == hub.Hash ? null : new Fault(FaultNumber.KitsDiffer,
+            $"{hospital} takes part in no secure sum. It has the kit of version {own.Version}, and the hub has "
+                + $"version {hub.Version}.", "",
+            $"Replace the kit of {(own.Version < hub.Version ? $"{hospital}" : "the hub")}. No restart is needed.");
 
     /// <summary>The first problem with a peer's certificate; null if it is valid.</summary>
     public Fault? FaultOf(X509Certificate2 certificate, bool isHub, DateTimeOffset now, string where) =>

@@ -116,7 +116,14 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             return;
         }
         Hospitals.HearVersion(hello.Hospital, hello.Version);
-        Sender.Tell(_acceptor!.Answer(hello) with { At = _clock.GetUtcNow(), Version = SoftwareVersion.Text });
+        var roster = _identity.Roster;
+        Sender.Tell(_acceptor!.Answer(hello) with
+        {
+            At = _clock.GetUtcNow(),
+            Version = SoftwareVersion.Text,
+            Roster = roster.Hash,
+            Kit = roster.Version,
+        });
     }
 
     private void Take(SessionProtocol.Posted posted)
@@ -262,7 +269,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         Hospitals.HearKit(hospital, roster.Value, version.Value);
         var difference = Hospitals.OtherKitOf(hospital);
         if (difference is not null && difference != box.KitLogged)
-            _log.Warning("{Hospital} takes part in no secure sum: {Difference}", hospital, difference);
+            _log.Warning("{Difference}", difference);
         box.KitLogged = difference;
     }
 

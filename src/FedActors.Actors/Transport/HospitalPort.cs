@@ -242,7 +242,7 @@ public sealed class HospitalPort : IAsyncDisposable
     }
 
     // A new list of members counts for connections that are already open.
-    private bool IsStill(Member member) => member.Key.Equals(_kit.Roster.KeyOf(member.Hospital));
+    private bool IsStill(Member member) => member.Key.Equals(_kit.NewestRoster.KeyOf(member.Hospital));
 
     private async Task<int> ExchangeAsync(HttpContext context, Member member)
     {

@@ -29,6 +29,9 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         /// <summary>A file whose time of change says when the hub last answered; null if nobody asks for it.</summary>
         public string? Mark { get; init; }
+
+        /// <summary>Hears how the hospital's kit differs from the hub's. Null means that they agree.</summary>
+        public Action<Fault?>? KitsCompared { get; init; }
     }
 
     /// <summary>The name of that file in a hospital's data folder.</summary>
@@ -83,7 +86,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private TimeSpan _wait = LongestWait;
     private TimeSpan _pause = Pause;
     private FaultNumber? _logged;
-    private int? _kitLogged;
+    private Fault? _kitLogged;
     private DateTimeOffset _marked;
     private CancellationTokenSource? _fetch;
     private CancellationTokenSource? _upload;
@@ -320,13 +323,10 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         if (mail is not { Roster: { } roster, Kit: { } version })
             return;
         var own = _settings.Roster();
-        if (roster != own.Hash && _kitLogged != version)
-            _log.Warning(
-                "{Number}: {Hospital} takes part in no secure sum. It has the kit of version {Own} and the hub "
-                + "that of version {Version}: replace the kit of {Older}. No restart is needed",
-                FaultNumber.KitsDiffer.Code(),
-                _settings.Hospital, own.Version, version, own.Version < version ? $"{_settings.Hospital}" : "the hub");
-        _kitLogged = roster == own.Hash ? null : version;
+        var difference = Kit.Difference(_settings.Hospital, (own.Hash, own.Version), (roster, version));
+        if (difference is not null && difference != _kitLogged)
+            _log.Warning("{Fault}", difference);
+        _settings.KitsCompared?.Invoke(_kitLogged = difference);
     }
 
     // Nothing can connect to a hospital to ask for its health, so a monitor can look at this file.

@@ -53,14 +53,15 @@ public sealed class KitWatch : ReceiveActor, IWithTimers
 
     private void ApplyNewKit()
     {
-        var before = _kit.Roster;
-        if (_kit.TakeUpMembers() is { } fault)
-        {
+        var (before, fault, now) = (_kit.NewestRoster, _kit.TakeUpMembers(), _kit.NewestRoster);
+        if (fault is not null)
             _log.Error("{Fault}", fault);
-            return;
-        }
-        var now = _kit.Roster;
         if (now.Version == before.Version)
+            return;
+        // Also disconnect members with a new key, because they connected with the old one.
+        _listener.Tell(new Changed(
+            [.. before.Hospitals.Where(hospital => !before.KeyOf(hospital)!.Equals(now.KeyOf(hospital)))]));
+        if (fault is not null)
             return;
         var joined = now.Hospitals.Except(before.Hospitals).ToArray();
         var left = before.Hospitals.Except(now.Hospitals).ToArray();
@@ -71,11 +72,7 @@ public sealed class KitWatch : ReceiveActor, IWithTimers
             _log.Error("The hub has a new key, but this node is in the cluster of its old key. The node stops and "
                 + "must be started again");
             Context.System.Terminate();
-            return;
         }
-        // Also disconnect members with a new key, because they connected with the old one.
-        _listener.Tell(new Changed(
-            [.. before.Hospitals.Where(hospital => !before.KeyOf(hospital)!.Equals(now.KeyOf(hospital)))]));
     }
 
     private static string Names(HospitalId[] hospitals) =>

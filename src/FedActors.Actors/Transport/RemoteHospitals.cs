@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
+using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
-using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Transport;
@@ -67,14 +67,10 @@ public sealed class RemoteHospitals(
         return true;
     }
 
-    public string? OtherKitOf(HospitalId hospital)
-    {
-        if (Identity is not { Roster: var own } || !_kits.TryGetValue(hospital, out var kit) || kit.Roster == own.Hash)
-            return null;
-        var older = kit.Version < own.Version ? $"{hospital}" : "the hub";
-        return $"{FaultNumber.KitsDiffer.Code()}: it has the kit of version {kit.Version} and the hub that of version "
-            + $"{own.Version}: replace the kit of {older}";
-    }
+    public string? OtherKitOf(HospitalId hospital) =>
+        Identity is { Roster: var own } && _kits.TryGetValue(hospital, out var kit)
+            ? Kit.Difference(hospital, kit, (own.Hash, own.Version))?.ToString().TrimEnd('.')
+            : null;
 
     internal void Hear(HospitalId hospital) => _heard[hospital] = (clock.GetUtcNow(), false);
 

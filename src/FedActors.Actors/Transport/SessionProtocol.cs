@@ -111,6 +111,12 @@ public static class SessionProtocol
         /// <summary>The version of the hub's software.</summary>
         public string Version { get; init; } = "";
 
+        /// <inheritdoc cref="MailWanted.Roster"/>
+        public Digest? Roster { get; init; }
+
+        /// <inheritdoc cref="MailWanted.Kit"/>
+        public int? Kit { get; init; }
+
         public Digest Statement() =>
             new CanonicalWriter("FA/challenge/v2").Hospital(Hospital).Digest(Nonce).Digest(HubNonce).Int64(
                 Epoch).Seal();

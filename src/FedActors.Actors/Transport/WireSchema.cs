@@ -11,7 +11,7 @@ internal static class WireSchema
     [
         Message<Hello>("hello/1", "Hospital", "Nonce", "Version"),
         Message<Challenge>("challenge/1",
-            "Hospital", "Nonce", "HubNonce", "Signature", "Epoch", "At", "Version"),
+            "Hospital", "Nonce", "HubNonce", "Signature", "Epoch", "At", "Version", "Roster", "Kit"),
         Message<Envelope>("envelope/1",
             "Session", "Hospital", "IsUp", "Number", "Conversation", "Manifest", "Part", "Parts", "Bytes", "Signature"),
         Message<Attach>("attach/1", "Nonce"),

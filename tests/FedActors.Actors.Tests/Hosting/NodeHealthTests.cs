@@ -99,6 +99,28 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task A_hospital_with_an_old_kit_is_not_ready_and_its_doctor_and_its_hub_say_why()
+    {
+        var office = _federation.Office;
+        office.Federation.Revoke("riga");
+        office.Federation.Package("hub", office.KitOf("hub"));
+        var hub = await _federation.StartHub("");
+        var bonn = await _federation.StartHospital("bonn");
+        async Task<string> Reasons() => string.Concat(await bonn.Health.CheckAsync(default));
+        const string Advice = "Replace the kit of bonn";
+
+        Assert.That(Reasons, Does.Contain(Advice).After(60_000, 100));
+        var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromMinutes(1));
+        Assert.That(view.Hospitals.Single(one => $"{one.Hospital}" == "bonn").OtherKit, Does.Contain(Advice));
+        var findings = await new Doctor(TimeProvider.System, Tabular.TabularTrainer.Load)
+            .ExamineAsync(office.PathOf("bonn", "node.conf"));
+        Assert.That(findings.Single(one => one.Code == "FA-7040").Fix, Does.Contain(Advice));
+
+        office.Federation.Package("bonn", office.KitOf("bonn"));
+        Assert.That(Reasons, Is.Empty.After(60_000, 100));
+    }
+
+    [Test]
     public async Task A_hub_whose_disk_is_full_or_whose_port_is_closed_is_not_ready()
     {
         var node = await _federation.StartHub("");

@@ -140,6 +140,24 @@ public sealed class HospitalPortTests : ActorTest
     }
 
     [Test]
+    public async Task A_revocation_counts_at_once_even_if_the_same_kit_has_a_new_key_for_the_hub()
+    {
+        await using SslStream berlin = await Connect("berlin"), paris = await Connect("paris");
+        var revoked = Kit.Open(_office.KitOf("berlin")).Certificate;
+        _office.Federation.Revoke("berlin");
+        File.Move(_office.KeyOf("hub"), _office.KeyOf("hub") + ".old");
+        _office.Federation.Sign(
+            CertificateAuthority.Request(_office.PathOf("hub"), "hub"), isRotation: true, TimeSpan.FromDays(1));
+        _office.Federation.Package("hub", _kit.Folder);
+
+        Assert.That(_kit.TakeUpMembers()?.Fix, Does.StartWith("Restart this node"));
+
+        Assert.That(await Ask(berlin, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 403"));
+        Assert.That((_kit.Revokes(revoked), _kit.Revokes(_kit.Certificate)), Is.EqualTo((true, false)));
+        await AssertServed(paris);
+    }
+
+    [Test]
     public async Task A_renewed_certificate_of_the_hub_counts_without_a_restart()
     {
         await using var before = await Connect("berlin");

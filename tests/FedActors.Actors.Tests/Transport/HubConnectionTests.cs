@@ -5,6 +5,7 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Simulation;
@@ -49,6 +50,28 @@ public sealed class HubConnectionTests : VirtualTimeTest
         // The hospital did not attach. Otherwise it would post a message instead of asking again.
         await _hub.Answer<Hello>(hello => hub.Answer(hello) with { At = Clock.GetUtcNow().AddMinutes(2) });
         await _hub.Next<Posted>();
+    }
+
+    [Test]
+    public async Task A_hospital_asks_for_shorter_waits_after_a_proxy_cuts_them_and_for_longer_ones_after_an_answer()
+    {
+        Connect();
+        await _hub.Answer<Hello>(LedBy("first", epoch: 1).Answer);
+        await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
+        var waits = new List<double>();
+
+        foreach (var isCut in (bool[])[true, true, false, false, true])
+        {
+            var (question, reply) = await _hub.Asked();
+            waits.Add(((MailWanted)question).Wait.TotalSeconds);
+            if (isCut)
+                reply.SetException(new HubException(new Fault(FaultNumber.HubUnreachable, "Cut.", "", ""),
+                    cause: new HttpRequestException(HttpRequestError.ResponseEnded)));
+            else
+                reply.SetResult(new Mail([]));
+        }
+
+        Assert.That(waits, Is.EqualTo((double[])[15, 7.5, 3.75, 4.75, 5.75]));
     }
 
     [Test]
@@ -104,10 +127,13 @@ public sealed class HubConnectionTests : VirtualTimeTest
             return reply.Task;
         }
 
+        public Task<(IQuestion Question, TaskCompletionSource<IWireMessage> Reply)> Asked() =>
+            _asked.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+
         public async Task<TAnswer> Answer<TQuestion, TAnswer>(Func<TQuestion, TAnswer> answer)
             where TAnswer : IWireMessage
         {
-            var (question, reply) = await _asked.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+            var (question, reply) = await Asked();
             Assert.That(question, Is.InstanceOf<TQuestion>());
             var said = answer((TQuestion)question);
             reply.SetResult(said);

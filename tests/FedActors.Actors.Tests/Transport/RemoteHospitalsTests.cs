@@ -56,8 +56,8 @@ public sealed class RemoteHospitalsTests
         Assert.That(hospitals.IsGone(Berlin), Is.False);
     }
 
-    [TestCase(7, "replace the kit of berlin")]
-    [TestCase(9, "replace the kit of the hub")]
+    [TestCase(7, "Replace the kit of berlin")]
+    [TestCase(9, "Replace the kit of the hub")]
     public void The_site_with_the_older_kit_is_named_and_a_kit_that_names_the_same_members_is_as_good(
         int version, string fix)
     {
@@ -72,6 +72,6 @@ public sealed class RemoteHospitalsTests
         Assert.That(hospitals.OtherKitOf(Berlin), Is.Null);
 
         hospitals.HearKit(Berlin, Digest.Of("others"u8), version);
-        Assert.That(hospitals.OtherKitOf(Berlin), Does.StartWith("FA-7040").And.EndsWith(fix));
+        Assert.That(hospitals.OtherKitOf(Berlin), Does.StartWith("FA-7040").And.Contain(fix));
     }
 }

@@ -329,6 +329,8 @@ public static class OperatorPalette
         };
         if (one.Suspended is { } why)
             lines.Add($"Suspended: {why}");
+        if (one.OtherKit is { } difference)
+            lines.Add($"{difference}.");
         if (!view.Jobs.IsEmpty)
         {
             var job = await request.Hub.JobAsync(request.Get("job"), cancel);
@@ -450,7 +452,8 @@ public static class OperatorPalette
                 ["hospitals"] = new JsonArray([.. hospitals.Select(Document)]),
             },
             TextTable.Of(["HOSPITAL", "STATE", "LAST HEARD", "VERSION"], hospitals.Select(one => (string[])
-                [one.Hospital.ToString(), State(one), RoundReport.Ago(one.LastHeard, now), one.Version])));
+                [one.Hospital.ToString(), State(one), RoundReport.Ago(one.LastHeard, now), one.Version]))
+                + string.Concat(hospitals.Where(one => one.OtherKit is not null).Select(one => $"\n{one.OtherKit}.")));
     }
 
     private static JsonObject Document(JobScheduler.HospitalView one) => new()
@@ -460,6 +463,7 @@ public static class OperatorPalette
         ["suspended"] = one.Suspended,
         ["lastHeard"] = one.LastHeard?.ToString("O", CultureInfo.InvariantCulture),
         ["version"] = one.Version,
+        ["otherKit"] = one.OtherKit,
     };
 
     private static string State(JobScheduler.HospitalView one) =>
