@@ -131,6 +131,9 @@ public static class SimulationRun
         };
         var remarks = summary.Federated.Contradicting(summary.Alone.ByHospital).Union(SwappedTargets(job, file))
             .Select(hospital => $"{hospital}: {HospitalChecks.SwappedTarget}").ToList();
+        if (answers is not null && double.IsNaN(summary.Federated.Main ?? double.NaN))
+            remarks.Add($"The {MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name} cannot be computed, "
+                + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.");
         if (plan.Evaluation.Keep == KeptModel.Best)
             remarks.Add($"The job keeps the model of round {model!.Round:#,0} of {records.Length:#,0}. The hospitals "
                 + "chose it on their test patients, so its figures are somewhat too good.");
@@ -189,6 +192,10 @@ public static class SimulationRun
                     var isFirst = reported.Record.Id.Round == committedBefore + 1;
                     results.AppendRounds(isFirst ? [.. linesBefore, line] : [line], isFirst);
                     observer.RoundClosed(line, plan.LastRound);
+                    break;
+                // Each start of a simulation has new keys.
+                case JobProtocol.AttemptReported { Number: FaultNumber.MembersChanged } interrupted:
+                    observer.Note($"Round {interrupted.Id.Round} was interrupted, so it begins again.");
                     break;
                 case JobProtocol.AttemptReported attempt:
                     observer.Note($"{attempt.Number.Code()}: round {attempt.Id.Round}, attempt {attempt.Id.Attempt} "

@@ -47,28 +47,36 @@ public static class RatioEstimate
     /// <inheritdoc cref="Share"/>
     public static Estimate Auroc(ReadOnlySpan<double> scores, ReadOnlySpan<double> labels, ReadOnlySpan<int> patients)
     {
-        var (keys, order) = (scores.ToArray(), new int[scores.Length]);
-        for (var i = 0; i < order.Length; i++)
-            order[i] = i;
-        Array.Sort(keys, order);
-        var positives = labels.Count(1.0);
-        var negatives = labels.Length - positives;
-        var (right, pairs) = (new double[order.Length], new double[order.Length]);
-        var (lowerPositives, lowerNegatives) = (0, 0);
-        for (int first = 0, next; first < order.Length; first = next)
+        var (right, pairs) = PairsOf(scores, labels);
+        return OfPairs(right, pairs, patients, SmallerGroup(labels, patients));
+    }
+
+    /// <summary>The mean of the AUROCs of each class against the others. A class without rows is left out.</summary>
+    /// <param name="probabilities">For each row, one for each class.</param>
+    /// <param name="labels">The class of each row, from 0.</param>
+    /// <inheritdoc cref="Share"/>
+    public static Estimate MacroAuroc(
+        ReadOnlySpan<double> probabilities, ReadOnlySpan<double> labels, int classes, ReadOnlySpan<int> patients)
+    {
+        var rows = labels.Length;
+        var (scores, ones, parts) = (new double[rows], new double[rows], new double[rows]);
+        var (counted, smallest) = (0, rows);
+        for (var k = 0; k < classes; k++)
         {
-            var tied = 0;
-            for (next = first; next < order.Length && keys[next] == keys[first]; next++)
-                tied += (int)labels[order[next]];
-            var others = next - first - tied;
-            for (var i = first; i < next; i++)
-                (right[order[i]], pairs[order[i]]) = labels[order[i]] == 1
-                    ? (lowerNegatives + others / 2.0, negatives)
-                    : (positives - lowerPositives - tied / 2.0, positives);
-            (lowerPositives, lowerNegatives) = (lowerPositives + tied, lowerNegatives + others);
+            for (var i = 0; i < rows; i++)
+                (scores[i], ones[i]) = (probabilities[i * classes + k], labels[i] == k ? 1 : 0);
+            var (right, pairs) = PairsOf(scores, ones);
+            var (area, all) = (right.Sum() / pairs.Sum(), pairs.Sum());
+            if (all == 0)
+                continue;
+            // The mean of these parts is the class's AUROC. Each differs from the mean by the row's change.
+            for (var i = 0; i < rows; i++)
+                parts[i] += area + rows * (right[i] - area * pairs[i]) / all;
+            (counted, smallest) = (counted + 1, Math.Min(smallest, SmallerGroup(ones, patients)));
         }
-        return OfPairs(
-            right, pairs, patients, Math.Min(PatientsWith(1, labels, patients), PatientsWith(0, labels, patients)));
+        Array.Fill(ones, counted);
+        // A small class makes only its own part of the mean unsure.
+        return OfPairs(parts, ones, patients, smallest * (counted - 1));
     }
 
     /// <summary>The C-index, as <see cref="ModelEvaluation"/> defines it.</summary>
@@ -96,12 +104,38 @@ public static class RatioEstimate
         return OfPairs(right, pairs, patients, PatientsWith(1, events, patients));
     }
 
+    // For each row: its pairs with rows of the other label, and how many of them are in the right order.
+    private static (double[] Right, double[] Pairs) PairsOf(ReadOnlySpan<double> scores, ReadOnlySpan<double> labels)
+    {
+        var (keys, order) = (scores.ToArray(), new int[scores.Length]);
+        for (var i = 0; i < order.Length; i++)
+            order[i] = i;
+        Array.Sort(keys, order);
+        var positives = labels.Count(1.0);
+        var negatives = labels.Length - positives;
+        var (right, pairs) = (new double[order.Length], new double[order.Length]);
+        var (lowerPositives, lowerNegatives) = (0, 0);
+        for (int first = 0, next; first < order.Length; first = next)
+        {
+            var tied = 0;
+            for (next = first; next < order.Length && keys[next] == keys[first]; next++)
+                tied += (int)labels[order[next]];
+            var others = next - first - tied;
+            for (var i = first; i < next; i++)
+                (right[order[i]], pairs[order[i]]) = labels[order[i]] == 1
+                    ? (lowerNegatives + others / 2.0, negatives)
+                    : (positives - lowerPositives - tied / 2.0, positives);
+            (lowerPositives, lowerNegatives) = (lowerPositives + tied, lowerNegatives + others);
+        }
+        return (right, pairs);
+    }
+
     private static Estimate OfPairs(
         ReadOnlySpan<double> right, ReadOnlySpan<double> pairs, ReadOnlySpan<int> patients, int smallerGroup)
     {
         var (value, error, _) = Ratio(right, pairs, patients);
         error *= 2;
-        if (double.IsNaN(value) || smallerGroup < Few || !(error > 0))
+        if (value is not (> 0 and < 1) || smallerGroup < Few || !(error > 0))
             return new Estimate(value, error, Interval.OfShare(value, smallerGroup));
         var logit = Interval.Around(Math.Log(value / (1 - value)), error / (value * (1 - value)));
         return new Estimate(
@@ -128,6 +162,9 @@ public static class RatioEstimate
         }
         return (ratio, Math.Sqrt(squares) / bottom, counted);
     }
+
+    private static int SmallerGroup(ReadOnlySpan<double> labels, ReadOnlySpan<int> patients) =>
+        Math.Min(PatientsWith(1, labels, patients), PatientsWith(0, labels, patients));
 
     private static int PatientsWith(double label, ReadOnlySpan<double> labels, ReadOnlySpan<int> patients)
     {

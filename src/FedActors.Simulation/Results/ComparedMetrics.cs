@@ -22,6 +22,9 @@ public record ComparedMetrics : Metrics
     public Interval? AurocInterval { get; init; }
 
     [JsonPropertyOrder(1)]
+    public Interval? MacroAurocInterval { get; init; }
+
+    [JsonPropertyOrder(1)]
     public Interval? AccuracyInterval { get; init; }
 
     [JsonPropertyOrder(1)]
@@ -47,7 +50,7 @@ public record ComparedMetrics : Metrics
 
     /// <summary>The interval of the first metric of the model's outcome; null if it has none.</summary>
     [JsonIgnore]
-    public Interval? MainInterval => AurocInterval ?? CIndexInterval ?? RmseInterval;
+    public Interval? MainInterval => AurocInterval ?? MacroAurocInterval ?? CIndexInterval ?? RmseInterval;
 
     /// <summary>Evaluates a model on all patients of a table.</summary>
     /// <param name="answers">The model's predictions for the table's rows.</param>
@@ -77,6 +80,7 @@ public record ComparedMetrics : Metrics
                 var classes = patients.Outcomes.Classes;
                 return metrics with
                 {
+                    MacroAurocInterval = RatioEstimate.MacroAuroc(scores, labels, classes, units).Interval,
                     AccuracyInterval = Share(row => MostProbable(scores, row, classes) == labels[row], _ => true),
                 };
             case OutcomeKind.Real:

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
+using FedActors.Tabular.Tables;
 
 namespace FedActors.Simulation.Results;
 
@@ -96,11 +97,12 @@ internal sealed partial class Report
             var said = ComparedMetrics.MostProbable(heldOut.Answers.Span, row, names.Length);
             counts[(int)heldOut.Truth.Labels[row], said]++;
         }
-        var all = Enumerable.Range(0, names.Length).ToList();
+        // Class 10 comes after class 9.
+        var all = Enumerable.Range(0, names.Length).OrderBy(k => Column.NumberOf(names[k])).ToList();
         return Html.Of($"""
             <p>Each row is a true class. The columns tell what the model says about its {Tested}.</p>
             <div class="wide"><table>
-            <thead><tr><th scope="col">Truth</th>{Html.Join(names.Select(name => Html.Of($"""<th scope="col">{name}</th>""")))}<th scope="col">Right</th></tr></thead>
+            <thead><tr><th scope="col">Truth</th>{Html.Join(all.Select(said => Html.Of($"""<th scope="col">{names[said]}</th>""")))}<th scope="col">Right</th></tr></thead>
             <tbody>
             {Html.Join(all.Select(truth => Html.Of($"""
                 <tr><th scope="row">{names[truth]}</th>{Html.Join(all.Select(said => Html.Of(

@@ -115,9 +115,8 @@ internal sealed partial class Report(
         var federated = summary.Federated;
         if (federated.Failed is not null)
             yield break;
-        yield return (MetricInfo.Of(_main).Name, Text(_main, federated), _outcome == OutcomeKind.Class
-            ? "1 is perfect, 0.5 is a coin toss"
-            : Likely(federated.MainInterval, value => Text(_main, value)));
+        yield return (MetricInfo.Of(_main).Name, Text(_main, federated),
+            Likely(federated.MainInterval, value => Text(_main, value)));
         if (_outcome == OutcomeKind.Binary)
         {
             yield return ($"{Capital(_words.Plural)} found (sensitivity)", FigureText.Percent(federated.Sensitivity),
@@ -134,7 +133,7 @@ internal sealed partial class Report(
             && model.Baseline is { Horizon: var horizon })
         {
             var thirds = ReportPlots.Thirds(heldOut);
-            var after = $"after {model.Preparation.Target.Time} = {FigureText.Short(horizon, 1)}";
+            var after = $"until time {FigureText.Short(horizon, 1)} ({model.Preparation.Target.Time})";
             foreach (var (third, risk) in ((KaplanMeier, string)[])[(thirds[0], "lowest"), (thirds[2], "highest")])
                 yield return ($"No {_words.Positive}, third with the {risk} risk",
                     FigureText.Percent(third.At(horizon)), after);
@@ -143,7 +142,7 @@ internal sealed partial class Report(
 
     private Html Warning() => RunOutcome.WarningOf(rounds) is { } warning
         ? Html.Of($"""<p class="note"><strong>{warning.Code}: {warning.What}</strong> {warning.Fix}</p>""")
-        : (summary.Federated.AurocInterval ?? summary.Federated.CIndexInterval) is { Low: <= 0.5 }
+        : _outcome != OutcomeKind.Real && summary.Federated.MainInterval is { Low: <= 0.5 }
             ? Html.Of($"""
                 <p class="note"><strong>This test does not show that the model is better than a coin toss.</strong>
                 The 95 % interval of its {MetricInfo.Of(_main).Name} reaches down to 0.5 or below.</p>

@@ -92,7 +92,7 @@ internal static class ReportStyle
         .drawn svg { display: block; width: 200px; height: 24px; }
         th.drawn svg { height: 16px; font-weight: 400; }
         figure { margin: 1.4rem 0; break-inside: avoid; }
-        figure.one { max-width: 34rem; }
+        figure.one, .pair figure:only-child { max-width: 34rem; }
         .images { display: flex; flex-wrap: wrap; gap: 1rem 1.4rem; }
         .images figure { margin: 0; width: min-content; overflow-wrap: anywhere; }
         .images span { display: flex; gap: 2px; }

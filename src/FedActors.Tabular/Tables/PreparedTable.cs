@@ -47,15 +47,19 @@ public static class PreparedTable
         return null;
     }
 
-    /// <summary>The fault of the first column that the table lacks or that holds dates; else null.</summary>
+    /// <summary>The fault of the columns that the table lacks, or of one that holds dates; else null.</summary>
     public static Fault? Missing(IEnumerable<string> columns, Table table)
     {
-        if (columns.FirstOrDefault(name => table.Find(name) is null) is not { } missing)
+        if (columns.Where(name => table.Find(name) is null).Distinct().ToList() is not [var missing, .. var others])
             return ColumnChecks.DateFault(columns.Select(name => table.Find(name)!), "job.inputs");
-        var nearest = Core.Numerics.NearestName.Of(missing, table.Columns.Select(column => column.Name));
+        var nearest = Core.Numerics.NearestName.Of(
+            missing, table.Columns.Select(column => column.Name).Except(columns, StringComparer.OrdinalIgnoreCase));
         return new Fault(FaultNumber.HospitalUnfit,
-            $"The job needs a column '{missing}', which the query does not return.", "job.inputs",
-            nearest is null ? "Add the column to the query." : $"Did you mean '{nearest}'?");
+            $"The job needs a column '{missing}', which the query does not return."
+                + (others is [] ? "" : $" Also missing: {HospitalChecks.Some([.. others.Select(one => $"'{one}'")])}."),
+            "job.inputs",
+            nearest is not null ? $"Did you mean '{nearest}'?"
+                : $"Add the {(others is [] ? "column" : "columns")} to the query.");
     }
 
     /// <summary>The inputs and outcomes of all records.</summary>

@@ -25,6 +25,34 @@ public sealed class RatioEstimateTests
     }
 
     [Test]
+    public void The_error_of_a_macro_AUROC_of_two_classes_is_that_of_the_AUROC([Values] bool bySeveralRows)
+    {
+        double[] scores = [.. Sorted("marker").SelectMany(marker => (double[])[-marker, marker])];
+        AssertIs(RatioEstimate.MacroAuroc(scores, Sorted("sick"), classes: 2, bySeveralRows ? Patients : []),
+            bySeveralRows ? "auroc by patient" : "auroc");
+    }
+
+    [Test]
+    public void The_error_of_a_macro_AUROC_is_near_that_of_the_jackknife_and_ignores_a_class_without_rows()
+    {
+        const int Rows = 300, Classes = 4;
+        var random = new Random(1);
+        double[] labels = [.. Enumerable.Range(0, Rows).Select(row => (double)Math.Min(2, row % 6))];
+        var scores = labels.Select(label => Enumerable.Range(0, Classes)
+            .Select(k => random.NextDouble() + (k == label ? 0.2 * (k + 1) : 0)).ToArray()).ToList();
+        double Without(int row) => ModelEvaluation.Of(new Predictions(
+            scores.Where((_, i) => i != row).SelectMany(own => own).ToArray(),
+            Outcomes.Class([.. labels.Where((_, i) => i != row)], Classes))).MacroAuroc!.Value;
+        var all = Without(-1);
+        var jackknife = Math.Sqrt(Enumerable.Range(0, Rows).Sum(row => Math.Pow(Without(row) - all, 2)));
+
+        var estimate = RatioEstimate.MacroAuroc([.. scores.SelectMany(own => own)], labels, Classes, []);
+
+        Assert.That(estimate.Value, Is.EqualTo(all).Within(1e-12));
+        Assert.That(estimate.StandardError, Is.EqualTo(jackknife).Within(3).Percent);
+    }
+
+    [Test]
     public void Repeated_rows_do_not_narrow_the_interval_of_few_patients()
     {
         double[] scores = [1, 2, 3, 4, 5, 6, 7, 8], labels = [0, 0, 1, 0, 0, 1, 0, 1];
