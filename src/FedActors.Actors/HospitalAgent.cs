@@ -167,9 +167,12 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         }
     }
 
-    // The trainer sees a job only once the hospital's own rules allow the job.
+    // The trainer sees a job only once the hospital's own rules allow the job. The trainer prepares for one job at a
+    // time. Otherwise two waiting offers of different jobs would replace each other forever.
     private Readiness? ReadinessFor(RoundProtocol.RoundOffered offer)
     {
+        if (_ready is { Answer: null })
+            return null;
         if (_ready?.PlanHash != offer.PlanHash)
         {
             _ready = (offer.PlanHash, null);

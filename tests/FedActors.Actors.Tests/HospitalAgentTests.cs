@@ -45,6 +45,22 @@ public sealed class HospitalAgentTests : ActorTest
         Assert.That(uploads.Accept(ExpectMsg<RoundProtocol.UpdateChunk>()), Is.InstanceOf<UploadStep.Completed>());
     }
 
+    // A hospital that restarts can get the offer of a job that has failed, and right after it that of the next job.
+    [Test]
+    public void Offers_of_two_jobs_that_arrive_together_do_not_keep_the_trainer_preparing_forever()
+    {
+        var site = Sites[0].WithTrainer();
+        var slow = new SlowToPrepare(site.Trainer);
+        var agent = Start(site with { Trainer = slow });
+        var next = Plan with { Name = "next" };
+        agent.Tell(Offer, TestActor);
+        agent.Tell(Offer with { Id = new RoundId(next.Name, 1, 1), Plan = next, PlanHash = PlanHash.Of(next) }, TestActor);
+
+        slow.MayGoOn.SetResult();
+
+        FishForMessage<RoundProtocol.UpdateChunk>(chunk => chunk.Id.Job == next.Name);
+    }
+
     [Test]
     public void The_same_offer_by_a_restarted_hub_is_answered_with_the_same_bytes()
     {
@@ -214,5 +230,24 @@ public sealed class HospitalAgentTests : ActorTest
     {
         _models.Add(Model);
         return Sys.ActorOf(HospitalAgent.Props(site ?? Sites[0].WithTrainer(), _models));
+    }
+
+    private sealed class SlowToPrepare(ITrainer trainer) : ITrainer
+    {
+        public TaskCompletionSource MayGoOn { get; } = new();
+
+        public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
+        {
+            await MayGoOn.Task;
+            return await trainer.PrepareAsync(job, stop);
+        }
+
+        public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop) =>
+            trainer.TrainAsync(task, update, stop);
+
+        public ValueTask<Core.Evaluation.Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+            trainer.PredictAsync(model, stop);
+
+        public ValueTask DisposeAsync() => trainer.DisposeAsync();
     }
 }
