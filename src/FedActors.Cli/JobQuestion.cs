@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.CommandLine;
 using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
@@ -30,11 +31,17 @@ internal sealed class JobQuestion
         command.Add(_set);
     }
 
+    /// <summary>The statistics job that a hub runs before a job without noise; null if it needs none.</summary>
+    public JobPlan? StatisticsBefore(ParseResult parsed, string job) =>
+        JobFile.Open(job, OverridesIn(parsed)).Read([]) is { Privacy.Mode: PrivacyMode.Off } plan
+            ? PreparationStatistics.Needed(plan)
+            : null;
+
     /// <returns>The plan. The size is null if the data are not there.</returns>
     /// <exception cref="FaultException">The job or its data have faults.</exception>
     public (JobPlan Plan, JobSize? Size) Read(ParseResult parsed, string job, CancellationToken cancel)
     {
-        var overrides = SimulateCommand.Overrides(parsed.GetValue(_set) ?? [], null, null);
+        var overrides = OverridesIn(parsed);
         var (faults, file) = (new List<Fault>(), JobFile.Open(job, overrides));
         var read = file.Read(faults);
         if (faults.Count == 0 && read.Model.Kind == ModelKind.Statistics)
@@ -56,4 +63,7 @@ internal sealed class JobQuestion
         }
         return faults.Count == 0 ? (read, null) : throw new FaultException(faults);
     }
+
+    private ImmutableArray<KeyValuePair<string, string>> OverridesIn(ParseResult parsed) =>
+        SimulateCommand.Overrides(parsed.GetValue(_set) ?? [], null, null);
 }

@@ -57,9 +57,6 @@ internal static class PolicyCommands
         return command;
     }
 
-    // These rules cannot be checked while the number of training patients is unknown.
-    private static readonly string[] OfPatients = ["minimum-patients", "maximum-l2-per-patient"];
-
     private static CommandWithExample Test(Terminal terminal, Option<bool> json)
     {
         var policy = new Option<string>("--policy")
@@ -94,10 +91,17 @@ internal static class PolicyCommands
             var terms = plan.Privacy.Mode == PrivacyMode.Off ? null
                 : size is { } known ? JobPrivacy.Terms(plan, known.Hospitals) : JobPrivacy.Terms(plan);
             var verdicts = PolicyRules.Check(rules, plan, hash, terms, size?.Hospitals)
-                .Select(verdict => plan.Patients == 0 && OfPatients.Contains(verdict.Rule)
+                // The hub counts the patients before it offers the training.
+                .Select(verdict => plan.Patients == 0 && verdict.Rule == "maximum-l2-per-patient"
                     ? verdict with { Asked = "no number of patients (job.patients)", Refusal = null }
                     : verdict)
                 .ToList();
+            if (PolicyRules.CheckWeight(rules, plan) is { Refusal: not null } weight)
+                verdicts.Add(weight);
+            if (question.StatisticsBefore(parsed, parsed.GetValue(job)!) is { } statistics)
+                verdicts.AddRange(PolicyRules.Check(rules, statistics, PlanHash.Of(statistics), null, size?.Hospitals)
+                    .Where(verdict => verdict.Refusal is not null && !verdicts.Contains(verdict))
+                    .Select(verdict => verdict with { Asked = $"{verdict.Asked}, in {statistics.Name}" }).ToList());
             if (terms is not null)
                 verdicts.Add(Budget(rules, plan, terms, parsed.GetValue(ledger), terminal.Clock.GetUtcNow()));
             var isAllowed = verdicts.All(verdict => verdict.Refusal is null);

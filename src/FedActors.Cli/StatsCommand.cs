@@ -111,8 +111,11 @@ internal static class StatsCommand
         var statistics = patients.Shown;
         var records = statistics.Records == statistics.Patients ? "" : $" with {statistics.Records:#,0} records";
         // Statistics with noise do not count hospitals.
-        var hospitals = statistics.Hospitals == 0 ? "" : $" of {statistics.Hospitals:#,0} hospitals";
-        console.WriteLine($"{statistics.Patients:#,0} patients{records}{hospitals}");
+        var hospitals = statistics.Hospitals == 0 ? ""
+            : $" of {statistics.Hospitals:#,0} hospital{(statistics.Hospitals == 1 ? "" : "s")}";
+        console.WriteLine($"{patients.Count} patients{records}{hospitals}");
+        if (statistics.Patients < 0)
+            console.WriteLine("These are too few to describe. Check which patients the job leaves out.");
         if (patients.LeftOut("patients") is { Length: > 0 } leftOut)
             console.WriteLine(leftOut);
         if (patients.Shared is { Length: > 0 } shared)

@@ -118,6 +118,8 @@ public sealed partial class JobScheduler
             ["meaning"] = new JsonArray([.. plan.Model.Meaning.Select(line => JsonNode.Parse(line))]),
             ["parameters"] = new JsonArray([.. parameters.Select(value => JsonValue.Create(value))]),
         };
+        if (plan is { Model.Kind: ModelKind.Statistics, Privacy.Mode: not PrivacyMode.Off })
+            result["leastNoise"] = JobPrivacy.LeastNoise(plan);
         if (plan.Model.Kind == ModelKind.Mlp)
         {
             result["hidden"] = new JsonArray([.. plan.Model.Hidden.Select(size => JsonValue.Create(size))]);

@@ -38,7 +38,8 @@ public sealed record PrivacyPlan(
     [Setting("Probability that the privacy guarantee fails: above 0, at most 1 divided by the number of patients.",
         Minimum = double.MinValue)]
     double Delta = 1e-6,
-    [Setting("Largest norm that one patient can add to a step, in model units.", Minimum = double.MinValue)]
+    [Setting("Largest norm that one patient can add to a step, in model units. In mode hospital, a whole update is "
+        + "shortened to half of it.", Minimum = double.MinValue)]
     double Clip = 1,
     [Setting("Probability that a patient takes part in a step, above 0 to 1.", Minimum = double.MinValue)]
     double SamplingRate = 1,

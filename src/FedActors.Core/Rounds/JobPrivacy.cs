@@ -102,9 +102,9 @@ public static class JobPrivacy
                     + "Groups suit tiny models only. More groups or hospitals need less noise.";
             yield break;
         }
-        if (plan.Privacy.Mode == PrivacyMode.Hospital && length > cohort)
+        if (plan.Privacy.Mode == PrivacyMode.Hospital && 2 * length / cohort is > 1 and var times)
             yield return FormattableString.Invariant(
-                $"The noise of mode hospital is {length / cohort:0.#} times as long as the sum of {cohort} hospitals' ")
+                $"The noise of mode hospital is {times:0.#} times as long as the sum of {cohort} hospitals' ")
                 + "updates can be. The model will hardly learn anything. Protect patients instead, with "
                 + "patient-distributed.";
         else if (plan.Privacy.Mode == PrivacyMode.PatientLocal && plan.Patients > 0
@@ -113,6 +113,17 @@ public static class JobPrivacy
                 + FormattableString.Invariant($"{length * cohort / (plan.Privacy.SamplingRate * plan.Patients):0.#} ")
                 + "times as long as the gradient can be. The model learns only from the mean over many hospitals and "
                 + "steps. Mode patient-distributed needs less noise.";
+    }
+
+    /// <summary>The standard deviation of the noise in one number of a sum with the fewest allowed hospitals, after the
+    /// division by the sampling rate. In model units.</summary>
+    public static double LeastNoise(JobPlan plan)
+    {
+        var (privacy, fewest) = (plan.Privacy, plan.Cohort.Minimum);
+        var noises = privacy.IsDistributed
+            ? (double)Math.Max(fewest, privacy.SurvivorsOf(fewest)) / privacy.HonestSharesOf(fewest)
+            : fewest;
+        return NoiseMultiplier(plan) * privacy.Sensitivity * Math.Sqrt(noises) / privacy.SamplingRate;
     }
 
     /// <summary>The standard deviation of an event's noise, divided by the most that one unit adds.</summary>
@@ -212,6 +223,11 @@ public static class JobPrivacy
             yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
                 "Mode hospital protects whole hospitals and does not tell patients apart.",
                 "patient-id", "Remove patient-id.");
+        if (plan.Privacy is { SamplingRate: not 1, Mode: PrivacyMode.Hospital })
+            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+                "In mode hospital, all patients train in each round. So a sampling rate would lower the charged "
+                    + "epsilon, but protect nobody.",
+                "sampling-rate", "Remove sampling-rate.");
         if (training.Algorithm == Algorithm.Newton)
             yield return new Fault(FaultNumber.PrivacyNotTrained,
                 "Newton sends second derivatives, and nothing clips what one patient adds to them.",

@@ -115,10 +115,7 @@ public readonly record struct ParticipationState
             return Refuse(FaultNumber.HospitalUnfit,
                 "The job asks this hospital to keep a state, and it has no place for one "
                     + "(job.training.algorithm, job.training.local-layers).");
-        // The public number decides. With the true number, the hub could find it by trying caps. Exact statistics have
-        // no weights.
-        if (offer.Plan is not { Model.Kind: ModelKind.Statistics, Privacy.Mode: PrivacyMode.Off }
-            && facts.Policy?.NominalPatients > offer.Plan.SecureAggregation.WeightCap)
+        if (facts.Policy is { } policy && PolicyRules.CheckWeight(policy, offer.Plan).Refusal is not null)
             return Refuse(FaultNumber.ValueOutOfRange,
                 "Its nominal-patients are more than "
                     + $"job.secure-aggregation.weight-cap = {offer.Plan.SecureAggregation.WeightCap} allows.",

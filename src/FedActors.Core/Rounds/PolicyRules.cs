@@ -33,6 +33,8 @@ public static class PolicyRules
         if (privacy.Mode == PrivacyMode.Off)
         {
             rules.Add(Check(policy.WithoutNoise, plan));
+            Rule("maximum-rounds", plan.Training.Rounds <= policy.MaximumRounds, FaultNumber.RoundsAbovePolicy,
+                $"{plan.Training.Rounds} rounds", $"at most {policy.MaximumRounds}");
         }
         else
         {
@@ -76,7 +78,8 @@ public static class PolicyRules
             $"rounds with {hospitals} hospitals", $"at least {policy.MinimumCohort}");
         var patients = plan.DistinctPatients > 0 ? plan.DistinctPatients : plan.Patients;
         Rule("minimum-patients", patients >= policy.MinimumPatients, FaultNumber.PatientsBelowPolicy,
-            $"{patients} patients in all", $"at least {policy.MinimumPatients}");
+            patients > 0 ? $"{patients} patients in all" : "no number of patients (job.patients)",
+            $"at least {policy.MinimumPatients}");
         var isSecure = plan.SecureAggregation.Enabled;
         Rule("secure-aggregation-required", isSecure || !policy.SecureAggregationRequired,
             FaultNumber.SecureSumsRequired, isSecure ? "secure sums" : "plain sums",
@@ -91,6 +94,14 @@ public static class PolicyRules
         void Rule(string key, bool holds, FaultNumber number, string asked, string allowed) =>
             rules.Add(Verdict(key, holds, number, asked, allowed));
     }
+
+    /// <summary>Whether the job's weights have room for the hospital. The public number of patients decides. With the
+    /// true number, the hub could find it by trying caps. Exact statistics have no weights.</summary>
+    public static RuleVerdict CheckWeight(HospitalPolicy policy, JobPlan plan) => Verdict("nominal-patients",
+        plan is { Model.Kind: ModelKind.Statistics, Privacy.Mode: PrivacyMode.Off }
+            || policy.NominalPatients <= plan.SecureAggregation.WeightCap,
+        FaultNumber.ValueOutOfRange, $"weight-cap {plan.SecureAggregation.WeightCap}",
+        $"a weight-cap of at least {policy.NominalPatients}");
 
     /// <summary>The rule about jobs without noise. A hospital without a policy file has the rule too.</summary>
     /// <param name="plan">Without noise.</param>

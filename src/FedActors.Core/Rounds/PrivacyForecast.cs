@@ -100,8 +100,8 @@ public sealed record PrivacyForecast(
     private static double Ratio(JobPlan plan, double noise, JobSize size, int left)
     {
         var privacy = plan.Privacy;
-        var units = privacy.Mode == PrivacyMode.Hospital ? left
-            // The noise is for twice the clip.
+        // The noise of hospitals and of groups is for twice the length of an update.
+        var units = privacy.Mode == PrivacyMode.Hospital ? left / 2.0
             : privacy.Groups is { } groups ? groups * left / 2.0
             : size.Patients * ((double)left / size.Hospitals);
         // Each hospital adds the whole noise, or its share.

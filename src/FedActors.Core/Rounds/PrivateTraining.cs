@@ -1,7 +1,7 @@
 //  How a hospital's update gets its noise
 //      patient-local:        several steps w -= rate * (noisy gradient + (l2 / N) w). Each sum has the whole noise.
 //      patient-distributed:  one sum with this hospital's share of the noise, as integers. The hub takes the step.
-//      hospital:             the whole update, clipped as one contribution, with a share of the noise.
+//      hospital:             the whole update, clipped to half of the clip, with a share of the noise.
 //      A sum: draw patients by Poisson sampling, add their clipped contributions, round to a grid, and add discrete
 //      Gaussian noise. Divide by the public rate times the public number of patients.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1;
@@ -70,14 +70,14 @@ public sealed class PrivateTraining(JobPlan plan, NoisyGrid grid, IRandomSource 
     }
 
     /// <summary>
-    /// A whole hospital's update as one contribution: clipped to the plan's norm, with this hospital's share of the
-    /// noise.
+    /// A whole hospital's update as one contribution: clipped to half of the plan's clip, with this hospital's share of
+    /// the noise. One patient can turn an update into its opposite, and this changes the sum by the whole clip.
     /// </summary>
     /// <param name="update">Clipped in place. An update that is not finite counts as zero.</param>
     /// <param name="released">As long as <paramref name="update"/>; overwritten.</param>
     public void ReleaseUpdate(Span<double> update, Span<long> released)
     {
-        NormClipping.Clip(update, plan.Privacy.Clip);
+        NormClipping.Clip(update, plan.Privacy.Clip / 2);
         grid.Release(update, mostUnits: 1, random, released);
     }
 

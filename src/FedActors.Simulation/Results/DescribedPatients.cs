@@ -19,8 +19,11 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
     /// <summary>The statistics without numbers that tell of a few patients.</summary>
     public PatientStatistics Shown => Statistics.WithoutSmallCounts(Minimum);
 
+    /// <summary>The number of all patients, for readers.</summary>
+    public string Count => Shown.Patients < 0 ? $"Fewer than {Minimum:#,0}" : $"{Shown.Patients:#,0}";
+
     /// <summary>How to read the table if patients have several records; else empty.</summary>
-    public string SeveralRecords => Statistics.Records == Statistics.Patients ? ""
+    public string SeveralRecords => Shown.Records == Shown.Patients ? ""
         : "Some patients have several records. Counts and shares are of patients: a patient counts once for each value "
             + "that the patient has, so shares can add up to more than 100 %. Means and medians are over records."
             + (Statistics.Survival is null ? "" : " Survival ends at a patient's first event.")
@@ -65,6 +68,10 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
             + (Plan.Privacy.Epsilon is { } epsilon ? $", ε ≤ {FigureText.Bound(epsilon)}" : "")
             + ")."
             + (Statistics.Noise > 0 ? $" One count is off by roughly {Statistics.Noise:#,0}, a total by more." : "")
+            + (Plan.Privacy.SamplingRate < 1
+                ? $" Only {FigureText.Choice(Plan.Privacy.SamplingRate)} of the patients were drawn, so large counts "
+                    + "are off by more."
+                : "")
             + " If a patient has several records, they share one count."
             + " A dash also stands for a mean or a deviation that the noise makes unreliable.";
 

@@ -65,7 +65,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
             1 => " of one hospital",
             _ => $" of {FigureText.Count(_shown.Hospitals)} hospitals",
         };
-        return Html.Of($"""<strong>{_shown.Patients:#,0} {Cases}</strong>{records}{hospitals}{Groups()}.""");
+        return Html.Of($"""<strong>{patients.Count} {Cases}</strong>{records}{hospitals}{Groups()}.""");
     }
 
     private string Groups()

@@ -82,10 +82,12 @@ internal static class NoisyStatistics
     }
 
     /// <summary>Reads the noisy counts.</summary>
-    public static PatientStatistics Of(ImmutableArray<GroupsQuestion> questions, ReadOnlySpan<double> sums)
+    /// <param name="leastNoise">The noise of the smallest allowed number of hospitals. More hospitals add more.</param>
+    public static PatientStatistics Of(
+        ImmutableArray<GroupsQuestion> questions, ReadOnlySpan<double> sums, double leastNoise)
     {
         var negative = sums.ToArray().Where(count => count < 0).ToList();
-        var noise = negative.Count == 0 ? 0 : Math.Sqrt(negative.Average(count => count * count));
+        var noise = Math.Max(leastNoise, Math.Sqrt(negative.DefaultIfEmpty().Average(count => count * count)));
         var (columns, at, fewest) = (ImmutableArray.CreateBuilder<ColumnDescription>(), 0, int.MaxValue);
         var statistics = new PatientStatistics(0, 0, 0, [], [], null) { Noise = Math.Round(noise) };
         foreach (var question in questions)

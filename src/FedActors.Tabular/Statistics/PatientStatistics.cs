@@ -186,12 +186,13 @@ public sealed record PatientStatistics(
 
     /// <summary>Reads the result of a completed statistics job.</summary>
     /// <param name="plan">The plan of that job.</param>
+    /// <param name="leastNoise">With noise: a lower limit for the standard deviation of one sum.</param>
     /// <exception cref="FaultException">Patients have several records, but the job counted only records.</exception>
-    public static PatientStatistics Of(ModelPlan plan, ReadOnlySpan<double> sums)
+    public static PatientStatistics Of(ModelPlan plan, ReadOnlySpan<double> sums, double leastNoise = 0)
     {
         var questions = Question.In(plan);
         if (questions[0] is not PatientsQuestion first)
-            return NoisyStatistics.Of([.. questions.Cast<GroupsQuestion>()], sums);
+            return NoisyStatistics.Of([.. questions.Cast<GroupsQuestion>()], sums, leastNoise);
         var (hospitals, patients, records) = PatientsQuestion.Read(sums);
         var everybody = patients;
         if (questions[1] is PatientsQuestion described)
@@ -249,7 +250,8 @@ public sealed record PatientStatistics(
         {
             Meaning = [.. result["meaning"]!.AsArray().Select(line => line!.ToJsonString())],
         };
-        return Of(plan, [.. result["parameters"]!.AsArray().Select(sum => sum!.GetValue<double>())]);
+        return Of(plan, [.. result["parameters"]!.AsArray().Select(sum => sum!.GetValue<double>())],
+            (double?)result["leastNoise"] ?? 0);
     }
 
     /// <summary>The same without numbers that describe only a few patients. A hidden count is -1. A hidden share, mean
@@ -258,6 +260,8 @@ public sealed record PatientStatistics(
     /// <param name="minimum">The smallest count that people may see, except 0.</param>
     public PatientStatistics WithoutSmallCounts(int minimum)
     {
+        if (IsSmall(Patients))
+            return new PatientStatistics(0, -1, -1, [], [], null);
         var smallGroups = SmallOf(Groups.Select(group => group.Patients), Patients);
         return this with
         {
@@ -300,7 +304,8 @@ public sealed record PatientStatistics(
                     isHidden || groups.Contains(g) || IsSmall(column.Effective.ElementAtOrDefault(g))
                         ? double.NaN
                         : median)],
-                Words = [.. column.Words.Select((word, place) => word with
+                // The list names only words that occur.
+                Words = IsSmall(column.Known) ? [] : [.. column.Words.Select((word, place) => word with
                 {
                     Patients = hidden.Contains(place) ? -1 : word.Patients,
                     ByTarget = [.. word.ByTarget.Select((count, g) =>
@@ -321,7 +326,8 @@ public sealed record PatientStatistics(
             var (hidden, rest) = (new HashSet<int>(), total - ascending.Sum(one => one.Item));
             foreach (var (place, count) in ascending)
             {
-                if (!IsPartSmall(count, total) && !IsSmall(rest))
+                // With noise, no count follows from the others.
+                if (Noise > 0 ? !IsSmall(count) : !IsPartSmall(count, total) && !IsSmall(rest))
                     continue;
                 hidden.Add(place);
                 rest += count;

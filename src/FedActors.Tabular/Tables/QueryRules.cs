@@ -15,8 +15,8 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Checks a query at a hospital that has a privacy ledger.</summary>
 internal static class QueryRules
 {
-    // Up to this many rows can belong to one patient.
-    private const int FewRows = 10;
+    // Without ids, up to this many rows can belong to one patient.
+    private const int Few = 10;
 
     // Aggregates of PostgreSQL that DuckDB does not have. Those with agg in their names need no list.
     private static readonly string[] ServerAggregates = ["every", "percentile_cont", "percentile_disc"];
@@ -51,7 +51,7 @@ internal static class QueryRules
         if (ColumnChecks.DateFault(table.Columns, where) is { } dates)
             throw new FaultException(dates);
         // Without ids, the hash of a row decides who is held out. Numbers and text have different hashes.
-        var hashesRows = table.Find(PatientRoles.Patient) is null;
+        var patients = table.Find(PatientRoles.Patient);
         foreach (var column in table.Columns.Where(column => column.IsText && !PatientRoles.IsRole(column.Name)))
         {
             var name = Sql.Name(column.Name);
@@ -59,11 +59,16 @@ internal static class QueryRules
                 !column.NumbersOfWords.SequenceEqual(column.Words.Select(Column.NumberOf))
                     ? ("commas that can mean decimals or thousands",
                         "Give read_csv the option decimal_separator = ',' or thousands = ','.")
-                : HasFewOthers(column, table.Rows, IsTruth)
+                : HasFewOthers(column, IsTruth)
                     ? ("a few other values among words for yes and no", $"Write try_cast({name} AS BOOLEAN) AS {name}.")
-                : hashesRows && HasFewOthers(column, table.Rows, IsNumber)
+                : patients is null && HasFewOthers(column, IsNumber)
                     ? ("a few other values among numbers",
                         $"Write try_cast({name} AS DOUBLE) AS {name}, or let the query return the column patient.")
+                // As a number, 1.0 is the category 1. As text, it is another one.
+                : column.Words.Any(word => IsNumber(word) && !Column.IsShortestNumber(word))
+                    && HasFewOthers(column, IsNumber)
+                    ? ("a few other values among numbers such as 1.0",
+                        $"Write try_cast({name} AS DOUBLE) AS {name}. For codes, write 'code ' || {name} AS {name}.")
                 : ("", "");
             if (what.Length > 0)
                 throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
@@ -77,13 +82,15 @@ internal static class QueryRules
         // DuckDB takes 007 for text.
         static bool IsNumber(string word) => word is not ['0', >= '0' and <= '9', ..]
             && double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out _);
-    }
 
-    private static bool HasFewOthers(Column column, int rows, Func<string, bool> isUsual)
-    {
-        bool[] usual = [.. column.Words.Select(isUsual)];
-        var codes = Enumerable.Range(0, rows).Select(column.Code).Where(code => code >= 0).ToList();
-        return codes.Count(code => !usual[code]) is > 0 and <= FewRows and var others && 2 * others < codes.Count;
+        bool HasFewOthers(Column column, Func<string, bool> isUsual)
+        {
+            bool[] usual = [.. column.Words.Select(isUsual)];
+            var rows = Enumerable.Range(0, table.Rows).Where(row => !column.IsMissing(row)).ToList();
+            var others = rows.FindAll(row => !usual[column.Code(row)]);
+            return others.DistinctBy(row => patients is { IsText: true } ? patients.Code(row) : row).Count()
+                is > 0 and <= Few and var few && 2 * few < rows.Count && others.Count < rows.Count;
+        }
     }
 
     private static HashSet<string> AggregatesOf(DuckDBConnection connection)

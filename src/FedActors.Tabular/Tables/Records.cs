@@ -77,6 +77,9 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
         if (!keepsWords && Table.WithYesOrNo(preparation.Target, isPrivate) is var table
             && !ReferenceEquals(table, Table))
             return (this with { Table = table }).Usable(preparation, leftOut, isPrivate);
+        if (!keepsWords && isPrivate && Table.WithSpellingsOf(preparation) is var spelled
+            && !ReferenceEquals(spelled, Table))
+            return (this with { Table = spelled }).Usable(preparation, leftOut, isPrivate, keepsWords: true);
         var target = preparation.Target.Columns.Select(name => Table.Find(name)!).ToArray();
         var needed = preparation.Inputs
             .Where(input => input.Missing == MissingRule.Drop || isPrivate && input.Missing == MissingRule.Refuse)

@@ -29,6 +29,24 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     public Column? Find(string name) =>
         Columns.FirstOrDefault(column => string.Equals(column.Name, name, StringComparison.OrdinalIgnoreCase));
 
+    /// <summary>The table with the job's spelling of numbers in its categories: 1 becomes 1.0 if the job lists 1.0. A
+    /// column of numbers is read in this way too. So one patient's word in such a column moves no other patient.
+    /// </summary>
+    /// <returns>This table if no word changes.</returns>
+    internal Table WithSpellingsOf(Preparation preparation)
+    {
+        var columns = Columns;
+        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Category))
+        {
+            var values = input.Values.ToLookup(Column.NumberOf);
+            string Spelled(string word) =>
+                Column.IsShortestNumber(word) ? values[Column.NumberOf(word)].FirstOrDefault(word) : word;
+            if (Find(input.Column) is { } column && column.Words.Any(word => Spelled(word) != word))
+                columns = columns.SetItem(Columns.IndexOf(column), column.With(Spelled));
+        }
+        return columns == Columns ? this : this with { Columns = columns };
+    }
+
     /// <summary>The table with a target of 0 and 1, if only marks such as ? or NA made this column text. The marks
     /// become missing values. Else this table.</summary>
     /// <param name="target">The job's target.</param>
@@ -193,10 +211,10 @@ public sealed partial class Column
     /// <param name="wordFor">Two words can become one.</param>
     internal Column With(Func<string, string> wordFor)
     {
-        string[] all = [.. Words.Select(wordFor)];
-        string[] different = [.. all.Distinct()];
-        return new Column(Name,
-            Array.ConvertAll(_codes, code => code < 0 ? code : Array.IndexOf(different, all[code])), [.. different]);
+        var different = new OrderedDictionary<string, int>();
+        int[] codes = [.. Words.Select(wordFor).Select(word =>
+            different.TryAdd(word, different.Count) ? different.Count - 1 : different[word])];
+        return new Column(Name, Array.ConvertAll(_codes, code => code < 0 ? code : codes[code]), [.. different.Keys]);
     }
 
     /// <summary>The same column of numbers without some values.</summary>
@@ -232,6 +250,11 @@ public sealed partial class Column
             ? NumberOf(word.Replace(',', '.'))
             : double.NaN;
     }
+
+    /// <summary>Whether a word is a number as <see cref="Text"/> spells it: 1, but not 1.0 or 01.</summary>
+    internal static bool IsShortestNumber(string word) =>
+        NumberOf(word) is var number && !double.IsNaN(number)
+        && number.ToString("R", CultureInfo.InvariantCulture) == word;
 
     // Commas mean the same in all words of a column: 2,125 beside 2,5 has a decimal comma.
     private static double[] NumbersOf(ImmutableArray<string> words, bool areDecimal)

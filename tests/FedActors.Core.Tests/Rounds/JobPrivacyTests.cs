@@ -85,6 +85,8 @@ public sealed class JobPrivacyTests
             FaultNumber.PrivacyNotTrained, "mode"),
         new(Shared with { Privacy = Shared.Privacy with { Mode = PrivacyMode.Hospital, PatientId = "patient" } },
             FaultNumber.ModeNeedsOtherSettings, "patient-id"),
+        new(Shared with { Privacy = Shared.Privacy with { Mode = PrivacyMode.Hospital, SamplingRate = 0.01 } },
+            FaultNumber.ModeNeedsOtherSettings, "sampling-rate"),
         new(Plan with { Training = Plan.Training with { BatchSize = 32 } }, FaultNumber.ModeNeedsOtherSettings,
             "sampling-rate"),
         new(Shared with

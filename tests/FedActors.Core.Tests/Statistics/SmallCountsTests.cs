@@ -89,6 +89,23 @@ public sealed class SmallCountsTests
             .WithoutSmallCounts(10);
     }
 
+    [Test]
+    public void Nothing_is_shown_of_fewer_patients_than_the_minimum()
+    {
+        var shown = new PatientStatistics(1, 1, 1, [new("no", 0), new("yes", 1)], [Words(1)], null).WithoutSmallCounts(10);
+        Assert.That((shown.Hospitals, shown.Patients, shown.Groups.Length, shown.Columns.Length), Is.EqualTo((0, -1, 0, 0)));
+    }
+
+    [Test]
+    public void A_column_with_few_values_does_not_name_them() => Assert.That(Shown(Words(2)).Words, Is.Empty);
+
+    [Test]
+    public void With_noise_a_small_count_hides_no_large_one()
+    {
+        var shown = new PatientStatistics(0, 1500, 1500, [], [Words(750, 747, 3)], null) { Noise = 15 }.WithoutSmallCounts(10);
+        Assert.That(shown.Columns.Single().Words.Select(word => word.Patients), Is.EqualTo((long[])[750, 747, -1]));
+    }
+
     private static ColumnDescription Words(params ImmutableArray<long> counts) => new(
         "x", "", counts.Sum(), 0, double.NaN, double.NaN, [], [], [.. counts.Select((count, i) => new WordCount($"{i}", count, []))]);
 

@@ -172,6 +172,35 @@ public sealed class QueryRulesTests
         Assert.That($"{fault}", Does.Not.Contain(odd));
     }
 
+    [TestCase("1.0", "unknown", 1, true)]
+    [TestCase("1.0", "unknown", 15, true)]
+    [TestCase("yes", "perhaps", 15, true)]
+    [TestCase("1", "unknown", 1, false)]
+    public void One_patient_with_an_id_cannot_change_the_category_of_the_others(
+        string usual, string odd, int records, bool isRefused)
+    {
+        using var files = new PatientFiles();
+        var source = files.Query("FROM 'p.csv'") with { KeepsPatientsApart = true };
+        files.Write("p.csv", "patient;x\n" + string.Concat(Enumerable.Range(0, 40 + records)
+            .Select(row => row < 40 ? $"p{row};{usual}\n" : $"odd;{odd}\n")));
+        Assert.That(() => PatientFiles.Read(source),
+            isRefused ? Throws.TypeOf<FaultException>().With.Message.Contain("FA-2040") : Throws.Nothing);
+    }
+
+    [Test]
+    public void With_noise_a_number_is_the_same_category_whether_or_not_another_patient_has_a_word()
+    {
+        var preparation = new Preparation(
+            [new InputPlan("x") { Kind = ColumnKind.Category, Values = ["1.0", "2.0"], Missing = MissingRule.Drop }],
+            new TargetPlan { Column = "y", Kind = OutcomeKind.Binary });
+        double[] InputsOf(Column x) => PreparedTable.Of(preparation,
+            new Records(new Table([x, new Column("y", [0, 1, 0])], 3), [0, 1], [0, 1]).Usable(preparation, isPrivate: true),
+            "test").Values.ToArray();
+
+        Assert.That(InputsOf(new Column("x", [0, 1, 2], ["1", "2", "unknown"])),
+            Is.EqualTo(InputsOf(new Column("x", [1, 2, double.NaN]))).And.Some.Not.Zero);
+    }
+
     [TestCase("FROM ['p.csv', 'q.csv'] LIMIT 1", "LIMIT")]
     [TestCase("SELECT id AS patient, older FROM 'p.csv' JOIN (SELECT age AS older FROM './p.csv') ON older > age", "p.csv with itself")]
     public void The_check_reads_the_query_that_the_database_gets(string query, string why)

@@ -198,7 +198,7 @@ public sealed class PrivateTrainingTests
     }
 
     [Test]
-    public void A_whole_hospitals_update_is_clipped_as_one_contribution_before_its_noise()
+    public void A_whole_hospitals_update_and_its_opposite_differ_by_at_most_the_clip()
     {
         var plan = PrivatePlans.Of(2, clip: 0.5);
         var grid = new NoisyGrid(3, 0.5, 20, 1, 16, 1);
@@ -206,7 +206,7 @@ public sealed class PrivateTrainingTests
         grid.Release(new double[3], 1, new SeededSource(Seed), noise);
         new PrivateTraining(plan, grid, new SeededSource(Seed)).ReleaseUpdate([30, 0, -40], released);
         Assert.That(released.Zip(noise, (a, b) => (a - b) / 65536.0),
-            Is.EqualTo((double[])[0.6, 0, -0.8]).Within(1e-4));
+            Is.EqualTo((double[])[0.3, 0, -0.4]).Within(1e-4));
         new PrivateTraining(plan, grid, new SeededSource(Seed)).ReleaseUpdate([1, double.NaN, 1], released);
         Assert.That(released, Is.EqualTo(noise), "what is not a number counts as nothing");
     }

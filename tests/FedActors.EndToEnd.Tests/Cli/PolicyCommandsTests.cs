@@ -104,16 +104,23 @@ public sealed class PolicyCommandsTests
             Is.EqualTo((int)ExitCode.BadInput));
     }
 
-    [Test]
-    public async Task A_job_that_names_no_patients_is_judged_by_all_other_rules()
+    [TestCase("", "would take part", ExitCode.Done)]
+    [TestCase("minimum-patients = 100", "no number of patients (job.patients)", ExitCode.Refused)]
+    [TestCase("algorithms = [fedavg]", "sum, in small.statistics", ExitCode.Refused)]
+    [TestCase("nominal-patients = 5000", "weight-cap 4096", ExitCode.Refused)]
+    [TestCase("maximum-rounds = 5", "FA-6015", ExitCode.Refused)]
+    public async Task A_job_that_leaves_its_inputs_open_gets_the_answer_of_the_node(
+        string rule, string says, ExitCode expected)
     {
         var (policy, job) = (Path.Combine(_folder, "policy.conf"), Path.Combine(_folder, "job.conf"));
         File.WriteAllText(policy,
-            "policy { scope = ward, nominal-patients = 2000, without-noise = any-hospitals, minimum-patients = 100 }");
-        File.WriteAllText(job, "job { name = small, target = y }");
+            $"policy {{ scope = ward, nominal-patients = 2000, without-noise = any-hospitals\n{rule} }}");
+        File.WriteAllText(job, "job { name = small, target = y, inputs = [age] }");
 
-        Assert.That(await Run("policy", "test", "--policy", policy, "--job", job), Is.Zero, _output.ToString());
-        Assert.That(_output.ToString(), Does.Contain("no number of patients (job.patients)"));
+        var exit = await Run("policy", "test", "--policy", policy, "--job", job);
+
+        Assert.That((ExitCode)exit, Is.EqualTo(expected), $"{_output}{_progress}");
+        Assert.That(_output.ToString(), Does.Contain(says));
     }
 
     [Test]
