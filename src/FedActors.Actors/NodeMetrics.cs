@@ -42,6 +42,14 @@ public static class NodeMetrics
             : Phases.Select(phase => new Measurement<int>(Open[(int)phase], Label("phase", phase))),
             null, "1 for the phase of the open round, 0 for the others.");
 
+    /// <summary>Shows the counts of rounds before the first round. Otherwise Prometheus sees no increase at the first
+    /// failure.</summary>
+    public static void StartAtZero()
+    {
+        Rounds.Add(0, Label("result", "committed"));
+        Rounds.Add(0, Label("result", "failed"));
+    }
+
     /// <summary>A round was committed.</summary>
     public static void Count(RoundRecord committed)
     {

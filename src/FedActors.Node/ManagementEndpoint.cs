@@ -68,11 +68,14 @@ public sealed class ManagementEndpoint : IAsyncDisposable
                 prometheus.ScopeInfoEnabled = prometheus.TargetInfoEnabled = false;
                 prometheus.ScrapeResponseCacheDurationMilliseconds = 0;
             }).Build();
+        if (plan.Role == NodeRole.Hub)
+            NodeMetrics.StartAtZero();
         web.UseOpenTelemetryPrometheusScrapingEndpoint(
             metrics, context => context.Request.Path == "/metrics" && IsOfProgram(context.Request), path: null,
             branch => branch.Use(async (context, next) =>
             {
-                await node.Health.CheckAsync(context.RequestAborted);
+                // Prometheus waits only 10 s. A slower check counts at the next scrape.
+                await Task.WhenAny(node.Health.CheckAsync(CancellationToken.None), Task.Delay(TimeSpan.FromSeconds(5)));
                 await next(context);
             }), optionsName: null);
         web.Run(context => AnswerAsync(context, node));

@@ -27,11 +27,12 @@ root.SetAction(async (parsed, cancel) =>
     var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
     using var term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
     using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
+    // The log goes to standard error. Akka writes its last lines to standard output, in another format.
+    Console.SetOut(TextWriter.Null);
     var log = LogFormat.Text;
     try
     {
-        var plan = NodeFile.Read(parsed.GetValue(config)!);
-        log = plan.Log;
+        var plan = NodeFile.Read(parsed.GetValue(config)!, format => log = format);
         await using var node = await Node.StartAsync(plan, TimeProvider.System, TabularTrainer.Kind);
         await using var management = await ManagementEndpoint.StartAsync(node, plan);
         if (management is not null)

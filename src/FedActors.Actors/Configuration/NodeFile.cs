@@ -11,8 +11,9 @@ namespace FedActors.Actors.Configuration;
 /// </summary>
 public static class NodeFile
 {
+    /// <param name="logsAs">Hears the format of the log, also if the file has faults.</param>
     /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
-    public static NodePlan Read(string path)
+    public static NodePlan Read(string path, Action<LogFormat>? logsAs = null)
     {
         if (!File.Exists(path))
             throw new FaultException(new Fault(FaultNumber.NodeFileMissing, $"There is no file '{path}'.", path,
@@ -35,6 +36,7 @@ public static class NodeFile
         {
             Log = Names.Read<LogFormat>(node, "log"),
         };
+        logsAs?.Invoke(plan.Log);
         identity.Done();
         if (plan is { Hub.Cluster.Nodes.Length: > 1, Storage.Provider: StorageProvider.Sqlite }
             && plan.Hub.Cluster.Roles.Contains(ClusterRole.Coordinating))

@@ -7,7 +7,8 @@ namespace FedActors.Actors.Hosting;
 /// <summary>
 /// Stops a node that does not join the hub's other nodes in time, so that it can be started again. If no other node
 /// answers, Akka lets the first node of the list start a separate cluster. The node would stay alone in that cluster
-/// even after the network is back, and would not report it. Parent: the cluster's system. Children: none.
+/// even after the network is back, and would not report it. If the first node is missing, the next one starts the
+/// cluster. A cluster works only with a majority of the nodes. Parent: the cluster's system. Children: none.
 /// </summary>
 public sealed class JoinDeadline : ReceiveActor, IWithTimers
 {
@@ -16,12 +17,28 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
         public static Missed Instance { get; } = new();
     }
 
+    private sealed record OwnTurn : INoSerializationVerificationNeeded
+    {
+        public static OwnTurn Instance { get; } = new();
+    }
+
+    // How long each earlier node of the list gets to start the cluster.
+    private static readonly TimeSpan Turn = TimeSpan.FromSeconds(15);
+
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly TimeSpan _patience;
 
     public JoinDeadline(TimeSpan patience)
     {
         _patience = patience;
+        Receive<OwnTurn>(_ =>
+        {
+            if (!_cluster.State.Members.IsEmpty)
+                return;
+            _log.Warning("No earlier node of cluster.nodes has started the hub, so this node tries to start it");
+            _cluster.JoinSeedNodes([_cluster.SelfAddress, .. _cluster.Settings.SeedNodes.Remove(_cluster.SelfAddress)]);
+        });
         Receive<Missed>(_ =>
         {
             _log.Error("This node did not join the hub's other nodes within {Seconds} s. They cannot be reached, or "
@@ -39,7 +56,11 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
     protected override void PreStart()
     {
         Timers.StartSingleTimer(nameof(Missed), Missed.Instance, _patience);
+        // Each majority has a node in the first half of the list.
+        var nodes = _cluster.Settings.SeedNodes;
+        if (nodes.IndexOf(_cluster.SelfAddress) is > 0 and var place && 2 * place < nodes.Count)
+            Timers.StartSingleTimer(nameof(OwnTurn), OwnTurn.Instance, place * Turn);
         var self = Self;
-        Cluster.Get(Context.System).RegisterOnMemberUp(() => self.Tell(PoisonPill.Instance));
+        _cluster.RegisterOnMemberUp(() => self.Tell(PoisonPill.Instance));
     }
 }

@@ -78,11 +78,15 @@ public sealed class NodeHealth : IDisposable
     // The node's last write can be long ago. So ask the database now.
     private async Task<Fault?> StorageTroubleAsync(CancellationToken cancel)
     {
+        var storage = StorageTrouble.Of(_node.Systems[0]);
+        // A new connection does not show whether a write would succeed.
+        if (storage.Now is { Number: not FaultNumber.DatabaseUnreachable } trouble)
+            return trouble;
         try
         {
-            if (StorageTrouble.Of(_node.Systems[0]).Now is { } trouble)
-                return trouble;
             await Task.Run(() => _node.Database?.Connect().Dispose(), cancel);
+            if (storage.Now is { Number: FaultNumber.DatabaseUnreachable })
+                storage.EndWithRead();
             return null;
         }
         catch (DbException e)

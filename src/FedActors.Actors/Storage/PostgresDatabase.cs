@@ -169,6 +169,8 @@ public static class PostgresDatabase
         ApplicationName = "fedactors",
         Timeout = Seconds,
         CommandTimeout = 2 * Seconds,
+        // Finds idle connections that a restart of the server has ended. Otherwise the next command would fail.
+        KeepAlive = Seconds,
         // The server's own setting may acknowledge a write before it is on the disk.
         Options = $"-c synchronous_commit=on -c idle_in_transaction_session_timeout={2 * Seconds}s",
     }.ToString();

@@ -228,6 +228,21 @@ public sealed class HubClusterTests : IAsyncDisposable
         Assert.That(await _federation.Office.IsLetInAsync(self, "berlin"), Is.False);
     }
 
+    [Test]
+    [Category("Slow")]
+    public async Task Two_of_three_nodes_start_the_hub_although_the_first_one_is_missing()
+    {
+        using var server = Postgres.Start();
+        server.CreateDatabase("hub");
+        var (files, _) = _federation.WriteHubNodes(3, "", "", server.Section("hub"));
+        await using var second = await SmallFederation.StartNode(NodeFile.Read(files[1]));
+        await using var third = await SmallFederation.StartNode(NodeFile.Read(files[2]));
+
+        var leader = await await Task.WhenAny(Leading(second), Leading(third));
+
+        Assert.That(leader.Operators!.Value.Palette.Nodes(), Has.Length.EqualTo(2));
+    }
+
     private static async Task<Node> Leading(Node node)
     {
         await node.Scheduler.Ask<HubLeader.Leading>(HubLeader.WhenLeading.Instance, Patience);

@@ -150,6 +150,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         server.Kill();
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
             Is.EqualTo((FaultNumber[])[FaultNumber.DatabaseUnreachable]));
+        StorageTrouble.Of(node.Systems[0]).Begin(new TimeoutException("An operator's command failed meanwhile."));
         server.Restart();
         Assert.That(await node.Health.CheckAsync(default), Is.Empty);
     }

@@ -135,7 +135,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
             var refused = Assert.ThrowsAsync<FaultException>(() => node.ViewAsync(CancellationToken.None))!;
             Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.NotReady));
             Assert.That(refused.Message, Does.StartWith("FA-7102: ").And.Contain("The leader is hub2.example.org:7074.")
-                .And.Contain("7072:127.0.0.1:7072 hub2.example.org'"));
+                .And.Contain("7072:127.0.0.1:PORT hub2.example.org'"));
         }
     }
 }

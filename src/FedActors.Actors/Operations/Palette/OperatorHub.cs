@@ -33,13 +33,18 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     {
         try
         {
-            return _memory.View = await AskAsync<JobScheduler.View>(new JobScheduler.ViewWanted(), cancel);
+            return await CurrentViewAsync(cancel);
         }
         catch (FaultException e) when (e.Faults[0].Number == FaultNumber.HubNotReady && _memory.View is not null)
         {
             return _memory.View;
         }
     }
+
+    /// <summary>The hub's jobs and hospitals now. An older state would show a hospital that has gone away.</summary>
+    /// <inheritdoc cref="AskAsync" path="/exception"/>
+    public async Task<JobScheduler.View> CurrentViewAsync(CancellationToken cancel) =>
+        _memory.View = await AskAsync<JobScheduler.View>(new JobScheduler.ViewWanted(), cancel);
 
     /// <summary>The job with this name. Without a name: the first job that has not ended, else the last job.</summary>
     public async Task<JobScheduler.JobView> JobAsync(string? name, CancellationToken cancel)
@@ -123,10 +128,10 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     // The management endpoint of a node can only be reached on the node's own machine.
     private Fault NotLeading() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader
         ? new Fault(FaultNumber.NodeNotLeading, $"This node does not lead the hub. The leader is {leader.Address}.", "",
-            "Run the command on the leader's machine, or connect to it with 'ssh -L "
-                + $"7072:127.0.0.1:7072 {leader.Host}'.")
+            "Run the command on the leader's machine, or connect to it with "
+                + $"'ssh -L 7072:127.0.0.1:PORT {leader.Host}'. PORT is the leader's management port.")
         : new Fault(FaultNumber.NodeNotLeading, "The hub has no leader at the moment.", "",
-            "Try again in a moment. 'cluster show' lists the nodes that are up.");
+            "Try again in a moment. A majority of the hub's nodes must run. 'cluster show' lists them.");
 }
 
 /// <summary>A node of a hub.</summary>

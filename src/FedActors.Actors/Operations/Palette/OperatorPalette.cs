@@ -317,7 +317,7 @@ public static class OperatorPalette
 
     private static async Task<OperatorReply> HospitalAsync(OperatorRequest request, CancellationToken cancel)
     {
-        var view = await request.Hub.ViewAsync(cancel);
+        var view = await request.Hub.CurrentViewAsync(cancel);
         var one = view.Hospitals.FirstOrDefault(known => known.Hospital.ToString() == request.Get("name"))
             ?? throw new FaultException(new Fault(FaultNumber.UnknownHospital,
                 $"There is no hospital named '{request.Get("name")}'.",
@@ -445,7 +445,7 @@ public static class OperatorPalette
 
     private static async Task<OperatorReply> HospitalsAsync(OperatorRequest request, CancellationToken cancel)
     {
-        var (hospitals, now) = ((await request.Hub.ViewAsync(cancel)).Hospitals, request.Hub.Clock.GetUtcNow());
+        var (hospitals, now) = ((await request.Hub.CurrentViewAsync(cancel)).Hospitals, request.Hub.Clock.GetUtcNow());
         return new OperatorReply(
             new JsonObject
             {
@@ -484,6 +484,7 @@ public static class OperatorPalette
                     ["version"] = node.Version,
                 })]),
             },
+            nodes.IsEmpty ? "This node has not joined the hub's other nodes yet. Its log shows why." :
             TextTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], nodes.Select(node => (string[])
                 [node.Address, string.Join(", ", node.Roles), node.Status, node.Version,
                     node.IsLeader ? "leads" : ""])));
