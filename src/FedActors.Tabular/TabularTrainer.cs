@@ -160,6 +160,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             return new Fault(FaultNumber.HospitalUnfit,
                 "No patient of this hospital has the job's target.", "job.target",
                 "Let the hospital's query return the target.");
+        // If this fails halfway, the tables belong to no job.
+        _preparedFor = [];
         try
         {
             _table = PreparedTable.Of(preparation, usable, "the hospital's query");

@@ -38,4 +38,10 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
 
     /// <summary>The node ends a program that makes no progress for this time.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>Whether this is <c>fedactors-torch</c>, the only program that is trusted to clip each patient. If the
+    /// hospital starts the program itself, the name <c>torch</c> says so.</summary>
+    public bool TrainsNetworks => Command.IsEmpty
+        ? Name == "torch"
+        : Command.Any(part => Path.GetFileNameWithoutExtension(part) == "fedactors-torch");
 }

@@ -51,6 +51,11 @@ public sealed class HospitalTrainers(
             return new Readiness(new Fault(FaultNumber.HospitalUnfit,
                 $"This hospital has no trainer '{job.Model.Trainer}'.", "job.model.trainer",
                 "Add it to node.hospital.trainers in the hospital's node file."), 0);
+        // Otherwise the hub could name any program, and the node would take its result for a sum of clipped gradients.
+        if (job.Model.Network.Length > 0 && next is ProgramTrainer { TrainsNetworks: false })
+            return new Readiness(new Fault(FaultNumber.HospitalUnfit,
+                $"The job declares a network, but this hospital's trainer '{job.Model.Trainer}' is not fedactors-torch.",
+                "job.model.trainer", "Install fedactors-torch as docs/images.md says, or remove the network."), 0);
         // The program of an earlier job would keep its memory and its GPUs.
         if (next != _current && _current is ProgramTrainer before)
             await before.RestAsync();

@@ -60,12 +60,21 @@ public sealed class PatientFolder
     private string[] Missing => [.. Files.Where(file => file.Path is null).Select(file => file.Name)];
 
     /// <summary>Why this model cannot train with the files that exist; null if it can. A network for images leaves out
-    /// patients without an image. A hospital's own program may not expect gaps.</summary>
+    /// patients without an image. A hospital's own program may not expect gaps. The hub reads a node's fault, so that
+    /// fault has no count.</summary>
     public Fault? MissingFiles(ModelPlan model) =>
         Missing.Length == 0 || !model.IsUnknownProgram && Missing.Length < Files.Length ? null : new Fault(
-            FaultNumber.DataFileMissing, Gaps, _source.Where,
+            FaultNumber.DataFileMissing, MayQuote ? Gaps : "Some files in the column 'file' do not exist.", _source.Where,
             "A training program gets the files that this column names. "
             + "Correct the names, or leave these patients out.");
+
+    /// <summary>The same patients without the rows whose file does not exist.</summary>
+    internal PatientFolder WithFiles()
+    {
+        var missing = Missing.ToHashSet();
+        bool HasFile(int row) => !missing.Contains(_train.Table.Files!.Text(row) ?? "");
+        return missing.Count == 0 ? this : new(_train.Where(HasFile), _heldOut.Where(HasFile), _source, _isGroup);
+    }
 
     /// <summary>How many files do not exist, in a sentence; empty if all do.</summary>
     // The name of a file can tell who the patient is.

@@ -27,6 +27,9 @@ public sealed record SeenImage(byte[] Image, byte[] Marked);
 
 public sealed partial class ProgramTrainer : IClipsPatients
 {
+    /// <inheritdoc cref="TrainerProgram.TrainsNetworks"/>
+    internal bool TrainsNetworks => _program.TrainsNetworks;
+
     /// <inheritdoc />
     public int Patients => _patients.Trained;
 

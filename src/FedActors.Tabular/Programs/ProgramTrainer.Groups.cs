@@ -28,7 +28,8 @@ public sealed partial class ProgramTrainer : ITrainsGroups
 
     private async Task TrainAloneAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop)
     {
-        var patients = _all.Of(task.Job.Model, isPrivate: true).GroupOf(group, task.Job.Privacy.Groups!.Value);
+        var patients = _all.Of(task.Job.Model, isPrivate: true).GroupOf(group, task.Job.Privacy.Groups!.Value)
+            .WithFiles();
         if (patients.Trained == 0)
         {
             update.Span.Clear();

@@ -91,17 +91,22 @@ public sealed partial class ProgramTrainer : ITrainer
     {
         (_job, _table, _unreadable) = (job, null, 0);
         var misfit = await MisfitAsync(job.Model.Program.Length == 0 ? null : Digest.Parse(job.Model.Program));
+        var isPrivate = job.Privacy.Mode != PrivacyMode.Off;
         try
         {
-            _patients = _all.Of(job.Model, job.Privacy.Mode != PrivacyMode.Off);
+            _patients = _all.Of(job.Model, isPrivate);
         }
         catch (FaultException e)
         {
             misfit = e.Faults[0];
         }
-        misfit ??= _patients.MissingFiles(job.Model);
-        if (misfit is null && _patients.Gaps.Length > 0)
-            _log($"{_patients.Gaps} Training goes on without them.");
+        // With noise, no refusal may depend on a patient.
+        if (!isPrivate)
+            misfit ??= _patients.MissingFiles(job.Model);
+        if (_patients.Gaps.Length > 0 && KeptLog is null)
+            _log(_patients.Gaps + (misfit is null ? " Training goes on without them." : ""));
+        if (isPrivate && job.Model.IsUnknownProgram)
+            _patients = _patients.WithFiles();
         // A simulation says this once for all hospitals. The trainer of a group knows only a part of the rows.
         if (misfit is null && !_all.MayQuote && KeptLog is null && _all.WithoutTarget(job.Model) is { } note)
             _log(note);

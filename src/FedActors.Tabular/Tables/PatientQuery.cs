@@ -39,7 +39,7 @@ public static class PatientQuery
             using var cancelled = limit.Token.Register(command.Cancel);
             var table = QueryReader.Read(command, isName, source, limit.Token);
             if (source.KeepsPatientsApart)
-                QueryRules.Check(table, source.Where);
+                QueryRules.Check(table, source);
             return table.Columns.IsEmpty || table.Rows == 0
                 ? throw new FaultException(new Fault(FaultNumber.EmptyHospital, "The query returns no row.",
                     source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))

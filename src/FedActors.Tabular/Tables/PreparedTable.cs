@@ -14,6 +14,9 @@ public static class PreparedTable
     /// <summary>So many numbers fit into the processor's nearest cache.</summary>
     internal const int RowsAtOnce = 1024;
 
+    // No input is larger. Its square is far from the limits of binary64.
+    private const double Largest = 1e30;
+
     /// <summary>Why these columns cannot be prepared; null if they can.</summary>
     /// <param name="isPrivate">Whether the job has noise. The answer then depends on the names only, because it leaves
     /// the hospital, and the values of one patient can change the kind of a column.</param>
@@ -166,10 +169,16 @@ public static class PreparedTable
                 if (input.MarksMissing)
                     values[place + 1] = 1;
             }
-            values[place] = (number - centre) / scale;
+            values[place] = Scaled(number, centre, scale);
         }
         return isAnyMissing;
     }
+
+    // The hub chooses centre and scale. If one patient's value could overflow, the refusal would reveal this patient.
+    private static double Scaled(double number, double centre, double scale) =>
+        (number - centre) / scale is var value && Math.Abs(value) <= Largest ? value
+        : double.IsNaN(value) ? 0
+        : Math.CopySign(Largest, value);
 
     private static Func<int, int, bool> CategoryFillOf(
         InputPlan input, Column column, int[] rows, int[] places, double[] values, int at, int width)
@@ -238,7 +247,7 @@ public static class PreparedTable
         for (var i = 0; i < labels.Length; i++)
             labels[i] = target.Kind switch
             {
-                OutcomeKind.Real => (column.Number(records.Rows[i]) - target.Centre!.Value) / target.Scale!.Value,
+                OutcomeKind.Real => Scaled(column.Number(records.Rows[i]), target.Centre!.Value, target.Scale!.Value),
                 OutcomeKind.Class => target.Classes.IndexOf(column.Text(records.Rows[i])!),
                 _ => column.Number(records.Rows[i]),
             };

@@ -297,6 +297,7 @@ internal static class QueryReader
         private readonly List<string> _words = [];
         private readonly List<int> _rows = [];
         private readonly Dictionary<string, string> _joined = [];
+        private readonly List<int> _padded = [];
         private long _letters;
 
         // A word also needs an object, and its entries in the list and in the dictionary.
@@ -325,8 +326,10 @@ internal static class QueryReader
 
         private void Add(string word)
         {
-            // The same letter can have two spellings in Unicode.
+            if (word is [.., ' ' or '\t'] && _padded.Count < Column.RowsInBlock)
+                _padded.Add(_rows.Count);
             word = word.Trim();
+            // The same letter can have two spellings in Unicode.
             if (Letters.HasLooseAccents(word))
                 word = _joined.TryGetValue(word, out var known) ? known : _joined[word] = Letters.Joined(word);
             if (word.Length == 0)
@@ -345,6 +348,6 @@ internal static class QueryReader
         }
 
         public override Column End() =>
-            new(Name, [.. _rows], [.. _words]) { HoldsDates = holdsDates };
+            new(Name, [.. _rows], [.. _words]) { HoldsDates = holdsDates, PaddedRows = _padded };
     }
 }

@@ -5,7 +5,7 @@
 //            few values decide for all rows.
 //  Not seen: views, and joins of two different tables that combine different patients. docs/data.md says so.
 
-using System.Globalization;
+using System.Text.RegularExpressions;
 using DuckDB.NET.Data;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -13,13 +13,20 @@ using FedActors.Core.Jobs;
 namespace FedActors.Tabular.Tables;
 
 /// <summary>Checks a query at a hospital that has a privacy ledger.</summary>
-internal static class QueryRules
+internal static partial class QueryRules
 {
     // Without ids, up to this many rows can belong to one patient.
     private const int Few = 10;
 
     // Aggregates of PostgreSQL that DuckDB does not have. Those with agg in their names need no list.
     private static readonly string[] ServerAggregates = ["every", "percentile_cont", "percentile_disc"];
+
+    // DuckDB takes these words for numbers. It takes 007 and +1 for text.
+    [GeneratedRegex(@"(?i)^(?!0\d)-?((\d+\.?\d*|\.\d+)(e[+-]?\d+)?|nan|inf|infinity)$")]
+    private static partial Regex Number();
+
+    [GeneratedRegex("(?i)^(t|f|true|false|yes|no)$")]
+    private static partial Regex Truth();
 
     /// <param name="source">Has the query as the database will get it.</param>
     /// <exception cref="FaultException">FA-2040: one patient can change another patient's row.</exception>
@@ -46,50 +53,61 @@ internal static class QueryRules
     /// patient's value.</summary>
     /// <exception cref="FaultException">FA-2005: a column holds dates. FA-2040: a few values decide how all other
     /// values of a column are read.</exception>
-    public static void Check(Table table, string where)
+    public static void Check(Table table, PatientSource source)
     {
-        if (ColumnChecks.DateFault(table.Columns, where) is { } dates)
+        if (ColumnChecks.DateFault(table.Columns, source.Where) is { } dates)
             throw new FaultException(dates);
-        // Without ids, the hash of a row decides who is held out. Numbers and text have different hashes.
-        var patients = table.Find(PatientRoles.Patient);
-        foreach (var column in table.Columns.Where(column => column.IsText && !PatientRoles.IsRole(column.Name)))
+        foreach (var column in table.Columns.Where(column => !PatientRoles.IsRole(column.Name)))
         {
-            var name = Sql.Name(column.Name);
-            var (what, fix) =
-                !column.NumbersOfWords.SequenceEqual(column.Words.Select(Column.NumberOf))
-                    ? ("commas that can mean decimals or thousands",
-                        "Give read_csv the option decimal_separator = ',' or thousands = ','.")
-                : HasFewOthers(column, IsTruth)
-                    ? ("a few other values among words for yes and no", $"Write try_cast({name} AS BOOLEAN) AS {name}.")
-                : patients is null && HasFewOthers(column, IsNumber)
-                    ? ("a few other values among numbers",
-                        $"Write try_cast({name} AS DOUBLE) AS {name}, or let the query return the column patient.")
-                // As a number, 1.0 is the category 1. As text, it is another one.
-                : column.Words.Any(word => IsNumber(word) && !Column.IsShortestNumber(word))
-                    && HasFewOthers(column, IsNumber)
-                    ? ("a few other values among numbers such as 1.0",
-                        $"Write try_cast({name} AS DOUBLE) AS {name}. For codes, write 'code ' || {name} AS {name}.")
-                : ("", "");
-            if (what.Length > 0)
+            var (what, fix) = !column.NumbersOfWords.SequenceEqual(column.Words.Select(Column.NumberOf))
+                ? ("commas that can mean decimals or thousands",
+                    "Give read_csv the option decimal_separator = ',' or thousands = ','.")
+                : IsGuessed(column, source) ? WhatFewDecide(column, table)
+                : default;
+            if (what is not null)
                 throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
                     $"'{column.Name}' has {what}. So one patient can change how the other rows are read, and the "
-                        + "privacy ledger charges too little.", where, fix));
+                        + "privacy ledger charges too little.", source.Where, fix));
         }
+    }
 
-        // T and F are left out, because F more often means female.
-        static bool IsTruth(string word) => word.ToLowerInvariant() is "true" or "false" or "yes" or "no";
+    // A database server and Parquet have fixed types. A query can give the type of a file's column.
+    private static bool IsGuessed(Column column, PatientSource source) => source.Database == PatientSource.Files
+        && !(Regex.IsMatch(source.Query, "(?i)parquet") && !Regex.IsMatch(source.Query, @"(?i)csv|json|\.(tsv|txt)"))
+        && !Regex.IsMatch(source.Query, $"(?i){Regex.Escape(Sql.Text(column.Name))}\\s*:\\s*'\\w+'");
 
-        // DuckDB takes 007 for text.
-        static bool IsNumber(string word) => word is not ['0', >= '0' and <= '9', ..]
-            && double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out _);
+    // Without a few patients, the column would have another type. Default if that changes nothing for the others.
+    private static (string What, string Fix) WhatFewDecide(Column column, Table table)
+    {
+        var (name, patients) = (Sql.Name(column.Name), table.Find(PatientRoles.Patient));
+        string OrGive(string type) =>
+            $"Or give the type: read_csv('FILE', types = {{{Sql.Text(column.Name)}: '{type}'}}).";
+        // Without ids, the hash of a row decides who is held out. Numbers and text have different hashes, and an empty
+        // column is text.
+        if (!column.IsText)
+            return patients is null && table.Rows > 2 * Few && AreFew(Rows())
+                ? ("a value for only a few patients", $"Let the query return the column patient. {OrGive("DOUBLE")}")
+                : default;
+        if (HasFewOthers(Truth()))
+            return ("a few other values among words for yes and no, or among T and F",
+                $"Write try_cast({name} AS BOOLEAN) AS {name}. {OrGive("VARCHAR")}");
+        // As a number, 1.0 is the category 1. As text, it is another one.
+        return (patients is null || column.Words.Any(word => Number().IsMatch(word) && !Column.IsShortestNumber(word)))
+            && HasFewOthers(Number())
+            ? ("a few other values among numbers", $"Write try_cast({name} AS DOUBLE) AS {name}. {OrGive("VARCHAR")}")
+            : default;
 
-        bool HasFewOthers(Column column, Func<string, bool> isUsual)
+        IEnumerable<int> Rows() => Enumerable.Range(0, table.Rows).Where(row => !column.IsMissing(row));
+
+        bool AreFew(IEnumerable<int> rows) =>
+            rows.DistinctBy(row => patients is { IsText: true } ? patients.Code(row) : row).Take(Few + 1).Count()
+                is > 0 and <= Few;
+
+        bool HasFewOthers(Regex kind)
         {
-            bool[] usual = [.. column.Words.Select(isUsual)];
-            var rows = Enumerable.Range(0, table.Rows).Where(row => !column.IsMissing(row)).ToList();
-            var others = rows.FindAll(row => !usual[column.Code(row)]);
-            return others.DistinctBy(row => patients is { IsText: true } ? patients.Code(row) : row).Count()
-                is > 0 and <= Few and var few && 2 * few < rows.Count && others.Count < rows.Count;
+            bool[] isUsual = [.. column.Words.Select(word => kind.IsMatch(word))];
+            return Rows().Count(row => isUsual[column.Code(row)]) > Few
+                && AreFew(Rows().Where(row => !isUsual[column.Code(row)]).Concat(column.PaddedRows));
         }
     }
 

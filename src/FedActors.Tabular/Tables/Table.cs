@@ -118,6 +118,10 @@ public sealed partial class Column
     /// <summary>Whether the database read numbers with a point, even if they are whole.</summary>
     internal bool HadPoints { get; init; }
 
+    /// <summary>The first rows whose word ended with a space. The database does not take such a word for a
+    /// number.</summary>
+    internal IReadOnlyList<int> PaddedRows { get; init; } = [];
+
     /// <summary>Whether the words are dates or times of day. No model can use them as they are.</summary>
     public bool HoldsDates { get; init; }
 
@@ -159,7 +163,7 @@ public sealed partial class Column
 
     /// <summary>The same column in a table where commas are decimal.</summary>
     internal Column WithDecimalCommas() =>
-        new(Name, _codes, Words) { _hasDecimalCommas = true, HoldsDates = HoldsDates };
+        new(Name, _codes, Words) { _hasDecimalCommas = true, HoldsDates = HoldsDates, PaddedRows = PaddedRows };
 
     /// <summary>The index of a row's word in <see cref="Words"/>; -1 if it is missing. Only for text.</summary>
     public int Code(int row) => _codes[row];

@@ -326,6 +326,42 @@ public sealed class ProgramTrainerTests
         Assert.That(_log, Has.Some.StartsWith("Trainer trusted"));
     }
 
+    [TestCase("trainer.py", false)]
+    [TestCase("/opt/torch/fedactors-torch.dll", true)]
+    public async Task A_job_cannot_make_the_node_trust_any_program_to_clip_patients(string file, bool isTrusted)
+    {
+        var program = ProgramOf([Python, file]) with { Name = "torch" };
+        var job = Plan with
+        {
+            Model = new ModelPlan(ModelKind.External, []) { Trainer = "torch", Network = $"{new NetworkPlan()}" },
+            Privacy = new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 4),
+        };
+        var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
+        var (trainer, _, _) = HospitalTrainers.Open(
+            new TabularTrainer(none, none), new HospitalPrograms([program], _disk.Folder, _log.Add), Patients());
+        await using (trainer)
+            Assert.That($"{(await trainer.PrepareAsync(job, default)).Fault}".Contains("is not fedactors-torch"),
+                Is.Not.EqualTo(isTrusted));
+    }
+
+    [Test]
+    public async Task With_noise_a_missing_file_causes_no_refusal_and_without_noise_the_hub_hears_no_count()
+    {
+        _disk.Write("a.png", "A");
+        var records = MadeUpColumns.RecordsOf(2, new Column("file", [0, 1], ["a.png", "b.png"]));
+        await using var trainer = new ProgramTrainer(ProgramOf([Python, "trainer.py"]),
+            new PatientFolder(records, records with { Rows = [], Patients = [] }, _disk.Query("") with { MayQuote = false }),
+            Path.Combine(_disk.Folder, "trainer"), _log.Add);
+        var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 4"] } };
+
+        var withNoise = await trainer.PrepareAsync(
+            job with { Privacy = new PrivacyPlan(PrivacyMode.Hospital, Epsilon: 4) }, default);
+
+        Assert.That((withNoise.Fault, withNoise.Patients), Is.EqualTo(((Fault?)null, 1)));
+        Assert.That(_log, Has.Some.StartsWith("1 of the 2 files"));
+        Assert.That((await trainer.PrepareAsync(job, default)).Fault?.What, Does.StartWith("Some files"));
+    }
+
     private async Task<ProgramTrainer> TrainerOf(string manner, Func<TrainerProgram, TrainerProgram>? change = null)
     {
         var trainer = Trainer([Python, "trainer.py", manner], change);

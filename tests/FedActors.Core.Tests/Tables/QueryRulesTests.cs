@@ -175,6 +175,10 @@ public sealed class QueryRulesTests
     [TestCase("1.0", "unknown", 1, true)]
     [TestCase("1.0", "unknown", 15, true)]
     [TestCase("yes", "perhaps", 15, true)]
+    [TestCase("1.0", "+1", 1, true)]
+    [TestCase("1.0", "1.0 ", 1, true)]
+    [TestCase("t", "u", 1, true)]
+    [TestCase("F", "M", 1, true)]
     [TestCase("1", "unknown", 1, false)]
     public void One_patient_with_an_id_cannot_change_the_category_of_the_others(
         string usual, string odd, int records, bool isRefused)
@@ -185,6 +189,36 @@ public sealed class QueryRulesTests
             .Select(row => row < 40 ? $"p{row};{usual}\n" : $"odd;{odd}\n")));
         Assert.That(() => PatientFiles.Read(source),
             isRefused ? Throws.TypeOf<FaultException>().With.Message.Contain("FA-2040") : Throws.Nothing);
+        Assert.That(() => PatientFiles.Read(source with { Query = "FROM read_csv('p.csv', types = {'x': 'VARCHAR'})" }),
+            Throws.Nothing);
+    }
+
+    [Test]
+    public void Without_ids_the_only_value_of_a_column_cannot_change_who_is_held_out()
+    {
+        using var files = new PatientFiles();
+        var source = files.Query("FROM 'p.csv'") with { KeepsPatientsApart = true };
+        var others = "age,x\n" + string.Concat(Enumerable.Range(20, 40).Select(age => $"{age},\n"));
+        files.Write("p.csv", others);
+        Assert.That(PatientFiles.Read(source).Rows, Is.EqualTo(40));
+
+        files.Write("p.csv", $"{others}70,5\n");
+        Assert.That(() => PatientFiles.Read(source), Throws.TypeOf<FaultException>().With.Message.Contain("FA-2040"));
+    }
+
+    [TestCase(0, 1e-308)]
+    [TestCase(-1.7e308, 1e-300)]
+    [TestCase(97, 0)]
+    public void No_centre_and_no_scale_of_a_job_let_a_patient_cause_a_refusal(double centre, double scale)
+    {
+        var preparation = new Preparation(
+            [new InputPlan("x") { Kind = ColumnKind.Number, Centre = centre, Scale = scale }],
+            new TargetPlan { Column = "y", Kind = OutcomeKind.Real, Centre = centre, Scale = 1e-300 });
+        var records = new Records(new Table([new Column("x", [0, 97]), new Column("y", [0, 1e15])], 2), [0, 1], [0, 1]);
+
+        var table = PreparedTable.Of(preparation, records, "test");
+
+        Assert.That((double[])[.. table.Values, .. table.Labels], Is.All.InRange(-1e30, 1e30));
     }
 
     [Test]
