@@ -140,6 +140,7 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
                 GrantWaiting();
                 break;
             case UploadStep.Completed:
+                _supervisor.Tell(new RoundProtocol.UpdateReady(chunk.Id, chunk.Hospital));
                 Release(chunk.Hospital);
                 EndIfSettled();
                 break;

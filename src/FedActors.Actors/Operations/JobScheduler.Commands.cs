@@ -19,7 +19,10 @@ public sealed partial class JobScheduler
             plan = FederationJob.Parse(submit.Text, submit.Where, _hospitals.Members);
             if (plan.StartFrom is { } earlier && !CanStartFrom(earlier, plan))
                 throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom,
-                    $"This hub has no job '{earlier}' with the same inputs and layers to start from.",
+                    _state.Find(earlier) is { Prepared: null, Stage: JobStage.Waiting }
+                    && _hub.Trainers?.Needed(plan) is not null
+                        ? $"The inputs of job '{earlier}' are not decided yet. Submit this job when that one trains."
+                        : $"This hub has no job '{earlier}' with the same inputs and layers to start from.",
                     $"{submit.Where}: job.start-from", "'fedactors job list' shows this hub's jobs."));
         }
         catch (FaultException e)

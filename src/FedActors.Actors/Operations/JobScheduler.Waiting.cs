@@ -32,8 +32,15 @@ public sealed partial class JobScheduler
                 // The statistics had their turn just before. If they still wait, the hub's patience with them is over.
                 if (_state.Find(needed.Name) is { Stage: JobStage.Waiting })
                     continue;
-                EndJob(job, JobStage.Failed, _state.Find(needed.Name)?.Reason ?? "");
+                EndJob(job, JobStage.Failed, _state.Find(needed.Name) is { Stage: JobStage.Aborted } aborted
+                    ? $"Its statistics, job {aborted.Name}, were aborted. {aborted.Reason}"
+                    : _state.Find(needed.Name)?.Reason ?? "");
                 return;
+            }
+            if (plan.StartFrom is { } earlier && _state.Find(earlier) is { Stage: JobStage.Waiting })
+            {
+                Wait(job.Name, $"It starts from the model of job {earlier}, which has not ended yet.");
+                continue;
             }
             if (ObstacleTo(plan) is { } obstacle)
             {

@@ -42,7 +42,8 @@ public sealed class BlobStore : ReceiveActor
     /// <summary>The blob does not exist, or its bytes do not match its name.</summary>
     public sealed record Missing(Digest Name) : INoSerializationVerificationNeeded;
 
-    /// <summary>Requester → store. Deletes the blob during the next <see cref="Put"/>. There is no answer.</summary>
+    /// <summary>Requester → store. Deletes the blob during the next <see cref="Put"/>, or when the store stops. There
+    /// is no answer.</summary>
     public sealed record Remove(Digest Name) : INoSerializationVerificationNeeded;
 
     /// <summary>The database could not be read or written.</summary>
@@ -64,8 +65,7 @@ public sealed class BlobStore : ReceiveActor
         Receive<Put>(put => Try(put.Name, isWrite: true, connection =>
         {
             using var transaction = connection.BeginTransaction();
-            foreach (var name in _unneeded)
-                Execute(transaction, "DELETE FROM blobs WHERE sha256 = @name", ("@name", name));
+            DeleteUnneeded(transaction);
             Execute(transaction,
                 "INSERT INTO blobs (sha256, bytes) VALUES (@name, @bytes) ON CONFLICT (sha256) DO NOTHING",
                 ("@name", put.Name), ("@bytes", ImmutableCollectionsMarshal.AsArray(put.Bytes)!));
@@ -89,7 +89,28 @@ public sealed class BlobStore : ReceiveActor
     public static Props Props(StateDatabase database) =>
         Akka.Actor.Props.Create<BlobStore>(database).WithDispatcher("fedactors.storage-dispatcher");
 
-    protected override void PostStop() => _connection?.Dispose();
+    protected override void PostStop()
+    {
+        using var connection = _connection;
+        if (_unneeded.Count == 0 || connection is not { State: ConnectionState.Open })
+            return;
+        try
+        {
+            using var transaction = connection.BeginTransaction();
+            DeleteUnneeded(transaction);
+            transaction.Commit();
+        }
+        catch (DbException)
+        {
+            // The blobs only take space.
+        }
+    }
+
+    private void DeleteUnneeded(DbTransaction transaction)
+    {
+        foreach (var name in _unneeded)
+            Execute(transaction, "DELETE FROM blobs WHERE sha256 = @name", ("@name", name));
+    }
 
     private void Try(Digest name, bool isWrite, Func<DbConnection, object> work)
     {

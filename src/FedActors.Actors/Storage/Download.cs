@@ -11,6 +11,9 @@ public sealed class Download
 {
     private const int PieceBytes = 1 << 18;
 
+    // On a slow line, a whole piece can take longer than the caller waits.
+    private const int LeastBytes = 1 << 14;
+
     // A restart takes longer than this. So it does not pay to save a faster download.
     private static readonly TimeSpan SaveAfter = TimeSpan.FromSeconds(5);
 
@@ -39,7 +42,7 @@ public sealed class Download
     /// <summary>Reads the missing bytes.</summary>
     /// <param name="rest">Starts at the byte <see cref="Received"/>.</param>
     /// <param name="total">The length of the whole file.</param>
-    /// <param name="progressed">Called before each piece of 256 KB.</param>
+    /// <param name="progressed">Called before each read of 16 to 256 KB.</param>
     /// <exception cref="IOException">The stream ended early. Call again with the new rest.</exception>
     /// <exception cref="InvalidDataException">The file cannot have this length.</exception>
     public async Task ReadAsync(Stream rest, long total, Action progressed, CancellationToken stop)
@@ -56,14 +59,15 @@ public sealed class Download
             {
                 progressed();
                 var piece = bytes.AsMemory(Received, Math.Min(PieceBytes, bytes.Length - Received));
-                var count = await rest.ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false, stop);
+                var count = await rest.ReadAtLeastAsync(
+                    piece, Math.Min(piece.Length, LeastBytes), throwOnEndOfStream: false, stop);
                 Received += count > 0 ? count : throw new EndOfStreamException("The connection ended early.");
-                if (hashing.IsCompleted)
+                if (hashing.IsCompleted && Received - hashed >= PieceBytes)
                 {
                     var (from, to) = (hashed, hashed = Received);
                     hashing = Task.Run(() => hash.AppendData(bytes, from, to - from), CancellationToken.None);
                 }
-                if (_clock.GetElapsedTime(_start) >= SaveAfter)
+                if (Received - _saved >= PieceBytes && _clock.GetElapsedTime(_start) >= SaveAfter)
                     Save();
             }
         }

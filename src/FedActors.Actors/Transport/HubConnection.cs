@@ -374,10 +374,14 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     // Passes messages on in their order. A model or a sum must be here first.
     private void PassOn()
     {
+        if (_waiting.TryPeek(out var first) && IsOver(first.Message))
+            _fetch?.Cancel();
         while (_fetch is null && _waiting.TryPeek(out var next))
         {
             switch (next.Message)
             {
+                case RoundProtocol.RoundOffered offer when !_models.TryGet(offer.Model, out _) && IsOver(offer):
+                    break;
                 case RoundProtocol.RoundOffered offer when !_models.TryGet(offer.Model, out _):
                     var layout = offer.Plan.Model.Layout;
                     BeginFetch(offer.Model, bytes =>
@@ -388,7 +392,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                         sum with { Residues = ImmutableCollectionsMarshal.AsImmutableArray(bytes), Fetched = null });
                     return;
                 case RoundProtocol.UploadRequested { File: { } file, Total: { } total } request:
-                    BeginUpload(request, file, total);
+                    BeginUpload(request, file, total, next.Conversation);
                     break;
                 default:
                     _agent.Tell(next.Message, RelayOf(next.Conversation));
@@ -397,6 +401,11 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             _waiting.Dequeue();
         }
     }
+
+    // The model of a round that is over would only delay the next round.
+    private bool IsOver(IWireMessage message) => message is RoundProtocol.RoundOffered { Id: var id }
+        && _waiting.Any(later => later.Message is RoundProtocol.RoundClosed closed && closed.Id == id
+            || later.Message is RoundProtocol.RoundOffered next && next.Id != id);
 
     private void BeginFetch(Digest name, Func<byte[], object> complete)
     {
@@ -410,6 +419,10 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             }
             catch (Exception e) when (e is HubException { IsFinal: true } or InvalidDataException)
             {
+                // A hub that has just restarted offers no file yet. Its new session then cancels this wait, and the
+                // download continues with its new offer.
+                if (e is HubException { Fault.Number: FaultNumber.FileNotOffered })
+                    await Task.Delay(Patience, _settings.Clock, fetch.Token);
                 file.End();
                 throw;
             }
@@ -424,22 +437,23 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         if (fetched.Fetch != _fetch)
             return;
         _fetch = null;
-        if (fetched.Failure is not null)
+        var isOver = fetched.Failure is not null && fetched.Fetch.IsCancellationRequested;
+        if (fetched.Failure is not null && !isOver)
             _log.Error("A file of the hub cannot be fetched: {Reason}", fetched.Failure.Message);
         var (conversation, waiting) = _waiting.Dequeue();
         if (fetched.Result is GlobalModel model)
             _models.Add(model);
-        if ((waiting is RoundProtocol.RoundOffered ? waiting : fetched.Result) is { } message)
+        if (!isOver && (waiting is RoundProtocol.RoundOffered ? waiting : fetched.Result) is { } message)
             _agent.Tell(message, RelayOf(conversation));
         PassOn();
     }
 
     // The hub's last request counts, because the hub knows which bytes it has.
-    private void BeginUpload(RoundProtocol.UploadRequested request, Digest file, long total)
+    private void BeginUpload(RoundProtocol.UploadRequested request, Digest file, long total, long conversation)
     {
         _upload?.Cancel();
         var upload = _upload = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token);
-        var (log, agent, hub) = (_log, _agent, _settings.Hub);
+        var (log, agent, hub, self) = (_log, _agent, _settings.Hub, Self);
         Task.Run(async () =>
         {
             try
@@ -471,6 +485,11 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             }
             catch (AskTimeoutException)
             {
+                // Otherwise the hub waits until the round's deadline. A secure sum has its own, shorter one.
+                if (request.Session is null)
+                    self.Tell(new Answer(conversation, new RoundProtocol.Declined(request.Id, _settings.Hospital,
+                        DropReason.Withdrew,
+                        $"{FaultNumber.FileNotOffered.Code()}: The hospital does not have its update any more.")));
                 throw new HubException(
                     new Fault(FaultNumber.FileNotOffered, "The hospital does not have this update any more.",
                     $"{request.Id}", "Nothing. The hospital takes part in the next attempt."), isFinal: true);

@@ -36,7 +36,7 @@ public static class RoundWords
                 + "an error number, look it up in docs/errors.md."),
         DropReason.WeightAboveCap => ("Its nominal-patients is above the limit of the plan for one hospital.",
             "Raise job.secure-aggregation.weight-cap and submit the job under another name."),
-        DropReason.Withdrew => ("It left the secure sum. The detail begins with an error number.",
+        DropReason.Withdrew => ("It left the attempt. The detail begins with an error number.",
             "Look the number up in docs/errors.md. If the hospital was restarted, there is nothing to do: the next "
                 + "round asks it again."),
         DropReason.PrivacyRefused => ("Its privacy policy or its ledger does not allow the job.",

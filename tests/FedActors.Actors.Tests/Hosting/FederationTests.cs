@@ -155,6 +155,24 @@ public sealed class FederationTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task A_job_does_not_overtake_the_job_that_it_starts_from()
+    {
+        await using var federation = new SmallFederation([.. SmallFederation.Hospitals, "rome"]);
+        federation.WriteJob("small", "cohort.require = [rome]");
+        var further = federation.WriteJob("further", "start-from = small");
+        var hub = await federation.StartHub("job = small.conf, patience = 5s");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await federation.StartHospital(hospital);
+
+        var submit = new JobScheduler.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false);
+        await hub.Scheduler.Ask<JobScheduler.Accepted>(submit, TimeSpan.FromSeconds(60));
+
+        async Task<string> Jobs() => string.Concat(
+            (await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(60))).Jobs);
+        Assert.That(Jobs, Does.Contain("job small, which has not ended yet").After(60_000, 200));
+    }
+
+    [Test]
     public async Task A_job_that_starts_from_an_earlier_ones_model_ends_as_if_both_were_one()
     {
         _federation.WriteJob();

@@ -22,6 +22,21 @@ public sealed class BlobStoreTests : ActorTest
     public void Of_a_jobs_models_those_stay_that_are_needed_or_that_another_job_has_come_to() =>
         KeepsWhatIsNeeded(this, StateDatabase.Open(Path.Combine(_folder.FullName, "state.db")));
 
+    [Test]
+    public async Task A_sum_that_is_not_needed_any_more_does_not_outlive_the_store()
+    {
+        var database = StateDatabase.Open(Path.Combine(_folder.FullName, "state.db"));
+        var store = Sys.ActorOf(BlobStore.Props(database));
+        store.Tell(new BlobStore.Put(NameOf(1), [1]), TestActor);
+        await ExpectMsgAsync<BlobStore.Stored>();
+        store.Tell(new BlobStore.Remove(NameOf(1)));
+
+        await store.GracefulStop(TimeSpan.FromMinutes(1));
+
+        Sys.ActorOf(BlobStore.Props(database)).Tell(new BlobStore.Get(NameOf(1)), TestActor);
+        await ExpectMsgAsync<BlobStore.Missing>();
+    }
+
     /// <summary>Holds for every database.</summary>
     internal static void KeepsWhatIsNeeded(TestKitBase test, StateDatabase database)
     {

@@ -86,6 +86,20 @@ public sealed class DownloadTests : IDisposable
         Assert.That(_folder.GetFiles().Select(file => file.Name), Is.EqualTo([$"{Name}.part"]));
     }
 
+    [Test]
+    public async Task A_slow_line_keeps_the_bytes_of_a_piece_that_it_did_not_finish()
+    {
+        var (line, file, reads) = (new System.IO.Pipelines.Pipe(), Start(), 0);
+        await line.Writer.WriteAsync(Bytes.AsMemory(0, 20_000));
+        using var patience = new CancellationTokenSource();
+
+        var reading = file.ReadAsync(line.Reader.AsStream(), Bytes.Length, () => reads++, patience.Token);
+        await patience.CancelAsync();
+
+        Assert.CatchAsync<OperationCanceledException>(() => reading);
+        Assert.That((reads, Start().Received), Is.EqualTo((2, 20_000)));
+    }
+
     private Download Start() => new(_folder.FullName, Name, _clock);
 
     private static Task ReadAsync(Download file, byte[] rest) =>

@@ -7,7 +7,9 @@ using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
+using FedActors.Core.Rounds;
 using FedActors.Simulation;
 using static FedActors.Actors.Transport.SessionProtocol;
 
@@ -75,6 +77,28 @@ public sealed class HubConnectionTests : VirtualTimeTest
     }
 
     [Test]
+    public async Task The_download_for_a_round_that_is_over_does_not_delay_later_messages()
+    {
+        var (offer, say) = (OfferOfUnknownModel(), await Attached());
+        await say(offer);
+        await say(new RoundProtocol.RoundClosed(offer.Id, null));
+
+        Assert.That(await ExpectMsgAsync<IWireMessage>(Patience), Is.InstanceOf<RoundProtocol.RoundClosed>());
+    }
+
+    [Test]
+    public async Task A_hospital_that_has_lost_its_plain_update_tells_the_hub()
+    {
+        var (id, say) = (new RoundId("job", 1, 1), await Attached());
+
+        await say(new RoundProtocol.UploadRequested(id, 0, 1) { File = Digest.Of("update"u8), Total = 100 });
+
+        await ExpectMsgAsync<RoundProtocol.UploadRequested>(Patience);
+        Assert.That((await _hub.Asked()).Question, Is.InstanceOf<MailWanted>());
+        Assert.That(((Posted)(await _hub.Asked()).Question).Messages.Single().Manifest, Does.StartWith("declined"));
+    }
+
+    [Test]
     public void A_session_cannot_be_replayed_after_thousands_of_others()
     {
         var (hub, roster) = (LedBy("first", epoch: 1), _consortium.Hub.Roster);
@@ -101,6 +125,26 @@ public sealed class HubConnectionTests : VirtualTimeTest
         await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains(reason), Patience);
         await Received(_connection);
         Advance(TimeSpan.FromSeconds(3));
+    }
+
+    private static RoundProtocol.RoundOffered OfferOfUnknownModel()
+    {
+        var plan = Plans.Small();
+        return new(new RoundId(plan.Name, 1, 1), plan, PlanHash.Of(plan), Digest.Of("unknown"u8), [Berlin]);
+    }
+
+    // Returns a function that sends a message of the hub.
+    private async Task<Func<IWireMessage, Task>> Attached()
+    {
+        Connect();
+        var (hub, end) = (LedBy("first", epoch: 1), (SessionEndpoint?)null);
+        await _hub.Answer<Hello>(hub.Answer);
+        await _hub.Answer<Posted, Heard>(posted =>
+        {
+            end = hub.Begin(posted.Messages[0], _consortium.Hub.Roster.KeyOf(Berlin)!, PieceBytes);
+            return new Heard(end!.Heard);
+        });
+        return message => _hub.Answer<MailWanted, Mail>(_ => new Mail([.. WireSerializer.Seal(end!, 1, message)]));
     }
 
     private void Connect()
@@ -155,12 +199,12 @@ public sealed class HubConnectionTests : VirtualTimeTest
             return asked!;
         }
 
-        public Task FetchAsync(Download file, CancellationToken stop) =>
-            throw new NotSupportedException();
+        // The file never arrives.
+        public Task FetchAsync(Download file, CancellationToken stop) => Task.Delay(Timeout.Infinite, stop);
 
         public Task SendAsync(
             Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
-            CancellationToken stop) => throw new NotSupportedException();
+            CancellationToken stop) => pieceAt(from, stop);
 
         public void Dispose() { }
     }
