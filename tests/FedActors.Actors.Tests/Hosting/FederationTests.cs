@@ -299,8 +299,11 @@ public sealed class FederationTests : IAsyncDisposable
             await _federation.StartHospital(hospital);
         server.Kill();
         await _federation.StartHospital(SmallFederation.Hospitals[2]);
+        Assert.That(() => StorageTrouble.Of(hub.Systems[0]).Now, Is.Not.Null.After(60_000, 50));
         server.Restart();
 
+        // The job scheduler stops while its database is away, and a question in that time gets no answer.
+        Assert.That(() => File.Exists(_federation.ResultFile("small")), Is.True.After(120_000, 100));
         await EndsWithTheModelOf(job, hub);
     }
 
