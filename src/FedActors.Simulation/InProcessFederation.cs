@@ -183,7 +183,7 @@ public sealed class InProcessFederation : IAsyncDisposable
                         done.TrySetException(new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
                             refused.Reason, "state.db", "Give another --out, or --fresh to start over there."
                                 + (start.Plan.Privacy.Mode == PrivacyMode.Off ? ""
-                                    : " A job with noise cannot get more rounds later, because they change its cost."))));
+                                    : " A job with noise cannot get more rounds later."))));
                         break;
                     case JobProtocol.JobFailed { Fault: var fault }:
                         done.TrySetException(fault.Number.IsRefusal()

@@ -54,7 +54,7 @@ public sealed class HospitalTrainers(
         // Otherwise the hub could name any program, and the node would take its result for a sum of clipped gradients.
         if (job.Model.Network.Length > 0 && next is ProgramTrainer { TrainsNetworks: false })
             return new Readiness(new Fault(FaultNumber.HospitalUnfit,
-                $"The job declares a network, but this hospital's trainer '{job.Model.Trainer}' is not fedactors-torch.",
+                $"The job declares a network, but the trainer '{job.Model.Trainer}' is not fedactors-torch.",
                 "job.model.trainer", "Install fedactors-torch as docs/images.md says, or remove the network."), 0);
         // The program of an earlier job would keep its memory and its GPUs.
         if (next != _current && _current is ProgramTrainer before)

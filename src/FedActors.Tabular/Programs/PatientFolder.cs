@@ -64,8 +64,8 @@ public sealed class PatientFolder
     /// fault has no count.</summary>
     public Fault? MissingFiles(ModelPlan model) =>
         Missing.Length == 0 || !model.IsUnknownProgram && Missing.Length < Files.Length ? null : new Fault(
-            FaultNumber.DataFileMissing, MayQuote ? Gaps : "Some files in the column 'file' do not exist.", _source.Where,
-            "A training program gets the files that this column names. "
+            FaultNumber.DataFileMissing, MayQuote ? Gaps : "Some files in the column 'file' do not exist.",
+            _source.Where, "A training program gets the files that this column names. "
             + "Correct the names, or leave these patients out.");
 
     /// <summary>The same patients without the rows whose file does not exist.</summary>
