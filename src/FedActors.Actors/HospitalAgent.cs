@@ -175,7 +175,8 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
             return null;
         if (_ready?.PlanHash != offer.PlanHash)
         {
-            _ready = (offer.PlanHash, null);
+            // An offer that waits for its model belongs to the job that the trainer now forgets.
+            (_ready, _unchecked, _unproven) = ((offer.PlanHash, null), null, null);
             _trainer.Tell(new TrainingWorker.Prepare(offer));
         }
         return _ready?.Answer;

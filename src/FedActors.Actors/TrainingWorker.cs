@@ -56,6 +56,7 @@ public sealed class TrainingWorker : ReceiveActor
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HospitalSite _site;
     private long _patients = 1;
+    private Digest? _prepared;                                                  // the plan that the trainer is ready for
     private (JobPlan Plan, FixedPointCode Code)? _code;
 
     public TrainingWorker(HospitalSite site)
@@ -87,10 +88,12 @@ public sealed class TrainingWorker : ReceiveActor
 
     private async ValueTask<Prepared> PrepareAsync(Prepare task)
     {
+        _prepared = null;
         var readiness = await _site.Trainer.PrepareAsync(task.Offer.Plan, CancellationToken.None);
         _patients = readiness.Patients;
         if (HospitalRound.Misfit(_site.Trainer, task.Offer.Plan) is { } misfit)
             readiness = readiness with { Fault = misfit };
+        _prepared = readiness.Fault is null ? task.Offer.PlanHash : null;
         return new Prepared(task.Offer.PlanHash, readiness);
     }
 
@@ -99,6 +102,9 @@ public sealed class TrainingWorker : ReceiveActor
         var (id, plan, training) = (task.Offer.Id, task.Offer.Plan, task.Offer.Plan.Training);
         if (task.Stop.IsCancellationRequested)
             return new Cancelled(id);
+        // The ledger is charged for this plan. A trainer that is prepared for another one could reveal more.
+        if (_prepared != task.Offer.PlanHash)
+            throw new InvalidOperationException("The trainer is not prepared for this job.");
         var (length, state) = (task.Model.Length, task.Model.StateLength);
         if (length != plan.Model.Layout.Length || (training.Algorithm == Algorithm.Scaffold && state != length))
             throw new InvalidOperationException("The offered model is not one of the plan.");

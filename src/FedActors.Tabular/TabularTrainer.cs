@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Numerics;
 using System.Runtime.InteropServices;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
@@ -31,7 +32,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     private readonly Records? _testRecords;
     private PatientTable _table = null!;
     private PatientTable? _heldOut;
-    private IReadOnlyList<string> _preparedFor = [];
+    private IReadOnlyList<string>? _preparedFor;
     private bool _preparedWithNoise;
     private SortedDictionary<string, int> _leftOut = [];                        // patients, by reason
     private IModel? _model;
@@ -146,7 +147,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     {
         if (_records is null)
             return _table.Misfit(plan);
-        if (_preparedFor.SequenceEqual(plan.Meaning) && _preparedWithNoise == isPrivate)
+        if (_preparedFor?.SequenceEqual(plan.Meaning) == true && _preparedWithNoise == isPrivate)
             return null;
         var preparation = Preparation.Of(plan);
         if (!preparation.IsDecided)
@@ -154,6 +155,16 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
                 "The hub must decide the inputs before the first round.");
         if (PreparedTable.Misfit(preparation, _records.Table, isPrivate) is { } misfit)
             return misfit;
+        if (isPrivate && IsTooWide(preparation))
+            return new Fault(FaultNumber.HospitalUnfit, "The job has too many inputs for this hospital's memory.",
+                "job.inputs", "Use fewer inputs, or categories with fewer values.");
+        // A refusal would reveal the patient who lacks a value.
+        if (isPrivate)
+            preparation = preparation with
+            {
+                Inputs = [.. preparation.Inputs.Select(input =>
+                    input.Missing == MissingRule.Refuse ? input with { Missing = MissingRule.Drop } : input)],
+            };
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var usable = _records.Usable(preparation, leftOut, isPrivate);
         if (usable.Rows.Length == 0 && !isPrivate)
@@ -161,7 +172,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
                 "No patient of this hospital has the job's target.", "job.target",
                 "Let the hospital's query return the target.");
         // If this fails halfway, the tables belong to no job.
-        _preparedFor = [];
+        _preparedFor = null;
         try
         {
             _table = PreparedTable.Of(preparation, usable, "the hospital's query");
@@ -176,6 +187,12 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         (_preparedFor, _preparedWithNoise, _leftOut) = (plan.Meaning, isPrivate, leftOut);
         return null;
     }
+
+    // Counts all rows, rounded up. If only the job's rows counted, a lack of memory would tell the hub their number.
+    private bool IsTooWide(Preparation preparation) =>
+        BitOperations.RoundUpToPowerOf2((uint)_records!.Table.Rows)
+        * preparation.Inputs.Sum(one => (long)one.Inputs.Length)
+        > Math.Min(1 << 30, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / (3 * sizeof(double)));
 
     /// <inheritdoc />
     public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)

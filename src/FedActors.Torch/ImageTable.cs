@@ -14,12 +14,12 @@ internal sealed class ImageTable : IDisposable
     // The mean and the deviation of photographs (ImageNet). Pretrained weights expect them.
     internal static readonly float[] Mean = [.485f, .456f, .406f], Deviation = [.229f, .224f, .225f];
 
-    // bytes: images, channels, rows, columns
-    private readonly Tensor _pixels;
+    // For each image: channels, rows, columns. One array for all images could not exceed 2 GB.
+    private readonly byte[]?[] _pixels;
+    private readonly NetworkPlan _plan;
     private readonly Tensor _labels;
     private readonly Tensor _mean;
     private readonly Tensor _deviation;
-    private readonly bool[] _isThere;
 
     /// <param name="folder">Contains patients.csv and the images.</param>
     /// <param name="target">The column with the outcome: 0 or 1.</param>
@@ -65,21 +65,15 @@ internal sealed class ImageTable : IDisposable
             say($"Files that are left out: {fresh.Length - readable.Count:#,0} of {fresh.Length:#,0}.");
         foreach (var note in readable.Count == 0 ? [] : ImageFacts.Notes(readable, ImageFacts.FirstFrameOnly))
             say(note);
-        _isThere = [.. keys.Select(key => known[key] is not null)];
-        var length = plan.Channels * plan.ImageSize * plan.ImageSize;
-        var pixels = new byte[(long)files.Count * length];
-        for (var i = 0; i < files.Count; i++)
-            known[keys[i]]?.CopyTo(pixels, (long)i * length);
+        (_pixels, _plan) = ([.. keys.Select(key => known[key])], plan);
         using var scope = NewDisposeScope();
-        _pixels = tensor(pixels, [files.Count, plan.Channels, plan.ImageSize, plan.ImageSize], device: device)
-            .DetachFromDisposeScope();
         _labels = tensor(labels.ToArray(), device: device).DetachFromDisposeScope();
         float[] mean = plan.Colours ? Mean : [Mean.Average()];
         float[] deviation = plan.Colours ? Deviation : [Deviation.Average()];
         _mean = (255 * tensor(mean, device: device)).view(1, -1, 1, 1).DetachFromDisposeScope();
         _deviation = (255 * tensor(deviation, device: device)).view(1, -1, 1, 1).DetachFromDisposeScope();
-        HeldOut = [.. heldOut.Where(row => _isThere[row])];
-        Trained = [.. Enumerable.Range(0, files.Count).Except(heldOut).Where(row => _isThere[row])];
+        HeldOut = [.. heldOut.Where(Has)];
+        Trained = [.. Enumerable.Range(0, files.Count).Except(heldOut).Where(Has)];
         Files = [.. files];
         Labels = [.. labels];
     }
@@ -95,27 +89,30 @@ internal sealed class ImageTable : IDisposable
     public int[] HeldOut { get; }
 
     /// <summary>Whether a row has a readable image.</summary>
-    public bool Has(int row) => _isThere[row];
+    public bool Has(int row) => _pixels[row] is not null;
 
     /// <summary>Images as the network wants them, and their labels.</summary>
     public (Tensor Images, Tensor Labels) Load(int[] rows)
     {
         using var scope = NewDisposeScope();
-        var index = tensor(Array.ConvertAll(rows, row => (long)row), device: _pixels.device);
-        var images = (_pixels.index_select(0, index).to(ScalarType.Float32) - _mean) / _deviation;
+        var index = tensor(Array.ConvertAll(rows, row => (long)row), device: _labels.device);
+        var pixels = new byte[(long)rows.Length * Length];
+        for (var i = 0; i < rows.Length; i++)
+            _pixels[rows[i]]?.CopyTo(pixels, (long)i * Length);
+        var batch = tensor(
+            pixels, [rows.Length, _plan.Channels, _plan.ImageSize, _plan.ImageSize], device: _labels.device);
+        var images = (batch.to(ScalarType.Float32) - _mean) / _deviation;
         return (images.MoveToOuterDisposeScope(), _labels.index_select(0, index).MoveToOuterDisposeScope());
     }
 
     /// <summary>The pixels of a row's image, from 0 to 255: channels, rows, columns.</summary>
-    public byte[] PixelsOf(int row)
-    {
-        using var scope = NewDisposeScope();
-        return _pixels[row].cpu().contiguous().bytes.ToArray();
-    }
+    public byte[] PixelsOf(int row) => _pixels[row] is { } pixels ? [.. pixels] : new byte[Length];
+
+    private int Length => _plan.Channels * _plan.ImageSize * _plan.ImageSize;
 
     public void Dispose()
     {
-        foreach (var one in (Tensor[])[_pixels, _labels, _mean, _deviation])
+        foreach (var one in (Tensor[])[_labels, _mean, _deviation])
             one.Dispose();
     }
 

@@ -81,6 +81,23 @@ public sealed class PrivateRoundTests : ActorTest
     }
 
     [Test]
+    public void A_trainer_that_is_prepared_for_another_job_trains_nothing_and_nothing_is_charged()
+    {
+        var (plan, ledger) = (Plan(PrivacyMode.PatientLocal), Ledger());
+        var model = GlobalModel.Of(new double[plan.Model.Layout.Length]);
+        RoundProtocol.RoundOffered OfferOf(JobPlan job) =>
+            new(new RoundId(job.Name, 1, 1), job, PlanHash.Of(job), model.Hash, [Berlin]);
+        var worker = Sys.ActorOf(TrainingWorker.Props(Site(ledger, SecureRandomSource.Instance)));
+        worker.Tell(new TrainingWorker.Prepare(OfferOf(plan with { Name = "other" })), TestActor);
+        ExpectMsg<TrainingWorker.Prepared>();
+
+        worker.Tell(new TrainingWorker.Train(OfferOf(plan), model, default), TestActor);
+
+        ExpectMsg<TrainingWorker.Failed>();
+        Assert.That(ledger.Ledger.Grants, Is.Empty);
+    }
+
+    [Test]
     public void A_spent_budget_refuses_the_round_before_anything_is_computed()
     {
         var (plan, ledger) = (Plan(PrivacyMode.PatientLocal, epsilon: 6), Ledger());

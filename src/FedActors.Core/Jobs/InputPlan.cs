@@ -146,7 +146,8 @@ public sealed record TargetPlan
 
     /// <summary>The columns that hold the target.</summary>
     [JsonIgnore]
-    public ImmutableArray<string> Columns => Column.Length > 0 ? [Column] : Time.Length > 0 ? [Time, Event] : [];
+    public ImmutableArray<string> Columns =>
+        Column.Length > 0 ? [Column] : Time.Length + Event.Length > 0 ? [Time, Event] : [];
 
     /// <summary>Whether the job's statistics have nothing left to decide.</summary>
     [JsonIgnore]

@@ -43,5 +43,6 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
     /// hospital starts the program itself, the name <c>torch</c> says so.</summary>
     public bool TrainsNetworks => Command.IsEmpty
         ? Name == "torch"
-        : Command.Any(part => Path.GetFileNameWithoutExtension(part) == "fedactors-torch");
+        : Path.GetFileNameWithoutExtension(Command[0]) == "fedactors-torch"
+            || Command.Any(part => Path.GetFileName(part) == "fedactors-torch.dll");
 }

@@ -133,7 +133,7 @@ public static class PolicyRules
             Rule("algorithms", limits.Algorithms.Contains(training.Algorithm), EnumText.Of(training.Algorithm),
                 string.Join(" or ", limits.Algorithms.Select(algorithm => EnumText.Of(algorithm))));
         // Statistics have no steps, and each hospital's numbers count once.
-        if (training.Algorithm == Algorithm.Sum)
+        if (training.Algorithm == Algorithm.Sum && plan.Model.Kind == ModelKind.Statistics)
             return [algorithms];
         var enough = Rule("minimum-range", range >= limits.MinimumRange,
             $"range {Text(range)}", $"at least {Text(limits.MinimumRange)}");

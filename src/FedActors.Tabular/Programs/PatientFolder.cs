@@ -131,6 +131,9 @@ public sealed class PatientFolder
             throw new FaultException(misfit);
         // A hospital's own program may understand other labels than yes and no.
         var isNetwork = model.Network.Length > 0;
+        if (isNetwork && preparation.Target.Kind is not (null or OutcomeKind.Binary))
+            throw new FaultException(new Fault(FaultNumber.HospitalUnfit, "A network learns only yes or no.",
+                "job.target", "Choose a target with the values 0 and 1."));
         var (train, heldOut) = (Usable(_train), Usable(_heldOut));
         if (isNetwork && train.Table.Find(preparation.Target.Column) is { } target
             && !train.Rows.Concat(heldOut.Rows).All(row => PreparedTable.IsLearnable(preparation.Target, target, row)))

@@ -326,7 +326,7 @@ internal static class QueryReader
 
         private void Add(string word)
         {
-            if (word is [.., ' ' or '\t'] && _padded.Count < Column.RowsInBlock)
+            if (word is [.., ' ' or '\t'] or [' ' or '\t', ..] && _padded.Count < Column.RowsInBlock)
                 _padded.Add(_rows.Count);
             word = word.Trim();
             // The same letter can have two spellings in Unicode.

@@ -74,27 +74,30 @@ internal static partial class QueryRules
     // A database server and Parquet have fixed types. A query can give the type of a file's column.
     private static bool IsGuessed(Column column, PatientSource source) => source.Database == PatientSource.Files
         && !(Regex.IsMatch(source.Query, "(?i)parquet") && !Regex.IsMatch(source.Query, @"(?i)csv|json|\.(tsv|txt)"))
-        && !Regex.IsMatch(source.Query, $"(?i){Regex.Escape(Sql.Text(column.Name))}\\s*:\\s*'\\w+'");
+        && !Regex.Matches(source.Query, $"(?i)(\\w+)\"?\\s+AS\\s+\"?{Regex.Escape(column.Name)}\\b")
+            .Select(renamed => renamed.Groups[1].Value).Append(column.Name)
+            .Any(name => Regex.IsMatch(source.Query, $"(?i){Regex.Escape(Sql.Text(name))}\\s*:\\s*'\\w+'"));
 
     // Without a few patients, the column would have another type. Default if that changes nothing for the others.
     private static (string What, string Fix) WhatFewDecide(Column column, Table table)
     {
         var (name, patients) = (Sql.Name(column.Name), table.Find(PatientRoles.Patient));
-        string OrGive(string type) =>
-            $"Or give the type: read_csv('FILE', types = {{{Sql.Text(column.Name)}: '{type}'}}).";
+        string Give(string type) => "Give the type, under the column's name in the file: "
+            + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: '{type}'}}).";
         // Without ids, the hash of a row decides who is held out. Numbers and text have different hashes, and an empty
         // column is text.
         if (!column.IsText)
             return patients is null && table.Rows > 2 * Few && AreFew(Rows())
-                ? ("a value for only a few patients", $"Let the query return the column patient. {OrGive("DOUBLE")}")
+                ? ("a value for only a few patients", $"{Give("DOUBLE")} Or return the column patient.")
                 : default;
         if (HasFewOthers(Truth()))
             return ("a few other values among words for yes and no, or among T and F",
-                $"Write try_cast({name} AS BOOLEAN) AS {name}. {OrGive("VARCHAR")}");
+                $"{Give("VARCHAR")} If the others are missing values, write try_cast({name} AS BOOLEAN) AS {name}.");
         // As a number, 1.0 is the category 1. As text, it is another one.
         return (patients is null || column.Words.Any(word => Number().IsMatch(word) && !Column.IsShortestNumber(word)))
             && HasFewOthers(Number())
-            ? ("a few other values among numbers", $"Write try_cast({name} AS DOUBLE) AS {name}. {OrGive("VARCHAR")}")
+            ? ("a few other values among numbers",
+                $"{Give("VARCHAR")} If the others are missing values, write try_cast({name} AS DOUBLE) AS {name}.")
             : default;
 
         IEnumerable<int> Rows() => Enumerable.Range(0, table.Rows).Where(row => !column.IsMissing(row));
@@ -106,8 +109,9 @@ internal static partial class QueryRules
         bool HasFewOthers(Regex kind)
         {
             bool[] isUsual = [.. column.Words.Select(word => kind.IsMatch(word))];
+            var others = Rows().Where(row => !isUsual[column.Code(row)]);
             return Rows().Count(row => isUsual[column.Code(row)]) > Few
-                && AreFew(Rows().Where(row => !isUsual[column.Code(row)]).Concat(column.PaddedRows));
+                && (AreFew(others) || AreFew(others.Concat(column.PaddedRows)));
         }
     }
 

@@ -118,8 +118,8 @@ public sealed partial class Column
     /// <summary>Whether the database read numbers with a point, even if they are whole.</summary>
     internal bool HadPoints { get; init; }
 
-    /// <summary>The first rows whose word ended with a space. The database does not take such a word for a
-    /// number.</summary>
+    /// <summary>The first rows whose word had spaces around it. The database may take such a word for
+    /// text.</summary>
     internal IReadOnlyList<int> PaddedRows { get; init; } = [];
 
     /// <summary>Whether the words are dates or times of day. No model can use them as they are.</summary>

@@ -1,5 +1,6 @@
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Tests.Training;
 using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Tables;
@@ -178,6 +179,8 @@ public sealed class QueryRulesTests
     [TestCase("1.0", "+1", 1, true)]
     [TestCase("1.0", "1.0 ", 1, true)]
     [TestCase("t", "u", 1, true)]
+    [TestCase("t", " t", 1, true)]
+    [TestCase(" 1.0", "unknown", 1, true)]
     [TestCase("F", "M", 1, true)]
     [TestCase("1", "unknown", 1, false)]
     public void One_patient_with_an_id_cannot_change_the_category_of_the_others(
@@ -189,8 +192,10 @@ public sealed class QueryRulesTests
             .Select(row => row < 40 ? $"p{row};{usual}\n" : $"odd;{odd}\n")));
         Assert.That(() => PatientFiles.Read(source),
             isRefused ? Throws.TypeOf<FaultException>().With.Message.Contain("FA-2040") : Throws.Nothing);
-        Assert.That(() => PatientFiles.Read(source with { Query = "FROM read_csv('p.csv', types = {'x': 'VARCHAR'})" }),
-            Throws.Nothing);
+        Assert.That(() => PatientFiles.Read(source with
+        {
+            Query = "SELECT patient, x, x AS renamed FROM read_csv('p.csv', types = {'x': 'VARCHAR'})",
+        }), Throws.Nothing);
     }
 
     [Test]
@@ -204,6 +209,28 @@ public sealed class QueryRulesTests
 
         files.Write("p.csv", $"{others}70,5\n");
         Assert.That(() => PatientFiles.Read(source), Throws.TypeOf<FaultException>().With.Message.Contain("FA-2040"));
+    }
+
+    // The job leaves out all patients but the old ones, and lets something fail for a patient of stage 2.
+    [TestCase("an unlisted value")]
+    [TestCase("an event without a time")]
+    public async Task With_noise_a_hospital_answers_alike_whether_or_not_it_has_a_patient(string trap)
+    {
+        var old = new InputPlan("age") { Kind = ColumnKind.Number, Centre = 0, Scale = 1, Minimum = 97, Missing = MissingRule.Drop };
+        var stage = new InputPlan("stage") { Kind = ColumnKind.Category, Values = ["1", "9"], Missing = MissingRule.Refuse };
+        var preparation = trap == "an unlisted value"
+            ? new Preparation([old, stage], new TargetPlan { Column = "y", Kind = OutcomeKind.Binary })
+            : new Preparation([old], new TargetPlan { Event = "stage", Kind = OutcomeKind.Binary });
+        var job = PrivatePlans.Of(2);
+        job = job with { Model = preparation.In(job.Model) };
+        async Task<Fault?> AnswerWith(double age)
+        {
+            var records = new Records(
+                new Table([new Column("age", [50, age]), new Column("stage", [1, 2]), new Column("y", [0, 1])], 2), [0, 1], [0, 1]);
+            return (await new Tabular.TabularTrainer(records, records).PrepareAsync(job, default)).Fault;
+        }
+
+        Assert.That(await AnswerWith(97), Is.EqualTo(await AnswerWith(60)));
     }
 
     [TestCase(0, 1e-308)]
