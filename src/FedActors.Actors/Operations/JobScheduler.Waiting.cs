@@ -30,11 +30,12 @@ public sealed partial class JobScheduler
             if (_hub.Trainers?.Needed(plan) is { } needed)
             {
                 // The statistics had their turn just before. If they still wait, the hub's patience with them is over.
-                if (_state.Find(needed.Name) is { Stage: JobStage.Waiting })
+                var statistics = _state.Find(needed.Name);
+                if (statistics is { Stage: JobStage.Waiting })
                     continue;
-                EndJob(job, JobStage.Failed, _state.Find(needed.Name) is { Stage: JobStage.Aborted } aborted
-                    ? $"Its statistics, job {aborted.Name}, were aborted. {aborted.Reason}"
-                    : _state.Find(needed.Name)?.Reason ?? "");
+                EndJob(job, JobStage.Failed, statistics is { Stage: JobStage.Aborted }
+                    ? $"Its statistics, job {statistics.Name}, were aborted. {statistics.Reason}"
+                    : statistics?.Reason ?? "");
                 return;
             }
             if (plan.StartFrom is { } earlier && _state.Find(earlier) is { Stage: JobStage.Waiting })

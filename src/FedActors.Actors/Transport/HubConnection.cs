@@ -380,9 +380,9 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         {
             switch (next.Message)
             {
-                case RoundProtocol.RoundOffered offer when !_models.TryGet(offer.Model, out _) && IsOver(offer):
-                    break;
                 case RoundProtocol.RoundOffered offer when !_models.TryGet(offer.Model, out _):
+                    if (IsOver(offer))
+                        break;
                     var layout = offer.Plan.Model.Layout;
                     BeginFetch(offer.Model, bytes =>
                         GlobalModel.Own(bytes, offer.Model, layout.Length, layout.Element));
@@ -485,7 +485,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             }
             catch (AskTimeoutException)
             {
-                // Otherwise the hub waits until the round's deadline. A secure sum has its own, shorter one.
+                // Tell the hub, or it waits until the round's deadline. A secure sum has a shorter deadline.
                 if (request.Session is null)
                     self.Tell(new Answer(conversation, new RoundProtocol.Declined(request.Id, _settings.Hospital,
                         DropReason.Withdrew,

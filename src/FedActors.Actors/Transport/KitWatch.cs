@@ -53,7 +53,9 @@ public sealed class KitWatch : ReceiveActor, IWithTimers
 
     private void ApplyNewKit()
     {
-        var (before, fault, now) = (_kit.NewestRoster, _kit.TakeUpMembers(), _kit.NewestRoster);
+        var before = _kit.NewestRoster;
+        var fault = _kit.TakeUpMembers();
+        var now = _kit.NewestRoster;
         if (fault is not null)
             _log.Error("{Fault}", fault);
         if (now.Version == before.Version)

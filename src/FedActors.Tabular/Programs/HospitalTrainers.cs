@@ -51,7 +51,7 @@ public sealed class HospitalTrainers(
             return new Readiness(new Fault(FaultNumber.HospitalUnfit,
                 $"This hospital has no trainer '{job.Model.Trainer}'.", "job.model.trainer",
                 "Add it to node.hospital.trainers in the hospital's node file."), 0);
-        // Otherwise the hub could name any program, and the node would take its result for a sum of clipped gradients.
+        // The node takes a network's result for a sum of clipped gradients. So the hub may not choose any program.
         if (job.Model.Network.Length > 0 && next is ProgramTrainer { TrainsNetworks: false })
             return new Readiness(new Fault(FaultNumber.HospitalUnfit,
                 $"The job declares a network, but the trainer '{job.Model.Trainer}' is not fedactors-torch.",

@@ -304,7 +304,7 @@ public sealed record PatientStatistics(
                     isHidden || groups.Contains(g) || IsSmall(column.Effective.ElementAtOrDefault(g))
                         ? double.NaN
                         : median)],
-                // The list names only words that occur.
+                // The list has only words that occur, so it would reveal the values of a few patients.
                 Words = IsSmall(column.Known) ? [] : [.. column.Words.Select((word, place) => word with
                 {
                     Patients = hidden.Contains(place) ? -1 : word.Patients,

@@ -78,12 +78,14 @@ internal static partial class QueryRules
             .Select(renamed => renamed.Groups[1].Value).Append(column.Name)
             .Any(name => Regex.IsMatch(source.Query, $"(?i){Regex.Escape(Sql.Text(name))}\\s*:\\s*'\\w+'"));
 
-    // Without a few patients, the column would have another type. Default if that changes nothing for the others.
+    // Describes how a few patients decide the column's type for all others. Returns default if they do not.
     private static (string What, string Fix) WhatFewDecide(Column column, Table table)
     {
         var (name, patients) = (Sql.Name(column.Name), table.Find(PatientRoles.Patient));
         string Give(string type) => "Give the type, under the column's name in the file: "
             + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: '{type}'}}).";
+        string GiveOrCast(string type) =>
+            $"{Give("VARCHAR")} If the others are missing values, write try_cast({name} AS {type}) AS {name}.";
         // Without ids, the hash of a row decides who is held out. Numbers and text have different hashes, and an empty
         // column is text.
         if (!column.IsText)
@@ -91,13 +93,11 @@ internal static partial class QueryRules
                 ? ("a value for only a few patients", $"{Give("DOUBLE")} Or return the column patient.")
                 : default;
         if (HasFewOthers(Truth()))
-            return ("a few other values among words for yes and no, or among T and F",
-                $"{Give("VARCHAR")} If the others are missing values, write try_cast({name} AS BOOLEAN) AS {name}.");
+            return ("a few other values among words for yes and no, or among T and F", GiveOrCast("BOOLEAN"));
         // As a number, 1.0 is the category 1. As text, it is another one.
         return (patients is null || column.Words.Any(word => Number().IsMatch(word) && !Column.IsShortestNumber(word)))
             && HasFewOthers(Number())
-            ? ("a few other values among numbers",
-                $"{Give("VARCHAR")} If the others are missing values, write try_cast({name} AS DOUBLE) AS {name}.")
+            ? ("a few other values among numbers", GiveOrCast("DOUBLE"))
             : default;
 
         IEnumerable<int> Rows() => Enumerable.Range(0, table.Rows).Where(row => !column.IsMissing(row));
