@@ -1,23 +1,19 @@
-using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// A hospital's connection to its hub. It always asks, because the hub cannot connect to a hospital. It passes the
-/// hub's messages to the agent, and the agent's answers to the hub. It fetches a model before it passes on the offer
-/// that needs it. Parent: the site. Children: a relay for each of the hub's actors that asked something.
+/// A hospital's connection to its hub. It always asks, because the hub cannot connect to a hospital. It keeps a
+/// session with the hub, receives the hub's messages, and sends the agent's answers. Parent: the site. Child: the
+/// <see cref="HubInbox"/>.
 /// </summary>
 public sealed class HubConnection : ReceiveActor, IWithTimers
 {
@@ -40,7 +36,6 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     /// <summary>The size limit of a message from the hub.</summary>
     public const int MessageBytes = 64 << 20;
 
-    private const int Relays = 64;
     private const int OutboxLimit = 4096;
 
     // How long the hub may wait for a message before it answers. Proxies cut connections that are silent for longer.
@@ -60,22 +55,13 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     private sealed record AskAgain(SessionProtocol.IQuestion Question) : INoSerializationVerificationNeeded;
 
-    private sealed record Answer(long Conversation, IWireMessage Message) : INoSerializationVerificationNeeded;
-
-    /// <param name="Result">A model, or a message with its sum. Null if the file did not arrive.</param>
-    private sealed record Fetched(CancellationTokenSource Fetch, object? Result, Exception? Failure)
-        : INoSerializationVerificationNeeded;
-
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Settings _settings;
-    private readonly IActorRef _agent;
-    private readonly ModelCache _models;
-    private readonly string _downloads;
+    private readonly Props _inboxProps;
     private readonly CancellationTokenSource _stopped = new();
     private readonly Outbox _outbox = new(keepsLast: false, OutboxLimit);
     private readonly Queue<SessionProtocol.Envelope> _unsent = new();
-    private readonly Dictionary<long, IActorRef> _relays = [];
-    private readonly Queue<(long Conversation, IWireMessage Message)> _waiting = new();
+    private IActorRef _inbox;
     private SessionProtocol.Hello? _hello;
     private SessionProtocol.Posted? _posted;
     private SessionProtocol.MailWanted? _wanted;
@@ -88,26 +74,24 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private FaultNumber? _logged;
     private Fault? _kitLogged;
     private DateTimeOffset _marked;
-    private CancellationTokenSource? _fetch;
-    private CancellationTokenSource? _upload;
 
     /// <param name="downloads">The folder for an unfinished <see cref="Download"/>.</param>
     public HubConnection(Settings settings, IActorRef agent, ModelCache models, string downloads)
     {
-        (_settings, _agent, _models, _downloads) = (settings, agent, models, downloads);
+        (_settings, _inboxProps) = (settings, Akka.Actor.Props.Create<HubInbox>(settings, agent, models, downloads));
+        _inbox = Context.ActorOf(_inboxProps);
         Receive<Answered>(OnAnswered);
         Receive<AskAgain>(again =>
         {
             if (IsOpen(again.Question))
                 Ask(again.Question);
         });
-        Receive<Answer>(answer =>
+        Receive<HubInbox.Letter>(answer =>
         {
             _outbox.Add(answer.Conversation, answer.Message,
                 _end is null ? null : Seal(answer.Conversation, answer.Message));
             Post();
         });
-        Receive<Fetched>(OnFetched);
         // The hub learns the new list of members at once.
         Receive<KitWatch.Changed>(_ =>
         {
@@ -278,13 +262,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private void Forget()
     {
         _outbox.Heard(long.MaxValue);
-        foreach (var relay in _relays.Values)
-            Context.Stop(relay);
-        _relays.Clear();
-        _waiting.Clear();
-        _fetch?.Cancel();
-        _upload?.Cancel();
-        (_fetch, _upload) = (null, null);
+        Context.Stop(_inbox);
+        _inbox = Context.ActorOf(_inboxProps);
     }
 
     private long Seal(long conversation, IWireMessage message)
@@ -353,8 +332,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         switch (_end!.Open(piece))
         {
             case SessionStep.Whole whole when WireSerializer.TryRead(whole, out var message, out var reason):
-                _waiting.Enqueue((whole.Conversation, message));
-                PassOn();
+                _inbox.Tell(new HubInbox.Letter(whole.Conversation, message));
                 return true;
             case SessionStep.Whole:
                 _log.Warning("A message of the hub cannot be read. Does it have a newer version?");
@@ -368,156 +346,6 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 return false;
             default:
                 return true;
-        }
-    }
-
-    // Passes messages on in their order. A model or a sum must be here first.
-    private void PassOn()
-    {
-        if (_waiting.TryPeek(out var first) && IsOver(first.Message))
-            _fetch?.Cancel();
-        while (_fetch is null && _waiting.TryPeek(out var next))
-        {
-            switch (next.Message)
-            {
-                case RoundProtocol.RoundOffered offer when !_models.TryGet(offer.Model, out _):
-                    if (IsOver(offer))
-                        break;
-                    var layout = offer.Plan.Model.Layout;
-                    BeginFetch(offer.Model, bytes =>
-                        GlobalModel.Own(bytes, offer.Model, layout.Length, layout.Element));
-                    return;
-                case RoundProtocol.SumPublished { Fetched: { } name } sum:
-                    BeginFetch(name, bytes =>
-                        sum with { Residues = ImmutableCollectionsMarshal.AsImmutableArray(bytes), Fetched = null });
-                    return;
-                case RoundProtocol.UploadRequested { File: { } file, Total: { } total } request:
-                    BeginUpload(request, file, total, next.Conversation);
-                    break;
-                default:
-                    _agent.Tell(next.Message, RelayOf(next.Conversation));
-                    break;
-            }
-            _waiting.Dequeue();
-        }
-    }
-
-    // The model of a round that is over would only delay the next round.
-    private bool IsOver(IWireMessage message) => message is RoundProtocol.RoundOffered { Id: var id }
-        && _waiting.Any(later => later.Message is RoundProtocol.RoundClosed closed && closed.Id == id
-            || later.Message is RoundProtocol.RoundOffered next && next.Id != id);
-
-    private void BeginFetch(Digest name, Func<byte[], object> complete)
-    {
-        var fetch = _fetch = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token);
-        Task.Run(async () =>
-        {
-            var file = new Download(_downloads, name, _settings.Clock);
-            try
-            {
-                await _settings.Hub.FetchAsync(file, fetch.Token);
-            }
-            catch (Exception e) when (e is HubException { IsFinal: true } or InvalidDataException)
-            {
-                // A hub that has just restarted offers no file yet. Its new session then cancels this wait, and the
-                // download continues with its new offer.
-                if (e is HubException { Fault.Number: FaultNumber.FileNotOffered })
-                    await Task.Delay(Patience, _settings.Clock, fetch.Token);
-                file.End();
-                throw;
-            }
-            return complete(file.End() ?? throw new InvalidDataException("The file arrived damaged."));
-        }).PipeTo(Self,
-            success: result => new Fetched(fetch, result, null), failure: e => new Fetched(fetch, null, e));
-    }
-
-    // Without its model, the agent declines the offer. Without a sum, it later asks other hospitals for the next model.
-    private void OnFetched(Fetched fetched)
-    {
-        if (fetched.Fetch != _fetch)
-            return;
-        _fetch = null;
-        var isOver = fetched.Failure is not null && fetched.Fetch.IsCancellationRequested;
-        if (fetched.Failure is not null && !isOver)
-            _log.Error("A file of the hub cannot be fetched: {Reason}", fetched.Failure.Message);
-        var (conversation, waiting) = _waiting.Dequeue();
-        if (fetched.Result is GlobalModel model)
-            _models.Add(model);
-        if (!isOver && (waiting is RoundProtocol.RoundOffered ? waiting : fetched.Result) is { } message)
-            _agent.Tell(message, RelayOf(conversation));
-        PassOn();
-    }
-
-    // The hub's last request counts, because the hub knows which bytes it has.
-    private void BeginUpload(RoundProtocol.UploadRequested request, Digest file, long total, long conversation)
-    {
-        _upload?.Cancel();
-        var upload = _upload = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token);
-        var (log, agent, hub, self) = (_log, _agent, _settings.Hub, Self);
-        Task.Run(async () =>
-        {
-            try
-            {
-                await hub.SendAsync(file, request.FromOffset, total, PieceAt, upload.Token);
-            }
-            catch (OperationCanceledException) when (upload.IsCancellationRequested)
-            {
-                // The hub has requested another file, or requested this one again.
-            }
-            catch (HubException trouble)
-            {
-                log.Warning("The update of {Round} did not reach the hub: {Fault}", request.Id, trouble.Fault);
-            }
-        });
-
-        async Task<ByteString> PieceAt(long offset, CancellationToken stop)
-        {
-            try
-            {
-                return await agent.Ask<IFromHospital>(
-                    request with { FromOffset = offset, Credit = 1 }, Patience, stop) switch
-                {
-                    MaskedChunk masked => masked.Bytes,
-                    RoundProtocol.UpdateChunk plain => plain.Bytes,
-                    var other =>
-                        throw new InvalidOperationException($"{other.GetType().Name} is not a piece of an update."),
-                };
-            }
-            catch (AskTimeoutException)
-            {
-                // Tell the hub, or it waits until the round's deadline. A secure sum has a shorter deadline.
-                if (request.Session is null)
-                    self.Tell(new Answer(conversation, new RoundProtocol.Declined(request.Id, _settings.Hospital,
-                        DropReason.Withdrew,
-                        $"{FaultNumber.FileNotOffered.Code()}: The hospital does not have its update any more.")));
-                throw new HubException(
-                    new Fault(FaultNumber.FileNotOffered, "The hospital does not have this update any more.",
-                    $"{request.Id}", "Nothing. The hospital takes part in the next attempt."), isFinal: true);
-            }
-        }
-    }
-
-    private IActorRef RelayOf(long conversation)
-    {
-        if (_relays.TryGetValue(conversation, out var known))
-            return known;
-        if (_relays.Count >= Relays)
-        {
-            var oldest = _relays.Keys.Min();
-            Context.Stop(_relays[oldest]);
-            _relays.Remove(oldest);
-        }
-        return _relays[conversation] = Context.ActorOf(Akka.Actor.Props.Create<Relay>(conversation));
-    }
-
-    /// <summary>Represents one of the hub's actors at the hospital. Parent: the connection. Children: none.</summary>
-    private sealed class Relay : ReceiveActor
-    {
-        public Relay(long conversation)
-        {
-            var connection = Context.Parent;
-            Receive<RoundProtocol.UpdateChunk>(chunk => connection.Tell(new Answer(conversation, chunk.Announced())));
-            Receive<IWireMessage>(message => connection.Tell(new Answer(conversation, message)));
         }
     }
 }

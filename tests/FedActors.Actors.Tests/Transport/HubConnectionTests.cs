@@ -23,7 +23,11 @@ public sealed class HubConnectionTests : VirtualTimeTest
 
     private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of([Berlin]);
     private readonly PlayedHub _hub = new();
+    private readonly DirectoryInfo _downloads = Directory.CreateTempSubdirectory("fedactors-downloads-");
     private IActorRef _connection = ActorRefs.Nobody;
+
+    [TearDown]
+    public void DeleteDownloads() => _downloads.Delete(recursive: true);
 
     [Test]
     public async Task A_hospital_rejects_a_node_that_led_the_hub_before_another_node_did()
@@ -84,6 +88,27 @@ public sealed class HubConnectionTests : VirtualTimeTest
         await say(new RoundProtocol.RoundClosed(offer.Id, null));
 
         Assert.That(await ExpectMsgAsync<IWireMessage>(Patience), Is.InstanceOf<RoundProtocol.RoundClosed>());
+    }
+
+    [Test]
+    public async Task A_hospital_keeps_its_partial_download_while_a_restarted_hub_offers_no_file()
+    {
+        var (offer, say) = (OfferOfUnknownModel(), await Attached());
+        var part = Path.Combine(_downloads.FullName, $"{offer.Model}.part");
+        await File.WriteAllTextAsync(part, "unkn");
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _hub.Fetch = _ =>
+        {
+            asked.SetResult();
+            throw new HubException(new Fault(FaultNumber.FileNotOffered, "Unknown.", "", ""), isFinal: true);
+        };
+
+        await say(offer);
+        await asked.Task.WaitAsync(Patience);
+        await say(new RoundProtocol.RoundClosed(offer.Id, null));
+
+        Assert.That(await ExpectMsgAsync<IWireMessage>(Patience), Is.InstanceOf<RoundProtocol.RoundClosed>());
+        Assert.That(part, Does.Exist);
     }
 
     [Test]
@@ -152,7 +177,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         var settings = new HubConnection.Settings(
             Berlin, _consortium.SecurityOf(Berlin, new MemorySpool()).Key, () => _consortium.Hub.Roster, _hub,
             SecureRandomSource.Instance, Clock);
-        _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCache(), "nothing is fetched"));
+        _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCache(), _downloads.FullName));
     }
 
     private SessionAcceptor LedBy(string node, long epoch) =>
@@ -199,8 +224,10 @@ public sealed class HubConnectionTests : VirtualTimeTest
             return asked!;
         }
 
-        // The file never arrives.
-        public Task FetchAsync(Download file, CancellationToken stop) => Task.Delay(Timeout.Infinite, stop);
+        /// <summary>By default, the file never arrives.</summary>
+        public Func<CancellationToken, Task> Fetch { get; set; } = stop => Task.Delay(Timeout.Infinite, stop);
+
+        public Task FetchAsync(Download file, CancellationToken stop) => Fetch(stop);
 
         public Task SendAsync(
             Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
