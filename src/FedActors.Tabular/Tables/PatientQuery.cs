@@ -25,13 +25,13 @@ public static class PatientQuery
         limit.CancelAfter(source.TimeLimit);
         try
         {
-            using var connection = source.Database == PatientSource.Files
-                ? QueryFiles.Open(source, isCopied, out var query)
-                : Connect(source, out query);
+            var query = source.Database == PatientSource.Files
+                ? QueryFiles.Open(source, isCopied)
+                : new OpenQuery(Connect(source), source.Query, GuessesTypes: false);
+            using var connection = query.Connection;
             using var command = connection.CreateCommand();
-            if (source.Database == PostgreSql)
-                query = WithDoubles(command, query);
-            command.CommandText = wrap(connection, query);
+            command.CommandText =
+                wrap(connection, source.Database == PostgreSql ? WithDoubles(command, query.Text) : query.Text);
             if (command is DuckDBCommand files)
                 files.UseStreamingMode = true;
             // Servers stop after 30 s, unless they are told otherwise. The driver for files knows only Cancel().
@@ -39,7 +39,7 @@ public static class PatientQuery
             using var cancelled = limit.Token.Register(command.Cancel);
             var table = QueryReader.Read(command, isName, source, limit.Token);
             if (source.KeepsPatientsApart)
-                QueryRules.Check(table, source);
+                QueryRules.Check(table, source, query.GuessesTypes);
             return table.Columns.IsEmpty || table.Rows == 0
                 ? throw new FaultException(new Fault(FaultNumber.EmptyHospital, "The query returns no row.",
                     source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))
@@ -107,9 +107,8 @@ public static class PatientQuery
         bool IsNumeric(int column) => result.GetFieldType(column) == typeof(decimal);
     }
 
-    private static DbConnection Connect(PatientSource source, out string query)
+    private static DbConnection Connect(PatientSource source)
     {
-        query = source.Query;
         if (source.KeepsPatientsApart)
             QueryRules.Check(source);
         var driver = source.Database == PostgreSql ? PostgreSqlDriver : source.Database;

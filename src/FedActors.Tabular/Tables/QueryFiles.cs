@@ -17,6 +17,11 @@ using FedActors.Core.Jobs;
 
 namespace FedActors.Tabular.Tables;
 
+/// <summary>A query and the open database that answers it.</summary>
+/// <param name="Text">The query as the database gets it, with the full paths of its files.</param>
+/// <param name="GuessesTypes">Whether the database takes the type of a column from the column's values.</param>
+internal sealed record OpenQuery(DbConnection Connection, string Text, bool GuessesTypes);
+
 /// <summary>Opens a database that can read the files of one query.</summary>
 internal static partial class QueryFiles
 {
@@ -58,15 +63,18 @@ internal static partial class QueryFiles
         /// <summary>DuckDB calls the table of labs.csv "labs". The result of a function has no such name.</summary>
         public string Alias { get; init; } = "";
 
+        /// <summary>Parquet has fixed types. A query can read a whole CSV file as text.</summary>
+        public bool GuessesTypes => Paths.Any(path => FunctionFor(path) != "read_parquet")
+            && !Regex.IsMatch(Own ?? "", @"(?i)\ball_varchar\s*:?=\s*true");
+
         public string With(string option) => Function.Length == 0 ? Arguments + option
             : Arguments + option == Sql.Text(Paths[0]) && IsKnown(Paths[0]) ? Arguments
             : $"{Function}({Arguments}{option}){Alias}";
     }
 
     /// <param name="isCopied">Whether a column should keep its spelling, if the query allows this.</param>
-    /// <param name="query">The query with the full paths of its files.</param>
     /// <exception cref="FaultException">FA-2001, FA-2010, FA-2011: a file is missing or is another one.</exception>
-    public static DbConnection Open(PatientSource source, Func<string, bool>? isCopied, out string query)
+    public static OpenQuery Open(PatientSource source, Func<string, bool>? isCopied)
     {
         var copies = new Lazy<string>(() => Directory.CreateTempSubdirectory("fedactors-utf8-").FullName);
         var connection = new DuckDBConnection("DataSource=:memory:");
@@ -77,8 +85,7 @@ internal static partial class QueryFiles
         };
         try
         {
-            Open(connection, source, isCopied, copies, out query);
-            return connection;
+            return Open(connection, source, isCopied, copies);
         }
         catch
         {
@@ -87,9 +94,8 @@ internal static partial class QueryFiles
         }
     }
 
-    private static void Open(
-        DuckDBConnection connection, PatientSource source, Func<string, bool>? isCopied, Lazy<string> copies,
-        out string query)
+    private static OpenQuery Open(
+        DuckDBConnection connection, PatientSource source, Func<string, bool>? isCopied, Lazy<string> copies)
     {
         // A comment can stand between FROM and a file. Positions stay the same.
         var text = Texts().Replace(source.Query, match =>
@@ -117,13 +123,14 @@ internal static partial class QueryFiles
         var codes = tree["statements"] is JsonArray and [{ } select]
             ? new CodeColumns(connection, new ColumnUses(select), isCopied, source.Where)
             : null;
-        query = Rewrite(reading => codes is null || reading.Own is null ? ""
+        var query = Rewrite(reading => codes is null || reading.Own is null ? ""
             : codes.OptionFor(reading.Arguments + reading.Own, OptionsIn(reading.Own)));
         codes?.Check();
         // One SELECT runs as it stands, so that errors name its lines. query() refuses everything else.
         // Text that is not SQL does nothing, so it can run too.
         if (codes is null && $"{tree["error_type"]}" != "parser")
             query = $"FROM query({Sql.Text(query)})";
+        return new OpenQuery(connection, query, readings.Values.Any(reading => reading?.GuessesTypes == true));
 
         string Rewrite(Func<Reading, string> optionOf) => Texts().Replace(source.Query, match =>
             readings[match.Index] is { } reading ? reading.With(optionOf(reading)) : match.Value);

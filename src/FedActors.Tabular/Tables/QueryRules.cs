@@ -51,9 +51,10 @@ internal static partial class QueryRules
 
     /// <summary>Checks the result of the query. This happens when the node starts, so no job's refusal depends on a
     /// patient's value.</summary>
+    /// <param name="guessesTypes">Whether the database took the types of columns from their values.</param>
     /// <exception cref="FaultException">FA-2005: a column holds dates. FA-2040: a few values decide how all other
     /// values of a column are read.</exception>
-    public static void Check(Table table, PatientSource source)
+    public static void Check(Table table, PatientSource source, bool guessesTypes)
     {
         if (ColumnChecks.DateFault(table.Columns, source.Where) is { } dates)
             throw new FaultException(dates);
@@ -62,7 +63,7 @@ internal static partial class QueryRules
             var (what, fix) = !column.NumbersOfWords.SequenceEqual(column.Words.Select(Column.NumberOf))
                 ? ("commas that can mean decimals or thousands",
                     "Give read_csv the option decimal_separator = ',' or thousands = ','.")
-                : IsGuessed(column, source) ? WhatFewDecide(column, table)
+                : guessesTypes && !GivesType(source.Query, column) ? WhatFewDecide(column, table)
                 : default;
             if (what is not null)
                 throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
@@ -71,12 +72,12 @@ internal static partial class QueryRules
         }
     }
 
-    // A database server and Parquet have fixed types. A query can give the type of a file's column.
-    private static bool IsGuessed(Column column, PatientSource source) => source.Database == PatientSource.Files
-        && !(Regex.IsMatch(source.Query, "(?i)parquet") && !Regex.IsMatch(source.Query, @"(?i)csv|json|\.(tsv|txt)"))
-        && !Regex.Matches(source.Query, $"(?i)(\\w+)\"?\\s+AS\\s+\"?{Regex.Escape(column.Name)}\\b")
+    // The query can rename the column. The option types then has the name in the file.
+    private static bool GivesType(string query, Column column) =>
+        Regex.Matches(query, $"(?i)(\\w+)\"?\\s+AS\\s+\"?{Regex.Escape(column.Name)}\\b")
             .Select(renamed => renamed.Groups[1].Value).Append(column.Name)
-            .Any(name => Regex.IsMatch(source.Query, $"(?i){Regex.Escape(Sql.Text(name))}\\s*:\\s*'\\w+'"));
+            .Select(name => Regex.Escape(name.Replace("'", "''", StringComparison.Ordinal)))
+            .Any(name => Regex.IsMatch(query, $"(?i)[{{,]\\s*['\"]?{name}['\"]?\\s*:\\s*'\\w"));
 
     // Describes how a few patients decide the column's type for all others. Returns default if they do not.
     private static (string What, string Fix) WhatFewDecide(Column column, Table table)

@@ -198,6 +198,25 @@ public sealed class QueryRulesTests
         }), Throws.Nothing);
     }
 
+    [TestCase("FROM 'parquet.dat'", true)]
+    [TestCase("FROM read_csv('parquet.dat', types = {'patient': 'VARCHAR'})", true)]
+    [TestCase("FROM read_csv('parquet.dat', types = {x: 'VARCHAR'})", false)]
+    [TestCase("FROM read_csv('parquet.dat', all_varchar = true)", false)]
+    [TestCase("FROM 'from-csv.parquet'", false)]
+    public void Only_a_guessed_type_is_checked_whatever_the_name_of_the_file(string query, bool isRefused)
+    {
+        using var files = new PatientFiles();
+        files.Write("parquet.dat",
+            "patient,x\nodd,M\n" + string.Concat(Enumerable.Range(0, 40).Select(row => $"p{row},F\n")));
+        using var database = new DuckDB.NET.Data.DuckDBConnection("DataSource=:memory:");
+        database.Open();
+        Sql.Run(database, $"COPY (FROM read_csv({Sql.Text(Path.Combine(files.Folder, "parquet.dat"))})) "
+            + $"TO {Sql.Text(Path.Combine(files.Folder, "from-csv.parquet"))}");
+
+        Assert.That(() => PatientFiles.Read(files.Query(query) with { KeepsPatientsApart = true }),
+            isRefused ? Throws.TypeOf<FaultException>().With.Message.Contain("FA-2040") : Throws.Nothing);
+    }
+
     [Test]
     public void Without_ids_the_only_value_of_a_column_cannot_change_who_is_held_out()
     {
