@@ -97,7 +97,7 @@ public sealed partial class HospitalAgent
 
     private void OnModelProven(RoundProtocol.ModelProven proven)
     {
-        if (_unproven is not { } offer || proven.Id != offer.Id || !_models.TryGet(offer.Model, out var model))
+        if (_unproven is not { } offer || proven.Id != offer.Id || _models.ModelOf(offer) is not { } model)
             return;
         var claim = offer is { Id.Round: 1, Plan.Start: { } start }
             ? ModelClaim.OfStart(start)

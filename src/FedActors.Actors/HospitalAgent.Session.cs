@@ -209,6 +209,7 @@ public sealed partial class HospitalAgent
         _site.Security?.Spool.Remove(session);
     }
 
+    // Ends the attempt: its training, its update and its session. The hospital is then ready for no session.
     private void EndSession()
     {
         if (_state.Phase == ParticipationPhase.Training)
@@ -220,7 +221,7 @@ public sealed partial class HospitalAgent
         if (!_isWorking)
             _masking?.Dispose();
         UpdateBuffers.Return(_update);
-        (_masking, _session, _update) = (null, default, []);
+        (_masking, _session, _update, _state) = (null, default, [], _state.Close());
     }
 
     private static FixedPointCode CodeOf(RoundProtocol.RoundOffered offer) =>

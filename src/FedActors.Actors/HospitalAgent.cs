@@ -118,7 +118,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         }
         if (IsClearing(offer))
             return;
-        var model = _models.TryGet(offer.Model, out var known) ? known : null;
+        var model = _models.ModelOf(offer);
         var answer = _state.Answer(offer, FactsFor(offer, model));
         if (answer is OfferAnswer.Train && ReadinessFor(offer) is null)
         {
@@ -195,6 +195,8 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
 
     private void Train(RoundProtocol.RoundOffered offer, GlobalModel model)
     {
+        // No session of an earlier offer may mask the new update.
+        EndSession();
         // The hub's receipt for the last attempt may arrive later, or never.
         if (offer.Plan.SecureAggregation.Enabled)
         {
@@ -253,14 +255,16 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
 
     private void OnTrained(TrainingWorker.Result result)
     {
-        if (result is TrainingWorker.Failed { Id: var id } && _ready is { Answer: null, PlanHash: var hash })
+        var (id, hash) = (result.Offer.Id, result.Offer.PlanHash);
+        if (result is TrainingWorker.Failed && _ready is { Answer: null } preparing && preparing.PlanHash == hash)
         {
             // The trainer failed while it prepared. The hospital declines every offer of this job.
             _ready = (hash, new Readiness(
                 new Fault(FaultNumber.Unexpected, "The trainer cannot take part in the job.", $"{id}", ""), 1));
             Stash.UnstashAll();
         }
-        if (result.Id != _state.Round || _state.Phase != ParticipationPhase.Training)
+        // The hub can offer the same round again with other hospitals. The noise of the first offer is then wrong.
+        if (!ReferenceEquals(result.Offer, _offer) || _state.Phase != ParticipationPhase.Training)
             return;
         switch (result)
         {
@@ -268,16 +272,15 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
                 Send(trained);
                 break;
             case TrainingWorker.Refused refused:
-                Decline(refused.Id, DropReason.PrivacyRefused, refused.Reason.ToString());
+                Decline(id, DropReason.PrivacyRefused, refused.Reason.ToString());
                 break;
             case TrainingWorker.StateNotKept failed:
-                _log.Error("{Hospital} cannot keep its state of {Round}: {Reason}",
-                    _site.Hospital, failed.Id, failed.Reason);
-                Decline(failed.Id, DropReason.StateNotKept, "The hospital's own state of the round cannot be written.");
+                _log.Error("{Hospital} cannot keep its state of {Round}: {Reason}", _site.Hospital, id, failed.Reason);
+                Decline(id, DropReason.StateNotKept, "The hospital's own state of the round cannot be written.");
                 break;
             case TrainingWorker.Failed failed:
                 LogUnforeseen(failed.Reason);
-                Decline(failed.Id, DropReason.Failed, UnforeseenDetail);
+                Decline(id, DropReason.Failed, UnforeseenDetail);
                 break;
         }
     }
@@ -285,12 +288,12 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
     private void Send(TrainingWorker.Trained trained)
     {
         if (_log.IsInfoEnabled)
-            _log.Info("{Hospital} trained {Round}", _site.Hospital, trained.Id);
+            _log.Info("{Hospital} trained {Round}", _site.Hospital, trained.Offer.Id);
         _state = _state.Ready();
         _update = trained.Update;
         if (IsSecure)
         {
-            _supervisor.Tell(new RoundProtocol.UpdateReady(trained.Id, _site.Hospital));
+            _supervisor.Tell(new RoundProtocol.UpdateReady(trained.Offer.Id, _site.Hospital));
             return;
         }
         _content = _update.Length > RoundProtocol.ChunkBytes ? Digest.Of(_update) : default;
@@ -377,7 +380,6 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         if (_masking is not null)
             Forget(_session);
         EndSession();
-        _state = _state.Close(closed.Id);
         _declined = null;
     }
 

@@ -125,7 +125,8 @@ public sealed class MaskingWorker : ReceiveActor
             return null;
         try
         {
-            var next = NextGlobalModel.Of(AggregationStrategies.Create(plan, plan.Model.Layout), task.Model, sum);
+            var layout = plan.Model.Layout;
+            var next = NextGlobalModel.Of(AggregationStrategies.Create(plan, layout), task.Model.As(layout), sum);
             return new GlobalModelName(next.Hash, next.ParametersHash);
         }
         catch (FaultException)

@@ -30,26 +30,26 @@ public sealed class TrainingWorker : ReceiveActor
         : INoSerializationVerificationNeeded;
 
     /// <summary>Worker → agent. How training for a round ended.</summary>
-    public abstract record Result(RoundId Id) : INoSerializationVerificationNeeded;
+    public abstract record Result(RoundProtocol.RoundOffered Offer) : INoSerializationVerificationNeeded;
 
     /// <summary>
     /// The encoded update, which the agent now owns. Once the trainer has read patients, this is the only answer. So a
     /// problem with their values shows only in the masked sum.
     /// </summary>
-    public sealed record Trained(RoundId Id, byte[] Update) : Result(Id);
+    public sealed record Trained(RoundProtocol.RoundOffered Offer, byte[] Update) : Result(Offer);
 
     /// <summary>The hospital's ledger does not allow the release. Nothing was computed.</summary>
-    public sealed record Refused(RoundId Id, PrivacyRefusal Reason) : Result(Id);
+    public sealed record Refused(RoundProtocol.RoundOffered Offer, PrivacyRefusal Reason) : Result(Offer);
 
     /// <summary>The hospital's own state of the round could not be written. No update may leave.</summary>
-    public sealed record StateNotKept(RoundId Id, string Reason) : Result(Id);
+    public sealed record StateNotKept(RoundProtocol.RoundOffered Offer, string Reason) : Result(Offer);
 
     /// <summary>The round ended before the training finished.</summary>
-    public sealed record Cancelled(RoundId Id) : Result(Id);
+    public sealed record Cancelled(RoundProtocol.RoundOffered Offer) : Result(Offer);
 
     /// <summary>An unforeseen exception before patients were looked at.</summary>
     /// <param name="Reason">Kind and place of the exception.</param>
-    public sealed record Failed(RoundId Id, string Reason) : Result(Id);
+    public sealed record Failed(RoundProtocol.RoundOffered Offer, string Reason) : Result(Offer);
 
     private static readonly TimeSpan ProgressEvery = TimeSpan.FromSeconds(30);
 
@@ -73,7 +73,7 @@ public sealed class TrainingWorker : ReceiveActor
     protected override void PreRestart(Exception reason, object message)
     {
         var offer = (message as Train)?.Offer ?? ((Prepare)message).Offer;
-        Sender.Tell(new Failed(offer.Id, Unforeseen.PlaceOf(reason)));
+        Sender.Tell(new Failed(offer, Unforeseen.PlaceOf(reason)));
         base.PreRestart(reason, message);
     }
 
@@ -89,6 +89,8 @@ public sealed class TrainingWorker : ReceiveActor
     private async ValueTask<Prepared> PrepareAsync(Prepare task)
     {
         _prepared = null;
+        if (PlanRules.FaultOf(task.Offer.Plan) is { } faulty)
+            return new Prepared(task.Offer.PlanHash, new Readiness(faulty, 1));
         var readiness = await _site.Trainer.PrepareAsync(task.Offer.Plan, CancellationToken.None);
         _patients = readiness.Patients;
         if (HospitalRound.Misfit(_site.Trainer, task.Offer.Plan) is { } misfit)
@@ -101,7 +103,7 @@ public sealed class TrainingWorker : ReceiveActor
     {
         var (id, plan, training) = (task.Offer.Id, task.Offer.Plan, task.Offer.Plan.Training);
         if (task.Stop.IsCancellationRequested)
-            return new Cancelled(id);
+            return new Cancelled(task.Offer);
         // The ledger is charged for this plan. A trainer that is prepared for another one could reveal more.
         if (_prepared != task.Offer.PlanHash)
             throw new InvalidOperationException("The trainer is not prepared for this job.");
@@ -110,7 +112,7 @@ public sealed class TrainingWorker : ReceiveActor
             throw new InvalidOperationException("The offered model is not one of the plan.");
         RoundNoise? noise = null;
         if (plan.Privacy.Mode != PrivacyMode.Off && Charge(task.Offer, out noise) is { } refusal)
-            return new Refused(id, refusal);
+            return new Refused(task.Offer, refusal);
         var (kept, own) = training.KeepsOwnState ? OwnFor(task) : (OwnState.Empty, []);
         // From here on the answer is an update, whatever the patients' values are.
         var code = CodeOf(task.Offer);
@@ -125,15 +127,15 @@ public sealed class TrainingWorker : ReceiveActor
         catch (OperationCanceledException)
         {
             UpdateBuffers.Return(update);
-            return new Cancelled(id);
+            return new Cancelled(task.Offer);
         }
         if (training.KeepsOwnState && Keep(task.Offer, kept.Trained(id.Round, own)) is { } failure)
         {
             UpdateBuffers.Return(update);
-            return new StateNotKept(id, failure);
+            return new StateNotKept(task.Offer, failure);
         }
         UpdateBuffers.Settle(update.Length);
-        return new Trained(id, update);
+        return new Trained(task.Offer, update);
     }
 
     // The ledger is on the disk before any patient is looked at. Another attempt is charged again.

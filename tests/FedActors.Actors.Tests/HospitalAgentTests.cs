@@ -50,7 +50,7 @@ public sealed class HospitalAgentTests : ActorTest
     public void Offers_of_two_jobs_that_arrive_together_do_not_keep_the_trainer_preparing_forever()
     {
         var site = Sites[0].WithTrainer();
-        var slow = new SlowToPrepare(site.Trainer);
+        var slow = new SlowTrainer(site.Trainer, isSlowToPrepare: true);
         var agent = Start(site with { Trainer = slow });
         var next = Plan with { Name = "next" };
         agent.Tell(Offer, TestActor);
@@ -59,6 +59,52 @@ public sealed class HospitalAgentTests : ActorTest
         slow.MayGoOn.SetResult();
 
         FishForMessage<RoundProtocol.UpdateChunk>(chunk => chunk.Id.Job == next.Name);
+    }
+
+    // With shared noise, the update for 10,000 invented hospitals would have almost no noise.
+    [Test]
+    public async Task An_update_for_other_hospitals_does_not_answer_a_second_offer_of_the_same_round()
+    {
+        Start(Sites[0].WithTrainer() with { Hospital = Sites[1].Hospital }).Tell(Offer, TestActor);
+        var right = ExpectMsg<RoundProtocol.UpdateChunk>().Bytes;
+        var slow = new SlowTrainer(Sites[0].WithTrainer().Trainer, isSlowToPrepare: false);
+        var agent = Start(Sites[0].WithTrainer() with { Trainer = slow });
+        var invented = Enumerable.Range(0, 100).Select(k => new HospitalId($"x{k:00}"));
+
+        agent.Tell(Offer with { Cohort = [.. Offer.Cohort, .. invented] }, TestActor);
+        await slow.Trains.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        agent.Tell(new RoundProtocol.RoundClosed(Offer.Id, null), TestActor);
+        agent.Tell(Offer, TestActor);
+        slow.MayGoOn.SetResult();
+
+        Assert.That(ExpectMsg<RoundProtocol.UpdateChunk>().Bytes, Is.EqualTo(right));
+    }
+
+    // Otherwise a hub could make all hospitals but one send zeros. Two honest jobs can also start from the same zeros.
+    [Test]
+    public void A_model_is_read_as_the_offer_says_and_not_as_an_earlier_offer_said()
+    {
+        var agent = Start();
+        agent.Tell(Offer, TestActor);
+        var right = ExpectMsg<RoundProtocol.UpdateChunk>().Bytes;
+        _models.Add(GlobalModel.Of([1]));
+        _models.Add(GlobalModel.FromBytes(Model.ToBytes().AsSpan(), Model.Length, ElementType.Float32));
+
+        agent.Tell(Offer with { Id = Offer.Id with { Attempt = 2 } }, TestActor);
+
+        Assert.That(ExpectMsg<RoundProtocol.UpdateChunk>().Bytes, Is.EqualTo(right));
+    }
+
+    [Test]
+    public void A_faulty_plan_is_declined_before_the_trainer_sees_it()
+    {
+        var site = Sites[0].WithTrainer();
+        var agent = Start(site with { Trainer = new SlowTrainer(site.Trainer, isSlowToPrepare: true) });
+        var plan = Plan with { Training = Plan.Training with { L2 = -1 } };
+
+        agent.Tell(Offer with { Plan = plan, PlanHash = PlanHash.Of(plan) }, TestActor);
+
+        Assert.That(ExpectMsg<RoundProtocol.Declined>().Detail, Does.Contain("l2 is out of range"));
     }
 
     [Test]
@@ -232,18 +278,27 @@ public sealed class HospitalAgentTests : ActorTest
         return Sys.ActorOf(HospitalAgent.Props(site ?? Sites[0].WithTrainer(), _models));
     }
 
-    private sealed class SlowToPrepare(ITrainer trainer) : ITrainer
+    /// <summary>Waits before it prepares, or else before it trains. It notices no cancellation.</summary>
+    private sealed class SlowTrainer(ITrainer trainer, bool isSlowToPrepare) : ITrainer
     {
+        public TaskCompletionSource Trains { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
         public TaskCompletionSource MayGoOn { get; } = new();
 
         public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
         {
-            await MayGoOn.Task;
+            if (isSlowToPrepare)
+                await MayGoOn.Task;
             return await trainer.PrepareAsync(job, stop);
         }
 
-        public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop) =>
-            trainer.TrainAsync(task, update, stop);
+        public async ValueTask<TrainingResult> TrainAsync(
+            TrainingTask task, Memory<byte> update, CancellationToken stop)
+        {
+            Trains.TrySetResult();
+            await MayGoOn.Task;
+            return await trainer.TrainAsync(task, update, CancellationToken.None);
+        }
 
         public ValueTask<Core.Evaluation.Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
             trainer.PredictAsync(model, stop);

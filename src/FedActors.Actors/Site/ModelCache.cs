@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Actors.Site;
@@ -30,6 +31,20 @@ public sealed class ModelCache
         var (current, previous) = (_current, _previous);
         model = current?.Hash == hash ? current : previous?.Hash == hash ? previous : null;
         return model is not null;
+    }
+
+    /// <summary>The offered model, read as the offer's plan says. Null if the bytes are not here, or if they do not
+    /// fit the plan.</summary>
+    public GlobalModel? ModelOf(RoundProtocol.RoundOffered offer)
+    {
+        try
+        {
+            return TryGet(offer.Model, out var model) ? model.As(offer.Plan.Model.Layout) : null;
+        }
+        catch (Exception e) when (e is ArgumentException or OverflowException or FormatException)
+        {
+            return null;
+        }
     }
 
     /// <summary>The next model, if this process has already computed it.</summary>

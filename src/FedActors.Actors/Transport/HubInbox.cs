@@ -71,9 +71,8 @@ internal sealed class HubInbox : ReceiveActor
                 case RoundProtocol.RoundOffered offer when !_models.TryGet(offer.Model, out _):
                     if (IsOver(offer))
                         break;
-                    var layout = offer.Plan.Model.Layout;
                     BeginFetch(offer.Model, bytes =>
-                        GlobalModel.Own(bytes, offer.Model, layout.Length, layout.Element));
+                        GlobalModel.Own(bytes, offer.Model, offer.Plan.Model.Layout.Length, offer.Plan.Model.Element));
                     return;
                 case RoundProtocol.SumPublished { Fetched: { } name } sum:
                     BeginFetch(name, bytes =>

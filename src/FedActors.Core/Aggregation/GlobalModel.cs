@@ -92,6 +92,13 @@ public sealed class GlobalModel
             : throw new ArgumentException(
                 $"A model of {length} parameters cannot have {bytes.Length} bytes.", nameof(bytes));
 
+    /// <summary>The same bytes, read as a model of this layout. The hash covers only the bytes, so one hash can name
+    /// models of several layouts.</summary>
+    /// <inheritdoc cref="FromBytes" path="/exception"/>
+    public GlobalModel As(ModelLayout layout) => (layout.Length, layout.Element) == (_length, Element)
+        ? this
+        : Own(_content, Hash, layout.Length, layout.Element);
+
     private ReadOnlySpan<double> Numbers => Element == ElementType.Float64
         ? MemoryMarshal.Cast<byte, double>(_content)
         : _widened ?? Widen();

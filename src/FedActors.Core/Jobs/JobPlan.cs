@@ -103,6 +103,12 @@ public sealed record JobPlan(
         ? Cohort with { Minimum = Math.Max(Cohort.Minimum, robust.LeastUpdates) }
         : Cohort;
 
+    /// <summary>The plan and the records inside it. Never change their order, because the plan's hash follows it.
+    /// </summary>
+    internal IEnumerable<object> Parts() =>
+        ((object?[])[this, Model, Training, Training.Server, Training.Robust, Cohort, SecureAggregation, Privacy,
+            Evaluation]).OfType<object>();
+
     // Does not print all properties, because the layout of an untrusted plan can be too large.
     public override string ToString() => $"job {Name}";
 }

@@ -107,9 +107,7 @@ public static class PlanHash
             Line("assumed-colluders", privacy.AssumedColluders);
             Line("patient-id", privacy.PatientId);
         }
-        object?[] parts = [plan with { DistinctPatients = 0 }, plan.Model, plan.Training, plan.Training.Server,
-            plan.Training.Robust, plan.Cohort, plan.SecureAggregation, plan.Privacy, plan.Evaluation];
-        foreach (var part in parts.OfType<object>())
+        foreach (var part in (plan with { DistinctPatients = 0 }).Parts())
         {
             foreach (var (name, value) in PlanFields.ValuesAfter(Named[part.GetType()], part))
                 Line(name, value);

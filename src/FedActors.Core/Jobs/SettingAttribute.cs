@@ -41,4 +41,8 @@ public sealed class SettingAttribute(string meaning) : Attribute
 
     /// <summary>The only model kind with this key. With 0, all kinds have it.</summary>
     public ModelKind Of { get; init; }
+
+    /// <summary>Whether a plan may hold this number. 0 stands for the <see cref="Word"/>.</summary>
+    public bool Allows(double number) => number == 0 && Word is not null
+        || (Only.Length > 0 ? Only.Contains((int)number) : number >= Minimum && number <= Maximum);
 }

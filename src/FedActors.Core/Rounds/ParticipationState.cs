@@ -91,6 +91,10 @@ public readonly record struct ParticipationState
             return new OfferAnswer.NotInvited($"{offer.Id} does not invite {Hospital}.");
         if (offer.PlanHash != PlanHash.Of(offer.Plan))
             return Refuse(FaultNumber.SecaggPlanMismatch, "The plan is not the one its hash names.");
+        // A policy limits the plan's rounds. Without noise, no ledger counts them.
+        if (offer.Id.Round > offer.Plan.LastRound)
+            return Refuse(FaultNumber.SecaggPlanMismatch,
+                $"This is round {offer.Id.Round}, but the plan ends with round {offer.Plan.LastRound}.");
         var most = Math.Min((long)Submissions * offer.Plan.Cohort.Attempts, MostAttempts);
         if (offer.Id.Attempt > most)
             return Refuse(FaultNumber.TooManyAttempts,
@@ -170,9 +174,8 @@ public readonly record struct ParticipationState
     public ParticipationState Decline(RoundId round) =>
         this with { Round = round, Phase = ParticipationPhase.Declined };
 
-    /// <summary>The hub closed the attempt.</summary>
-    public ParticipationState Close(RoundId round) =>
-        round == Round ? this with { Phase = ParticipationPhase.Idle } : this;
+    /// <summary>The attempt is over, and its update is gone.</summary>
+    public ParticipationState Close() => this with { Phase = ParticipationPhase.Idle };
 }
 
 /// <summary>A hospital's answer to an offer.</summary>

@@ -17,7 +17,7 @@ public sealed class ParticipationStateTests
         new(GlobalModel.Of([0, 0]), CanMask: true, RequiresSecureSums: false);
     private static readonly JobPlan Plan = new(
         "job", 1, 100, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
-        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0),
+        new TrainingPlan(Algorithm.FedAvg, 3, 1, 1, null, 0),
         new CohortPlan(1, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(false, 32, 8, WeightCap: 40, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
@@ -25,6 +25,11 @@ public sealed class ParticipationStateTests
     [Test]
     public void An_offer_that_fits_is_trained() =>
         Assert.That(ParticipationState.Of(Berlin).Answer(Offer(1), Facts), Is.InstanceOf<OfferAnswer.Train>());
+
+    [Test]
+    public void A_round_after_the_last_one_of_the_plan_is_declined() =>
+        Assert.That(ParticipationState.Of(Berlin).Answer(Offer(4), Facts),
+            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").Contains("ends with round 3"));
 
     [Test]
     public void A_hospital_whose_public_number_of_patients_is_above_the_weight_cap_declines() =>
