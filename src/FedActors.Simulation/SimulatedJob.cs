@@ -324,7 +324,7 @@ public sealed record SimulatedJob(
             throw Refusal("The model to start from is of another kind, or has another target.",
                 "Give both jobs the same job.model and job.target.");
         var listed = wanted.Inputs.Select(input => input.Column).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        if (listed.Count > 0 && !listed.Contains("*")
+        if (listed.Count > 0 && !listed.Contains(InputPlan.AllColumns)
             && model.Preparation.Inputs.FirstOrDefault(input => !listed.Contains(input.Column)) is { } other)
             throw Refusal($"The model to start from has the input '{other.Column}', which this job does not list.",
                 "Give both jobs the same job.inputs.");
@@ -367,7 +367,7 @@ public sealed record SimulatedJob(
             throw new FaultException(Unknown(name, table, where, "job.target"));
         if (model.Kind == ModelKind.External)
             return wanted;
-        var others = wanted.Inputs.FirstOrDefault(input => input.Column == "*");
+        var others = wanted.Inputs.FirstOrDefault(input => input.Column == InputPlan.AllColumns);
         var listed = wanted.Inputs.Where(input => input != others).ToList();
         foreach (var input in listed.Where(input => table.Find(input.Column) is null))
             throw new FaultException(Unknown(input.Column, table, where, "job.inputs"));
@@ -410,7 +410,10 @@ public sealed record SimulatedJob(
             else
                 inputs.Add(Known((others ?? new InputPlan("")) with { Column = column.Name }, table));
         }
-        return inputs.Count > 0 ? wanted with { Inputs = inputs.ToImmutable() } : throw new FaultException(new Fault(
+        // A survival curve needs no other column.
+        if (inputs.Count > 0 || notes is null && wanted.Target.Time.Length > 0)
+            return wanted with { Inputs = inputs.ToImmutable() };
+        throw new FaultException(new Fault(
             FaultNumber.MissingColumn, "No column is left to be an input of the model."
                 + string.Concat((notes ?? []).Skip(before).Select(note => $" {note}")), where,
             "Let the query return measurements of the patients beside the target."));

@@ -8,9 +8,6 @@ namespace FedActors.Actors.Configuration;
 /// table.</summary>
 internal static class InputSection
 {
-    /// <summary>The entry in <c>job.inputs</c> that applies to all columns that have none.</summary>
-    public const string AllOthers = "*";
-
     /// <param name="job">The job's section.</param>
     public static Preparation Read(HoconReader job, ModelKind kind) => new(Inputs(job), Target(job, kind));
 

@@ -47,6 +47,9 @@ public enum MissingRule
 /// <param name="Column">The column's name in the query.</param>
 public sealed record InputPlan(string Column)
 {
+    /// <summary>The entry in <c>job.inputs</c> that applies to all columns that have none.</summary>
+    public const string AllColumns = "*";
+
     [Setting("Unit of the column, for reports.", Example = "years")]
     public string Unit { get; init; } = "";
 
@@ -106,12 +109,16 @@ public sealed record InputPlan(string Column)
     [JsonIgnore]
     public bool IsBounded => Minimum is not null && Maximum is not null || !Values.IsEmpty;
 
+    /// <summary>The name of all values that are not listed. Many tables have a value "other" of their own.</summary>
+    [JsonIgnore]
+    public string Others => Values.Contains("other", StringComparer.OrdinalIgnoreCase) ? "rare values" : "other";
+
     /// <summary>Names of the model's inputs that come from this column.</summary>
     [JsonIgnore]
     public ImmutableArray<string> Inputs =>
     [
         .. Kind == ColumnKind.Number ? [Column] : Values.Skip(1).Select(value => $"{Column}={value}"),
-        .. HasOthers ? (string[])[$"{Column}=other"] : [],
+        .. HasOthers ? (string[])[$"{Column}={Others}"] : [],
         .. MarksMissing ? (string[])[$"{Column} missing"] : [],
     ];
 }

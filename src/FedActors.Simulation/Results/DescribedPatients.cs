@@ -72,7 +72,12 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
                 ? $" Only {FigureText.Choice(Plan.Privacy.SamplingRate)} of the patients were drawn, so large counts "
                     + "are off by more."
                 : "")
+            + " With noise, a hospital counts only its training patients, about four of five."
             + " If a patient has several records, they share one count."
+            + (Statistics.Survival is { LeftOut: > 0 and var leftOut }
+                ? $" The survival curve leaves out about {leftOut:#,0} patients. Their time is missing, or their event "
+                    + "is neither yes nor no."
+                : "")
             + " A dash also stands for a mean or a deviation that the noise makes unreliable.";
 
     /// <summary>A sentence about patients that no number covers; empty if there are none.</summary>

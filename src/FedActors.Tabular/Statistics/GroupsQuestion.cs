@@ -13,7 +13,9 @@ public sealed record Axis(InputPlan Input, ImmutableArray<double> Edges)
     /// <summary>The number of groups. The last one holds the records without a value.</summary>
     public int Groups => (Edges.IsDefaultOrEmpty ? Input.Values.Length : Edges.Length) + 2;
 
-    internal static Axis YesOrNo(string column) => new(new InputPlan(column) { Kind = ColumnKind.Number }, [0.5]);
+    /// <summary>Numbers below 0 or above 1 count as missing. So a column of 1 and 2 is not yes for everybody.</summary>
+    internal static Axis YesOrNo(string column) =>
+        new(new InputPlan(column) { Kind = ColumnKind.Number, Minimum = 0, Maximum = 1 }, [0.5]);
 
     internal static Axis OfWords(string column, ImmutableArray<string> words) =>
         new(new InputPlan(column) { Kind = ColumnKind.Category, Values = words }, []);
@@ -128,7 +130,7 @@ public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
             return [];
         var rows = counts.Chunk(axis.Groups).Select(row => row.ToImmutableArray()).ToArray();
         ImmutableArray<string> names = !target.Edges.IsDefaultOrEmpty ? ["no", "yes"]
-            : !IsNoisy && rows[^2].Sum() > 0 ? target.Input.Values.Add("other")
+            : !IsNoisy && rows[^2].Sum() > 0 ? target.Input.Values.Add(target.Input.Others)
             : target.Input.Values;
         return [.. names.Zip(rows)];
     }

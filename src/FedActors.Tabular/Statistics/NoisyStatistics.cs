@@ -4,7 +4,8 @@
 //      PrivateTraining.md. Means and quantiles follow from the noisy counts.
 //  Groups:   a number has 20 equal parts between the minimum and the maximum that the job gives. A category has one
 //            group for each value.
-//            A time of survival needs a maximum too, so the job must list it among the inputs.
+//            A time of survival needs a maximum too, so the job must list it among the inputs. Patients with a later
+//            time stay at risk.
 //  Error:    a mean is off by up to half a group, and by the noise. Sums include negative counts, so that the noise has
 //            the mean 0. The negative counts also tell the size of the noise. A mean or a deviation is left out if the
 //            noise makes it unreliable.
@@ -36,7 +37,7 @@ internal static class NoisyStatistics
             var classes => Axis.OfWords(classes.Column, classes.Classes),
         };
         ImmutableArray<Question> questions = [.. preparation.Inputs.Select(input => new GroupsQuestion(
-            input.Column == survival.Time ? [Axis.YesOrNo(survival.Event), AxisOf(input)]
+            input.Column == survival.Time ? [Axis.YesOrNo(survival.Event), TimeAxisOf(input)]
             : target is null ? [AxisOf(input)]
             : [target, AxisOf(input)])
         {
@@ -111,21 +112,32 @@ internal static class NoisyStatistics
                         ? [.. rows.Select(row => new TargetGroup(row.Name, Math.Max(0, row.Counts.Sum())))]
                         : [],
                     Target = isDivided ? question.Axes[0].Input.Column : "",
-                    // As without noise, patients without a target do not count. A smaller number may be only noise.
-                    LeftOut = leftOut > 3 * noise * Math.Sqrt(counts.Length - by.Length * all.Length) ? leftOut : 0,
+                    // As without noise, patients without a target do not count.
+                    LeftOut = AboveNoise(leftOut, counts.Length - by.Length * all.Length),
                     Needed = by.Length > 0 ? [question.Axes[0].Input.Column] : [],
                 };
             }
-            if (question.IsSurvival)
-                statistics = statistics with
-                {
-                    Survival = PatientStatistics.CurveOf(question, counts).Until((int)(EnoughAtRisk * noise)),
-                };
-            else
+            if (!question.IsSurvival)
+            {
                 columns.Add(Describe(question.Axes[^1], all, by, noise * Math.Sqrt(Math.Max(1, by.Length))));
+                continue;
+            }
+            var curve = PatientStatistics.CurveOf(question, counts) with
+            {
+                LeftOut = AboveNoise(counts.Sum() - all[..^1].Sum(), counts.Length - by.Length * (all.Length - 1)),
+            };
+            statistics = statistics with { Survival = curve.Until((int)(EnoughAtRisk * noise)) };
         }
         return statistics with { Columns = columns.ToImmutable() };
+
+        // A smaller sum may be only noise.
+        long AboveNoise(long sum, int cells) => sum > 3 * noise * Math.Sqrt(cells) ? sum : 0;
     }
+
+    // An interval includes its end, so that the curve at 1 year includes the events at 1 year.
+    private static Axis TimeAxisOf(InputPlan input) => AxisOf(input) is var axis && axis.Edges.IsEmpty
+        ? axis
+        : new Axis(axis.Input with { Maximum = null }, [axis.Edges[0], .. axis.Edges.Skip(1).Select(Math.BitIncrement)]);
 
     private static Axis AxisOf(InputPlan input) => input.Values.IsEmpty
         ? new Axis(input with { Kind = ColumnKind.Number, Transform = Transform.None },
@@ -141,12 +153,20 @@ internal static class NoisyStatistics
         if (axis.Edges.IsDefaultOrEmpty)
             return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing,
                 double.NaN, double.NaN, [], [],
-                [.. axis.Input.Values.Append("other").Select((word, group) => new WordCount(
+                [.. axis.Input.Values.Append(axis.Input.Others).Select((word, group) => new WordCount(
                     word, Math.Max(0, noisy[group]), [.. by.Select(side => Math.Max(0, side[group]))]))])
             {
                 KnownByTarget = [.. by.Select(side => side[..^1].Sum(count => Math.Max(0, count)))],
             };
         // The first group lies below the minimum, so it holds only noise. The last but one holds the maximum.
+        var limit = 3 * noise * Math.Sqrt(Parts);
+        if (axis.Input is { Minimum: 0, Maximum: 1 } && noisy[2..^2].Sum() <= limit && Ends(noisy) > 2 * limit)
+            return new ColumnDescription(axis.Input.Column, axis.Input.Unit, Ends(noisy), missing, ShareOfOnes(noisy),
+                Math.Sqrt(ShareOfOnes(noisy) * (1 - ShareOfOnes(noisy))), [], [.. by.Select(ShareOfOnes)], [])
+            {
+                IsBinary = true,
+                KnownByTarget = [.. by.Select(Ends)],
+            };
         var groups = Enumerable.Range(1, axis.Edges.Length).Select(group => (Count: noisy[group],
             Middle: (axis.Edges[group - 1] + axis.Edges[Math.Min(group, axis.Edges.Length - 1)]) / 2)).ToList();
         var total = (double)groups.Sum(one => one.Count);
@@ -157,6 +177,11 @@ internal static class NoisyStatistics
             total > 0 && meanError < (quantiles[3] - quantiles[1]) / 4 ? mean : double.NaN,
             total > 0 && varianceError < variance / 2 ? Math.Sqrt(variance) : double.NaN,
             quantiles, [.. by.Select(side => PatientStatistics.Quantile(axis, side, .5))], []);
+
+        // The counts of 0 and of 1, if the column has no other values.
+        static long Ends(ImmutableArray<long> counts) => Math.Max(0, counts[1]) + Math.Max(0, counts[^2]);
+
+        static double ShareOfOnes(ImmutableArray<long> counts) => Math.Max(0, counts[^2]) / (double)Ends(counts);
 
         (double Mean, double Error) MeanOf(Func<double, double> value)
         {

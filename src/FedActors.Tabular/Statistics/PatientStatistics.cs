@@ -5,11 +5,13 @@
 //      means, deviations and quantiles are over records.
 //  Error:    quantiles are read from a histogram with 60 equal bins between mean ± 3 deviations, so they are off by at
 //            most a twentieth of a deviation near the middle. If values near 0 are possible, further bins there grow by
-//            a quarter each, because most values of a skewed column lie in few equal bins. Survival is a life table
-//            over 60 intervals.
+//            a quarter each, because most values of a skewed column lie in few equal bins. Beyond 3 deviations, bins
+//            grow by 15 % each, because the median of a small group can lie there. Survival is a life table over 60
+//            intervals. If the times are small whole numbers, it equals the Kaplan-Meier estimate.
 //  Privacy:  docs/data.md, "Statistics". Counts below the job's minimum are not shown.
 
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using FedActors.Core.Faults;
@@ -46,10 +48,15 @@ public sealed record ColumnDescription(
     /// in each of <see cref="PatientStatistics.Groups"/>, and then in all. Else empty.</summary>
     [JsonIgnore]
     public ImmutableArray<double> Effective { get; init; } = [];
+
+    /// <summary>For numbers of which most lie in one bin: the records in all other bins. Else 0. Mean and deviation
+    /// tell the values of these records.</summary>
+    [JsonIgnore]
+    public long Unusual { get; init; }
 }
 
 /// <summary>A survival curve as a life table.</summary>
-/// <param name="Times">The ends of the intervals.</param>
+/// <param name="Times">The ends of the intervals. A time appears twice if the curve has a step there.</param>
 /// <param name="Survival">The estimated share that lives beyond each time.</param>
 /// <param name="AtRisk">Patients under observation at the start of each interval.</param>
 public sealed record SurvivalCurve(
@@ -61,6 +68,9 @@ public sealed record SurvivalCurve(
     /// <summary>The number of events.</summary>
     [JsonIgnore]
     public long Events { get; init; }
+
+    /// <summary>With noise: patients without a usable event or time. 0 if the noise can explain their number.</summary>
+    public long LeftOut { get; init; }
 
     /// <summary>The estimated share that lives beyond any time.</summary>
     public double ShareAt(double time) => At(time, [1, .. Survival]);
@@ -125,13 +135,18 @@ public sealed record PatientStatistics(
     internal const int Bins = 60;
     private const double HalfWidth = 3;                                         // deviations on each side of the mean
     private const double Growth = 1.25;                                         // of bins near 0
+    private const double TailGrowth = 1.15;                                     // of bins far from the mean
+
+    // Among fewer patients, the 5th and the 95th percentile are nearly the smallest and the largest value.
+    private const int EnoughForTails = 60;
 
     /// <summary>The job that counts records in groups.</summary>
     /// <param name="job">A statistics job with the columns that it describes.</param>
     /// <param name="sums">The result of <see cref="PreparationStatistics.Before"/>.</param>
     /// <param name="hasSeveralRecords">Whether a patient has several records, even if the sums do not show it. Only a
     /// simulation knows the patients of several hospitals.</param>
-    /// <exception cref="FaultException">FA-2005: hospitals disagree about the kind of the target.</exception>
+    /// <exception cref="FaultException">FA-2005: hospitals disagree about the kind of the target, or no time is above
+    /// 0. FA-2007: the event is not yes or no.</exception>
     public static JobPlan Complete(JobPlan job, ReadOnlySpan<double> sums, bool hasSeveralRecords = false)
     {
         var (_, patients, records) = PatientsQuestion.Read(sums);
@@ -171,11 +186,12 @@ public sealed record PatientStatistics(
                     target, axis.Edges.IsDefaultOrEmpty ? axis : axis with { Edges = [0.5] }));
         }
         if (preparation.Target is { Time.Length: > 0 } survival)
-            questions.Add(
-                new GroupsQuestion([Axis.YesOrNo(survival.Event), TimeAxis(survival.Time, summaries[survival.Time])])
+            questions.Add(summaries[survival.Event] is { IsBinary: true, Known: > 0 } || patients == 0
+                ? new GroupsQuestion([Axis.YesOrNo(survival.Event), TimeAxis(survival.Time, summaries[survival.Time])])
                 {
                     IsSurvival = hasSeveralRecords,
-                });
+                }
+                : throw new FaultException(PreparationStatistics.EventFault(survival.Event)));
         if (job.FindSharedPatients)
         {
             var everybody = PatientsQuestion.Read(sums[^PatientsQuestion.Everybody.Length..]);
@@ -216,7 +232,7 @@ public sealed record PatientStatistics(
             if (questions[k] is not GroupsQuestion question)
                 continue;
             var (axis, counts) = (question.Axes[^1], question.Read(sums));
-            if (axis.Input.Column == first.Who.Target.Time)
+            if (question.Axes.Length > 1 && axis.Input.Column == first.Who.Target.Time)
             {
                 survival = CurveOf(question, counts);
                 continue;
@@ -297,9 +313,10 @@ public sealed record PatientStatistics(
             {
                 Known = IsSmall(column.Known) ? -1 : column.Known,
                 Missing = IsSmall(column.Missing) || IsSmall(column.Known) ? -1 : column.Missing,
-                Mean = isHidden ? double.NaN : column.Mean,
-                Deviation = isHidden ? double.NaN : column.Deviation,
-                Quantiles = isHidden ? [.. column.Quantiles.Select(_ => double.NaN)] : column.Quantiles,
+                Mean = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Mean,
+                Deviation = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Deviation,
+                Quantiles = [.. column.Quantiles.Select((quantile, k) =>
+                    isHidden || k is 0 or 4 && minimum > 1 && column.Known < EnoughForTails ? double.NaN : quantile)],
                 MediansByTarget = [.. column.MediansByTarget.Select((median, g) =>
                     isHidden || groups.Contains(g) || IsSmall(column.Effective.ElementAtOrDefault(g))
                         ? double.NaN
@@ -363,21 +380,33 @@ public sealed record PatientStatistics(
         var edges = Enumerable.Range(0, Bins + 1).Select(k => middle + (k - Bins / 2) * width);
         if (Math.Abs(middle) <= Bins / 2 * width)
             edges = edges.Append(0).Concat(Enumerable.Range(0, Bins).Select(k => 2 * width * Math.Pow(Growth, -k)));
-        // In a narrow range, each whole number has a bin of its own. So the quantiles of ages and scores are exact.
-        var (first, last) = (Math.Floor(middle - Bins / 2 * width), Math.Ceiling(middle + Bins / 2 * width));
-        if (last - first <= 2 * Bins)
-            edges = edges.Concat(Enumerable.Range(0, (int)(last - first) + 1).Select(k => first + k)
-                .Where(whole => whole != 0 && Math.Abs(whole - middle) < Bins * width)
-                .SelectMany(whole => new[] { whole, Math.BitIncrement(whole) }));
-        return [.. edges.Distinct().Order()];
+        // By Chebyshev's inequality, fewer than 5 values lie beyond the last of these edges.
+        var tail = Enumerable.Range(1, Bins).Select(k => HalfWidth * Math.Pow(TailGrowth, k))
+            .TakeWhile(far => 5 * far * far < TailGrowth * TailGrowth * summary.Known)
+            .SelectMany(far => new[] { middle - far * summary.Deviation, middle + far * summary.Deviation });
+        var wholes = WholeNumbers(Math.Floor(middle - Bins / 2 * width), Math.Ceiling(middle + Bins / 2 * width))
+            .Where(whole => Math.Abs(whole - middle) < Bins * width);
+        return [.. edges.Concat(tail).Concat(BinsOf(wholes)).Distinct().Order()];
     }
+
+    // In a narrow range, each whole number gets a bin of its own. So ages, scores and whole years are exact.
+    private static IEnumerable<double> WholeNumbers(double first, double last) => last - first <= 2 * Bins
+        ? Enumerable.Range(0, (int)(last - first) + 1).Select(k => first + k).Where(whole => whole != 0)
+        : [];
+
+    private static IEnumerable<double> BinsOf(IEnumerable<double> numbers) =>
+        numbers.SelectMany(number => new[] { number, Math.BitIncrement(number) });
 
     private static Axis TimeAxis(string column, ColumnSummary summary)
     {
         var last = summary.Mean + HalfWidth * summary.Deviation;
+        if (!(last > 0) && summary.Known > 0)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"The time '{column}' is 0 for all patients.", "job.target.time", "Check how the query makes the time."));
+        // Short intervals first: most events and departures are early if a few patients are followed for long.
+        var edges = Enumerable.Range(1, Bins).Select(k => last * k * k / (Bins * Bins));
         return new Axis(new InputPlan(column) { Kind = ColumnKind.Number },
-            // Short intervals first: most events and departures are early if a few patients are followed for long.
-            [.. Enumerable.Range(1, Bins).Select(k => last * k * k / (Bins * Bins))]);
+            [.. edges.Concat(BinsOf(WholeNumbers(0, Math.Floor(last)))).Distinct().Order()]);
     }
 
     // Quantiles come from the counts of records. All counts and shares come from the counts of patients.
@@ -393,7 +422,7 @@ public sealed record PatientStatistics(
         if (axis.Edges.IsDefaultOrEmpty)
             return column with
             {
-                Words = [.. axis.Input.Values.Append("other").Select((word, place) =>
+                Words = [.. axis.Input.Values.Append(axis.Input.Others).Select((word, place) =>
                         new WordCount(word, all.Values[place], [.. byTarget.Select(line => line.Values[place])]))
                     .Where(word => word.Patients > 0)],
             };
@@ -403,6 +432,7 @@ public sealed record PatientStatistics(
                 Mean = summary.Mean,
                 Deviation = summary.Deviation * Correction(summary.Known),
                 Quantiles = QuantilesOf(axis, records),
+                Unusual = records[..^1] is var bins && 2 * bins.Max() > bins.Sum() ? bins.Sum() - bins.Max() : 0,
                 Effective = [.. byTarget.Append(all).Select(line => line.Effective)],
                 MediansByTarget = [.. recordsByTarget.Select(counts => Quantile(axis, counts, .5))],
             };
@@ -455,7 +485,7 @@ public sealed record PatientStatistics(
     }
 
     // Source: the actuarial estimate of Cutler and Ederer, J Chronic Dis 1958;8:699: half of those who leave an
-    // interval alive count as observed throughout.
+    // interval alive count as observed throughout. If a bin holds a single time, all of them do, as in Kaplan-Meier.
     internal static SurvivalCurve CurveOf(GroupsQuestion question, ImmutableArray<long> counts)
     {
         var axis = question.Axes[^1];
@@ -465,10 +495,15 @@ public sealed record PatientStatistics(
         // After the last edge, the interval has no end.
         for (var g = 0; g < axis.Edges.Length && atRisk > 0; g++)
         {
+            var isMoment = g > 0 && axis.Edges[g] == Math.BitIncrement(axis.Edges[g - 1]);
+            if (isMoment && censored[g] + events[g] == 0)
+                continue;
             risks.Add(atRisk);
-            var observed = atRisk - censored[g] / 2.0;
+            var observed = isMoment ? atRisk : atRisk - censored[g] / 2.0;
             share *= observed > 0 ? 1 - events[g] / observed : 1;
-            times.Add(axis.Edges[g]);
+            // A bin that includes a round time ends just after this time.
+            times.Add(double.Parse(
+                axis.Edges[g].ToString("G12", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture));
             // With noise, a count can be negative. It stays in the product, but the curve never rises.
             survival.Add(Math.Clamp(share, 0, survival.LastOrDefault(1)));
             atRisk -= censored[g] + events[g];

@@ -260,15 +260,16 @@ public static class PreparationStatistics
         }
     }
 
+    internal static Fault EventFault(string column) => new(FaultNumber.OneClassOnly,
+        $"'{column}' does not tell who had the event: it is never true, or has other values than true and false.",
+        "job.target.event",
+        $"Write a condition in the query, for example: {Sql.Replacing(column, $"{Sql.Name(column)} = 2")}.");
+
     private static TargetPlan TargetOf(TargetPlan target, Dictionary<string, ColumnSummary> summaries)
     {
         if (target.Kind == OutcomeKind.Survival)
             return summaries[target.Event] is { IsBinary: true, Mean: > 0 } ? target
-                : throw new FaultException(new Fault(
-                    FaultNumber.OneClassOnly, $"'{target.Event}' does not tell who had the event: "
-                    + "it is never true, or has other values than true and false.", "job.target.event",
-                    $"Write a condition in the query, for example: "
-                    + $"{Sql.Replacing(target.Event, $"{Sql.Name(target.Event)} = 2")}."));
+                : throw new FaultException(EventFault(target.Event));
         var summary = summaries[target.Column];
         var isText = summary.Texts > summary.Numbers;
         var kind = target.Kind

@@ -97,6 +97,46 @@ public class NoisyStatisticsTests
         Assert.That(fault.Number, Is.EqualTo(FaultNumber.HospitalUnfit));
     }
 
+    [Test]
+    public void A_patient_who_is_followed_beyond_the_maximum_stays_at_risk()
+    {
+        var curve = Counted(Survival, ("years", [1, 5, 9, 9]), ("died", [1, 1, 0, 1])).Survival!;
+        Assert.That((curve.ShareAt(1), curve.ShareAt(5), curve.LeftOut), Is.EqualTo((0.75, 0.5, 0L)).Within(1e-9));
+    }
+
+    [Test]
+    public void An_event_that_is_neither_yes_nor_no_is_left_out_and_counted() =>
+        Assert.That(Counted(Survival, ("years", [1, 2, 3]), ("died", [1, 2, 2])).Survival!.LeftOut,
+            Is.EqualTo(2000));
+
+    [Test]
+    public void A_target_that_is_neither_yes_nor_no_is_left_out_and_counted() =>
+        Assert.That(Counted(new TargetPlan { Column = "nyha" }, ("x", [0, 1, 1]), ("nyha", [1, 2, 3]))
+            .LeftOut, Is.EqualTo(2000));
+
+    [TestCase(0, true)]
+    [TestCase(0.5, false)]
+    public void A_column_of_0_and_1_is_shown_as_a_share(double third, bool isShare)
+    {
+        var column = Counted(new TargetPlan(), ("x", [0, 0, third, 1])).Columns[0];
+        Assert.That((column.IsBinary, column.Mean == 0.25), Is.EqualTo((isShare, isShare)));
+    }
+
+    private static readonly TargetPlan Survival = new() { Time = "years", Event = "died", Kind = OutcomeKind.Survival };
+
+    // The first column is the only input. Each row stands for 1,000 patients, and the noise happens to be 0.
+    private static PatientStatistics Counted(TargetPlan target, params (string Name, double[] Values)[] columns)
+    {
+        var input = new InputPlan(columns[0].Name) { Kind = ColumnKind.Number, Minimum = 0, Maximum = target == Survival ? 5 : 1 };
+        var open = new Preparation([input], target).In(Plan.Model with { Sums = 0 });
+        var plan = PreparationStatistics.Complete(Plan with { Model = open }, []).Model;
+        var records = Tables.MadeUpColumns.RecordsOf(
+            columns[0].Values.Length, [.. columns.Select(column => new Column(column.Name, column.Values))]);
+        var sums = new double[plan.Sums];
+        NoisyStatistics.ClippedSum([.. Question.In(plan).Cast<GroupsQuestion>()], records, records.Rows, 2, sums);
+        return PatientStatistics.Of(plan, [.. sums.Select(sum => 1000 * sum)], leastNoise: 5);
+    }
+
     private static double[] Sum((double Age, int Sex)[] records, int[] patients)
     {
         var (trainer, sum) = (TrainerOf(records, patients), new double[Plan.Model.Sums]);

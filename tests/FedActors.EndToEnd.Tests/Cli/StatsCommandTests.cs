@@ -54,6 +54,65 @@ public sealed class StatsCommandTests
     }
 
     [Test]
+    public void The_median_of_a_small_group_can_lie_far_from_all_other_patients()
+    {
+        var shown = Described("target = ill", "range < 30 AS ill, if(ill, 2550 + 30 * range, 5 + range % 20) AS x", 1000);
+        Assert.That((double)shown["columns"]![0]!["mediansByTarget"]![1]!, Is.EqualTo(2985).Within(3).Percent);
+    }
+
+    [TestCase("if(range < 3, 2, 1)")]
+    [TestCase("if(range < 1, 137.5, 0)")]
+    public void A_mean_that_tells_the_values_of_a_few_patients_is_hidden(string x) =>
+        Assert.That(Described("kind = statistics", $"{x} AS x", 200)["columns"]![0]!["mean"], Is.Null);
+
+    [Test]
+    public void The_percentiles_of_a_small_cohort_do_not_show_its_oldest_patient() =>
+        Assert.That(Described("kind = statistics", "40 + range % 9 * 7 AS x", 12)["columns"]![0]!["quantiles"]!
+            .AsArray().Select(quantile => quantile is null), Is.EqualTo((bool[])[true, false, false, false, true]));
+
+    [Test]
+    public void A_value_named_other_stays_apart_from_the_rare_values() =>
+        Assert.That(Described("kind = statistics", "if(range < 20, 'r' || range, if(range < 100, 'other', 'A')) AS x", 300)
+            ["columns"]![0]!["words"]!.AsArray().Select(word => (string)word!["word"]!), Is.Unique.And.Exactly(3).Items);
+
+    // In each year, 20 patients die and 20 leave.
+    [TestCase("")]
+    [TestCase(", inputs = [years]")]
+    public void Survival_in_whole_years_is_that_of_Kaplan_and_Meier(string inputs)
+    {
+        var curve = Described(Survival + inputs, "1 + range % 5 AS years, range % 2 = 0 AS died", 200)["survival"]!;
+        var after = curve["times"]!.AsArray().Zip(curve["survival"]!.AsArray(), (time, share) => ((double)time!, (double)share!));
+        Assert.That(after.Last(step => step.Item1 <= 2).Item2, Is.EqualTo(180 / 200.0 * 140 / 160).Within(1e-12));
+    }
+
+    [TestCase("1 + range AS years, 1 + range % 2 AS died", "does not tell who had the event")]
+    [TestCase("1 + range AS years, if(range % 2 = 0, 'dead', 'alive') AS died", "does not tell who had the event")]
+    [TestCase("0 AS years, range % 2 AS died", "is 0 for all patients")]
+    public void A_survival_curve_needs_an_event_of_yes_or_no_and_a_time(string columns, string why) =>
+        Assert.That(Stats(Survival, columns, 200).Output, Does.Contain(why));
+
+    private const string Survival = "kind = statistics, target { time = years, event = died }";
+
+    private JsonNode Described(string settings, string columns, int patients)
+    {
+        var (exit, output, error) = Stats(settings, columns, patients);
+        Assert.That(exit, Is.Zero, error);
+        return JsonNode.Parse(output)!;
+    }
+
+    private (int Exit, string Output, string Error) Stats(string settings, string columns, int patients)
+    {
+        var job = Path.Combine(_folder, "job.conf");
+        File.WriteAllText(job, $$"""
+            job {
+              name = made-up, {{settings}}
+              data.query = "SELECT range % 3 AS hospital, range AS patient, {{columns}} FROM range({{patients}})"
+            }
+            """);
+        return Fedactors.RunHere("stats", job, "--out", _folder, "--json");
+    }
+
+    [Test]
     public void With_json_only_the_document_is_printed_and_the_page_is_written_all_the_same()
     {
         var (exit, output, error) = Fedactors.RunHere("stats", Job, "--out", _folder, "--json");
