@@ -92,7 +92,9 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
             // An event at the end of an interval belongs to the interval. Time 0 counts as the first end.
             var at = Array.BinarySearch(Ends, time) is var found && found >= 0 ? found : ~found;
             var start = at == 0 ? 0 : Ends[at - 1];
-            spent[at] += relative * (time - start) / (Ends[at] - start);
+            // Times such as whole years are rounded up. If all their events counted until the end, risks would be low.
+            var isRounded = found >= 0 && patients.Labels[row] == 1;
+            spent[at] += isRounded ? relative / 2 : relative * (time - start) / (Ends[at] - start);
             ending[at] += relative;
             events[at] += (long)patients.Labels[row];
             leaving[at]++;

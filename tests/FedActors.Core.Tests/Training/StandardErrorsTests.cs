@@ -96,10 +96,19 @@ public sealed class StandardErrorsTests
     }
 
     [Test]
+    public void With_whole_years_the_risk_is_that_of_Kaplan_and_Meier()
+    {
+        // 44 of 100 patients die in the first year.
+        double[] died = [.. Enumerable.Range(0, 100).Select(k => k < 44 ? 1.0 : 0)];
+        var patients = new PatientTable(["age"], new double[100], Outcomes.Survival([.. died.Select(one => 2 - one)], died));
+        Assert.That(1 - Math.Exp(-BaselineOf([0], [patients]).At(1)), Is.EqualTo(0.44).Within(0.01));
+    }
+
+    [Test]
     public void A_death_on_the_first_day_raises_the_baseline()
     {
         PatientTable At(double first) => new(["age"], [1, 2, 3, 4], Outcomes.Survival([first, 2, 3, 4], [1, 0, 1, 0]));
-        Assert.That(BaselineOf([0], [At(0)]).At(1), Is.EqualTo(0.25));
+        Assert.That(BaselineOf([0], [At(0)]).At(1), Is.EqualTo(-Math.Log(0.75)).Within(0.005));
         Assert.That(() => BaselineOf([0], [new PatientTable(["age"], [1, 2], Outcomes.Survival([0, 0], [1, 0]))]),
             Throws.Nothing);
     }
