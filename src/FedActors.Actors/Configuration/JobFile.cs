@@ -43,7 +43,12 @@ public sealed class JobFile
                 "Run a node file with 'fedactors-node --config'. A job file has only one section: job { ... }."));
         Config? set = null;
         foreach (var (key, value) in overrides)
+        {
+            // HOCON merges two sections. But a new list of inputs must not keep the old ones.
+            if (key.Trim() is "job.inputs" or "job.target")
+                own = Parse($"{key} = []", path).WithFallback(own);
             set = Merge(Parse($"{key} = {Hocon(value)}", $"--set {key}={value}"), set);
+        }
         var kind = KindOf(Merge(set, own));
         if (Networks.ContainsKey(kind))
             set = Merge(Parse($"job.model {{ kind = external, network = {kind} }}", path), set);

@@ -308,6 +308,16 @@ public sealed class JobFileTests
         Assert.That(fault.ToString(), Does.StartWith("FA-1003").And.Contain($"Did you mean {meant}?"));
     }
 
+    [TestCase("job.inputs", "{age{}}", new[] { "age" })]
+    [TestCase("job.inputs", "[age]", new[] { "age" })]
+    [TestCase("job.inputs.age.minimum", "0", new[] { "age", "wbc" })]
+    public void New_inputs_on_the_command_line_replace_those_of_the_file(string key, string value, string[] inputs)
+    {
+        var (plan, faults) = Read("name = small, inputs { age {}, wbc {} }", new KeyValuePair<string, string>(key, value));
+        Assert.That(faults, Is.Empty);
+        Assert.That(Preparation.Of(plan.Model).Inputs.Select(input => input.Column), Is.EquivalentTo(inputs));
+    }
+
     private (JobPlan Plan, List<Fault> Faults) Read(string body, params KeyValuePair<string, string>[] overrides)
     {
         File.WriteAllText(_file, $"job {{\ntarget = y\n{body}\n}}\n");
