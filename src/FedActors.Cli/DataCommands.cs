@@ -70,11 +70,20 @@ internal static class DataCommands
         return command;
     }
 
+    // The CSV files of a folder. If it has none, its JSON or Parquet files.
     private static string[] FilesOf(string name) => Directory.Exists(name)
-        && Directory.GetFiles(name, "*", SearchOption.AllDirectories).Where(PatientQuery.IsCsv)
-            .Order(StringComparer.Ordinal).ToArray() is [_, ..] files
-        ? files
+        && Directory.GetFiles(name, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal).ToArray()
+            is [_, ..] files
+        ? files.Any(PatientQuery.IsCsv) ? Array.FindAll(files, PatientQuery.IsCsv) : files
         : [name];
+
+    // The files as they stand after FROM.
+    private static string TableOf(IEnumerable<string> files) => files.Select(Sql.Text).ToList() switch
+    {
+        [var one] => one,
+        _ when files.All(PatientQuery.IsCsv) => Csv(files, []),
+        var names => $"[{string.Join(", ", names)}]",
+    };
 
     private static void Print(IAnsiConsole console, int rows, List<ColumnProfile> profiles)
     {
@@ -110,8 +119,7 @@ internal static class DataCommands
                     ? (string[])[]
                     : [$"types = {{{string.Join(", ", points.Select(one => $"{Sql.Text(one)}: 'VARCHAR'"))}}}"],
                     .. hasFileNames ? (string[])["filename = true"] : []])
-            : files.Length == 1 ? Sql.Text(relative[0])
-            : Csv(relative, marks);
+            : TableOf(relative);
         // Each hospital has a folder, or a file.
         var placeOfFile = relative.Select(Path.GetDirectoryName).Distinct().Count() > 1
             && relative.Select(Path.GetFileName).Distinct().Count() < files.Length
@@ -210,6 +218,10 @@ internal static class DataCommands
             if (model.Baseline is { } baseline)
                 notes.Add($"A prediction is the risk of the event until '{preparation.Target.Time}' is "
                     + $"{Core.Numerics.NumberText.Of(baseline.Horizon)}.");
+            notes.AddRange(preparation.Inputs.Select(input => table.Find(input.Column)).OfType<Column>()
+                .Select(column => ColumnChecks.PointsAdvice(column, table) is { } advice
+                    ? $"'{column.Name}': {advice}"
+                    : null).OfType<string>());
             table = model.Known(table);
             ImmutableArray<string> folders = [.. images.Select(Path.GetFullPath), .. FoldersOf(files)];
             var numbers = model.Model.Network.Length > 0
@@ -335,8 +347,8 @@ internal static class DataCommands
             throw new FaultException(new Fault(FaultNumber.Usage, files.Length == 0
                 ? "There is no table to read." : "Both a file and a query are given.", "command line",
                 "Give a file, or a query with --query."));
-        return new PatientSource(query ?? (files.Length == 1 ? $"SELECT * FROM {Sql.Text(Path.GetFullPath(files[0]))}"
-            : $"SELECT * FROM {Csv(files.Select(Path.GetFullPath), [])}"), files.Length > 0 ? files[0] : "--query")
+        return new PatientSource(
+            query ?? $"SELECT * FROM {TableOf(files.Select(Path.GetFullPath))}", files.Length > 0 ? files[0] : "--query")
         {
             Folders = [Environment.CurrentDirectory],
             MayQuote = true,

@@ -180,18 +180,20 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         array?.AsArray().Select(value => value!.GetValue<T>()) ?? [];
 
     /// <summary>The same table with words as the model knows them. The query of the training may have written m for M,
-    /// or 1.0 for 1.</summary>
+    /// 1.0 for 1, or 1 for yes.</summary>
     public Table Known(Table table) => table with
     {
         Columns = [.. table.Columns.Select(column => column.IsText && Preparation.Inputs.FirstOrDefault(input =>
-            input.Kind == ColumnKind.Category && input.Column.Equals(column.Name, StringComparison.OrdinalIgnoreCase))
-            is { } input
+            (input.Kind == ColumnKind.Category || column.HoldsWords)
+            && input.Column.Equals(column.Name, StringComparison.OrdinalIgnoreCase)) is { } input
             ? column.With(word => KnownWord(input, word))
             : column)],
     };
 
     private static string KnownWord(InputPlan input, string word)
     {
+        if (input.Kind != ColumnKind.Category)
+            return Table.AnswerOf(word) switch { 1 => "1", 0 => "0", _ => word };
         if (input.Values.Contains(word))
             return word;
         string[] similar = [.. input.Values.Where(value => value.Equals(word, StringComparison.OrdinalIgnoreCase)
@@ -213,8 +215,15 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
                 "model.json", "Load model.safetensors in that program."));
         // The new patients have no target.
         var preparation = Preparation with { Target = new TargetPlan() };
+        if (PreparedTable.Missing(preparation.Inputs.Select(input => input.Column), table) is { } missing)
+            throw new FaultException(missing);
         if (PreparedTable.Misfit(preparation, table) is { } misfit)
-            throw new FaultException(misfit);
+            throw new FaultException(misfit with
+            {
+                Where = "the new patients",
+                Fix = "Correct the column, or convert it with --query. If commas are decimal, write: "
+                    + "read_csv('FILE', decimal_separator = ',').",
+            });
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
         var patients = PreparedTable.InputsOf(preparation, new Records(table, rows, rows), Model, "the new patients");
         var answers = ModelCatalog.Create(Model).Predict(Parameters.AsSpan(), patients).Answers.ToArray();

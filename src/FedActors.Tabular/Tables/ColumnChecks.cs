@@ -118,12 +118,22 @@ public static partial class ColumnChecks
             : null;
         var numbers = target.Time.Length > 0 ? table.Find(target.Time)
             : target.Kind is null or OutcomeKind.Real ? labels : null;
-        if (numbers is not null && !numbers.HoldsWords && !column.HoldsWords && IsMultiple(column, numbers, rows))
-            return $"gives the values of '{numbers.Name}' in other units, so it repeats the target";
-        return labels is { IsText: false } && target.Kind is null or OutcomeKind.Binary or OutcomeKind.Survival
-            && labels is not null
-            && (GapsTellTarget(column, labels, rows)
-                || (column.HoldsWords ? WordsTellTarget(column, labels, rows) : TellsTarget(column, labels, rows)))
+        if (numbers is { HoldsWords: false } && !column.HoldsWords)
+        {
+            if (IsMultiple(column, numbers, rows))
+                return $"gives the values of '{numbers.Name}' in other units, so it repeats the target";
+            if (HasSameOrder(column, numbers, rows))
+                return $"orders the patients exactly as '{numbers.Name}' does, so it probably repeats the target";
+        }
+        var hasClasses = target.Kind == OutcomeKind.Class || target.Kind is null && labels is { HoldsWords: true };
+        if (labels is null || !hasClasses && (labels.IsText || target.Kind == OutcomeKind.Real))
+            return null;
+        // The label of each row that has one, as a number.
+        var labelled = rows.Where(row => !column.IsMissing(row))
+            .Select(row => (Row: row, Label: labels.IsText ? labels.Code(row) : labels.Number(row)))
+            .Where(one => hasClasses ? !labels.IsMissing(one.Row) : one.Label is 0 or 1);
+        return !hasClasses && GapsTellTarget(column, labels, rows)
+            || (column.HoldsWords ? WordsTellTarget(column, labelled, rows.Length) : TellsTarget(column, labelled))
             ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target"
             : null;
     }
@@ -186,7 +196,7 @@ public static partial class ColumnChecks
             var words = !column.IsText ? 0 : records.Rows.Count(row =>
                 !column.IsMissing(row) && double.IsNaN(column.Number(row)));
             if (words > 0)
-                yield return $"{words:#,0} values of '{input.Column}' are words. "
+                yield return $"Words in '{input.Column}': {words:#,0}. "
                     + "The job needs numbers, so they count as missing."
                     + (!column.Words.Any(word => word is ['<' or '>', ..]) ? ""
                         : " Some begin with < or >. To take the limit as the value, write: " + Sql.Replacing(
@@ -277,6 +287,17 @@ public static partial class ColumnChecks
         }
     }
 
+    // Whether a column of many different numbers only rises or only falls with the other one, as a logarithm does.
+    private static bool HasSameOrder(Column column, Column other, int[] rows)
+    {
+        var pairs = rows.Select(row => (Other: other.Number(row), Own: column.Number(row)))
+            .Where(pair => !double.IsNaN(pair.Other + pair.Own)).Take(Glance).ToArray();
+        Array.Sort(Array.ConvertAll(pairs, pair => pair.Other), pairs);
+        var steps = pairs.Zip(pairs.Skip(1), (one, next) => Math.Sign(next.Own - one.Own)).Where(step => step != 0);
+        return pairs.Length >= Enough && steps.Distinct().Take(2).Count() == 1 && steps.Count() >= Enough / 2
+            && pairs.DistinctBy(pair => pair.Other).Count() >= Enough / 2;
+    }
+
     // Whether only the patients with one label have a value, such as a cause of death.
     private static bool GapsTellTarget(Column column, Column labels, int[] rows)
     {
@@ -293,41 +314,36 @@ public static partial class ColumnChecks
     }
 
     // Whether each word occurs with one label only. With many words, chance alone can do that.
-    private static bool WordsTellTarget(Column column, Column labels, int[] rows)
+    private static bool WordsTellTarget(Column column, IEnumerable<(int Row, double Label)> labelled, int rows)
     {
-        var (labelOf, count) = (new Dictionary<int, double>(), new int[2]);
-        foreach (var row in rows)
-        {
-            var label = labels.Number(row);
-            if (column.IsMissing(row) || label is not (0 or 1))
-                continue;
-            if (!labelOf.TryAdd(column.Code(row), label) && labelOf[column.Code(row)] != label)
-                return false;
-            count[(int)label]++;
-        }
-        return count.Min() >= Enough / 4 && labelOf.Count <= rows.Length / 10;
+        var labelOf = new Dictionary<int, double>();
+        return labelled.All(one => labelOf.TryAdd(column.Code(one.Row), one.Label)
+                || labelOf[column.Code(one.Row)] == one.Label)
+            && HasTwoFrequentLabels(labelled) && labelOf.Count <= rows / 10;
     }
 
-    // Whether one threshold divides the labels without an error.
-    private static bool TellsTarget(Column column, Column labels, int[] rows)
+    // Whether thresholds divide the labels without an error.
+    private static bool TellsTarget(Column column, IEnumerable<(int Row, double Label)> labelled)
     {
-        Span<double> least = [double.PositiveInfinity, double.PositiveInfinity];
-        Span<double> most = [double.NegativeInfinity, double.NegativeInfinity];
-        Span<int> count = [0, 0];
-        foreach (var row in rows)
+        var (ranges, count) = (new Dictionary<double, (double Least, double Most)>(), 0);
+        foreach (var (row, label) in labelled.Where(one => !double.IsNaN(column.Number(one.Row))))
         {
-            var (value, label) = (column.Number(row), labels.Number(row));
-            if (double.IsNaN(value) || label is not (0 or 1))
-                continue;
-            var k = (int)label;
-            (least[k], most[k]) = (Math.Min(least[k], value), Math.Max(most[k], value));
-            count[k]++;
-            if (most[0] >= least[1] && most[1] >= least[0])
-                return false;
+            var value = column.Number(row);
+            var (least, most) = ranges.GetValueOrDefault(label, (value, value));
+            (least, most) = ranges[label] = (Math.Min(least, value), Math.Max(most, value));
+            count++;
+            foreach (var (other, range) in ranges)
+            {
+                if (other != label && most >= range.Least && range.Most >= least)
+                    return false;
+            }
         }
         // Among few patients, a good marker can divide the labels too. But it leaves no wide gap.
-        var gap = Math.Max(least[1] - most[0], least[0] - most[1]);
-        return Math.Min(count[0], count[1]) >= Enough / 4
-            && (count[0] + count[1] >= 5 * Enough || gap > Math.Max(most[0] - least[0], most[1] - least[1]));
+        var ordered = ranges.Values.Order().ToList();
+        return HasTwoFrequentLabels(labelled) && (count >= 5 * Enough || ordered.Zip(ordered.Skip(1))
+            .All(pair => pair.Second.Least - pair.First.Most > ordered.Max(range => range.Most - range.Least)));
     }
+
+    private static bool HasTwoFrequentLabels(IEnumerable<(int Row, double Label)> labelled) =>
+        labelled.CountBy(one => one.Label).Count(label => label.Value >= Enough / 4) >= 2;
 }

@@ -1,7 +1,7 @@
 //  Numbers that stand for a missing value
 //      77, 88, 99, 777, 998, 999.9, ... or -1, -9, -99, ..., far from all other values. A short one must occur twice. A
-//      placeholder becomes a missing value, because a mean with it would scale the column wrongly for all hospitals.
-//      Any other value that lies so far away is only named.
+//      frequent long one needs only a gap before it. A placeholder becomes a missing value, because a mean with it
+//      would scale the column wrongly for all hospitals. Any other value that lies so far away is only named.
 
 using FedActors.Core.Jobs;
 
@@ -18,6 +18,9 @@ public static class Placeholders
 
     // A placeholder lies this many standard deviations from the mean of the other values.
     private const double Far = 10;
+
+    // Few real values lie more standard deviations from the mean than this.
+    private const double Rare = 3;
 
     private const int MostNamed = 5;
 
@@ -76,11 +79,14 @@ public static class Placeholders
             // As in training, a negative placeholder among positive numbers need not be far away.
             var isPositive = input.Transform == Transform.None && input.Centre > 0
                 && !rows.Any(row => column.Number(row) is < 0 and var value && !IsPlaceholder(value));
-            var without = column.Without(table.Rows, rows, value => IsPlaceholder(value)
-                && (IsFar(input, input.Transform == Transform.Log ? Math.Log(value) : value)
-                    || isPositive && value < 0 && input.Centre > input.Scale), ref count);
-            if (isPositive && rows.Count(row => without.Number(row) < 0) is > 0 and var negative)
-                notes.Add($"Values of '{input.Column}' such as -1 or -9: {negative:#,0}. They count as numbers. "
+            // If the training had no missing values, it may have had real negative ones.
+            var isNeverNegative = isPositive && input.Centre > (input.MarksMissing ? 1 : Rare) * input.Scale;
+            var without = column.Without(table.Rows, rows,
+                value => IsPlaceholder(value) && (DistanceOf(input, value) > Far || isNeverNegative && value < 0),
+                ref count);
+            if (rows.Select(without.Number).Count(value => isPositive && value < 0
+                || value > 100 && IsPlaceholder(value) && DistanceOf(input, value) > Rare) is > 0 and var kept)
+                notes.Add($"Values of '{input.Column}' such as -1 or 999: {kept:#,0}. They count as numbers. "
                     + "If they mean a missing value, make them NULL in a query.");
             if (count > 0)
             {
@@ -88,9 +94,15 @@ public static class Placeholders
                 notes.Add($"Values of '{input.Column}' that look like placeholders, such as 999 or -1: "
                     + $"{count:#,0}. They count as missing.");
             }
-            if (rows.Count(row => IsFar(input, PreparedTable.NumberOf(input, columns[at], row))) is > 0 and var others)
+            if (rows.Count(row => !double.IsNaN(PreparedTable.NumberOf(input, without, row))
+                && DistanceOf(input, without.Number(row)) > Far) is > 0 and var others)
                 far.Add($"Values of '{input.Column}' far from all that the model knows: {others:#,0}. "
                     + "Check their unit. The answers for these rows mean nothing if it is wrong.");
+            // Too small numbers are never far away, because they stay above 0.
+            else if (input.Transform == Transform.None && without.Range(table.Rows) is (_, > 0 and var most)
+                && Far * most < input.Centre && (rows.Length >= Enough || input.Centre > 2 * input.Scale))
+                far.Add($"All values of '{input.Column}' are below a tenth of the mean that the model knows. "
+                    + "Check their unit. The answers mean nothing if it is wrong.");
         }
         foreach (var input in preparation.Inputs.Where(input => input is { Kind: ColumnKind.Number, Shares: [_] }))
         {
@@ -106,8 +118,9 @@ public static class Placeholders
         return table with { Columns = columns.ToImmutable() };
     }
 
-    private static bool IsFar(InputPlan input, double value) =>
-        Math.Abs(value - input.Centre!.Value) > Far * Math.Abs(input.Scale!.Value);
+    // From the model's mean, in standard deviations.
+    private static double DistanceOf(InputPlan input, double value) => Math.Abs(
+        ((input.Transform == Transform.Log ? Math.Log(value) : value) - input.Centre!.Value) / input.Scale!.Value);
 
     /// <summary>A placeholder among the values of these rows; null if there is none.</summary>
     /// <param name="all">The number of rows in the table.</param>
@@ -149,7 +162,8 @@ public static class Placeholders
             // A negative number among numbers that are never negative need not be far away. But -1 and -3 can be
             // small changes.
             var isAlone = candidate < 0 && nearest >= -candidate && (candidate < -3 || mean - deviation > 0);
-            if (Math.Abs(candidate - mean) > Far * deviation && nearest > deviation || isAlone)
+            var isFrequent = isLong && count >= Enough / 4;
+            if ((isFrequent || Math.Abs(candidate - mean) > Far * deviation) && nearest > deviation || isAlone)
                 return candidate;
         }
         return null;

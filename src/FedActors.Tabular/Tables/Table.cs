@@ -64,14 +64,15 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
             return this;
         double[] answers = [.. Enumerable.Range(0, Rows).Select(row => AnswerOf(column.Text(row) ?? ""))];
         return this with { Columns = Columns.Replace(column, new Column(column.Name, answers)) };
-
-        static double AnswerOf(string word) => word.ToUpperInvariant() switch
-        {
-            "TRUE" or "YES" => 1,
-            "FALSE" or "NO" => 0,
-            _ => Column.NumberOf(word) is var number and (0 or 1) ? number : double.NaN,
-        };
     }
+
+    /// <summary>1 for a word that means yes, 0 for one that means no, else NaN.</summary>
+    internal static double AnswerOf(string word) => word.ToUpperInvariant() switch
+    {
+        "TRUE" or "YES" => 1,
+        "FALSE" or "NO" => 0,
+        _ => Column.NumberOf(word) is var number and (0 or 1) ? number : double.NaN,
+    };
 }
 
 /// <summary>A column of numbers, or of words. Immutable.</summary>

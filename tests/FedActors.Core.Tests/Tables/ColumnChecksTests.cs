@@ -81,6 +81,7 @@ public class ColumnChecksTests
 
     [TestCase(140, 20, 150, true, "count as missing", TestName = "Minus one is no blood pressure of a new patient")]
     [TestCase(10, 14, 3, false, "count as numbers", TestName = "Minus one in a skewed column of a new patient is named")]
+    [TestCase(5, 4, 3, false, "count as numbers", TestName = "Minus one can be a real loss of a new patient")]
     [TestCase(3, 2, -2, false, null, TestName = "Minus one beside other negative numbers is a measurement")]
     public void A_negative_placeholder_of_a_new_patient_need_not_be_far_away(
         double centre, double scale, double other, bool isMissing, string? note)
@@ -255,6 +256,54 @@ public class ColumnChecksTests
         var counts = new Column("leukocytes", numbers);
         var table = new Table([counts, MadeUpColumns.Words("crp", numbers.Select(_ => other))], numbers.Length);
         Assert.That(ColumnChecks.PointsAdvice(counts, table), isNamed ? Does.Contain("thousands") : Is.Null);
+    }
+
+    [TestCase(5, 5)]
+    [TestCase(4, 0)]
+    public void A_frequent_long_placeholder_needs_only_a_gap_before_it(int count, int missing)
+    {
+        // 999 lies 5 deviations from the mean of these platelets.
+        var (table, _) = Checked([.. Enumerable.Range(0, Rows).Select(i => i < count ? 999.0 : 30 + 8 * i)]);
+        Assert.That(Enumerable.Range(0, Rows).Count(table.Columns[0].IsMissing), Is.EqualTo(missing));
+    }
+
+    [TestCase(1.1, "Check their unit")]
+    [TestCase(999, "count as numbers")]
+    [TestCase(60, null)]
+    public void A_new_patient_gets_a_note_for_a_unit_that_is_too_small_and_for_a_possible_placeholder(
+        double value, string? note)
+    {
+        var input = new InputPlan("x") { Kind = ColumnKind.Number, Centre = 250, Scale = 80 };
+        var notes = new List<string>();
+        Placeholders.Remove(new Table([new Column("x", [value])], 1), new Preparation([input], new TargetPlan()), notes);
+        Assert.That(notes.SingleOrDefault(), note is null ? Is.Null : Does.Contain(note));
+    }
+
+    [TestCase("words", true)]
+    [TestCase("codes", true)]
+    [TestCase("chance", false)]
+    public void A_copy_of_a_target_with_classes_is_named(string kind, bool isNamed)
+    {
+        int[] rows = [.. Enumerable.Range(0, Rows)];
+        var grade = MadeUpColumns.Words("grade", rows.Select(i => $"g{i % 3}"));
+        var column = kind == "words"
+            ? MadeUpColumns.Words("x", rows.Select(i => $"G{i % 3}"))
+            : new Column("x", [.. rows.Select(i => kind == "codes" ? 1.0 + i % 3 : i % 4)]);
+        var target = new TargetPlan { Column = "grade", Kind = OutcomeKind.Class };
+        Assert.That(ColumnChecks.Suspicion(column, target, new Table([column, grade], Rows), rows),
+            isNamed ? Does.Contain("repeats the target") : Is.Null);
+    }
+
+    [TestCase(0, true)]
+    [TestCase(0.2, false)]
+    public void The_logarithm_of_the_target_is_named(double error, bool isNamed)
+    {
+        int[] rows = [.. Enumerable.Range(0, Rows)];
+        var days = new Column("days", [.. rows.Select(i => 1.0 + i * 7 % 30)]);
+        var column = new Column("x", [.. rows.Select(i => Math.Log(days.Number(i)) + i % 2 * error)]);
+        var target = new TargetPlan { Column = "days", Kind = OutcomeKind.Real };
+        Assert.That(ColumnChecks.Suspicion(column, target, new Table([column, days], Rows), rows),
+            isNamed ? Does.Contain("repeats the target") : Is.Null);
     }
 
     private static string? SuspicionOf(Column column, int rows = Rows)

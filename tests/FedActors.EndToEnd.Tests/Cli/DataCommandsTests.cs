@@ -57,6 +57,35 @@ public sealed class DataCommandsTests
             Does.Contain("'male' other than 0 and 1: 1.").And.Contain("'age' far from all that the model knows: 1."));
     }
 
+    [Test]
+    public void A_prediction_reads_yes_and_no_beside_other_words_and_names_points_that_separate_thousands()
+    {
+        WritePatients("patients.csv");
+        Run("data", "describe", "--write", In("job.conf"),
+            "--query", $"SELECT age, sex = 'M' AS male, died FROM '{In("patients.csv")}'");
+        Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison");
+        File.WriteAllText(In("numbers.csv"), "age,male\n50,1\n50,0\n50,\n");
+        File.WriteAllText(In("words.csv"), "age,male\n50,yes\n50,no\n50,NA\n");
+        File.WriteAllText(In("german.csv"), "age;male;crea\n1.125;1;0,9\n");
+        string Answers(string file) => Fedactors.RunHere("predict", In("out"), "--data", In(file), "--json").Output;
+
+        Assert.That(Answers("words.csv"), Is.EqualTo(Answers("numbers.csv")).And.Not.Empty);
+        Assert.That(Run("predict", In("out"), "--data", In("german.csv")), Does.Contain("separate thousands"));
+    }
+
+    [Test]
+    public void Several_JSON_files_are_described_by_their_names_or_by_their_folder()
+    {
+        string[] files = [In("exports/a.ndjson"), In("exports/b.ndjson")];
+        Directory.CreateDirectory(In("exports"));
+        foreach (var file in files)
+            File.WriteAllLines(file, Enumerable.Range(0, 30).Select(i => $$"""{"age": {{40 + i % 7}}, "died": {{i % 2}}}"""));
+
+        Assert.That(Run(["data", "describe", .. files]), Does.Contain("60 rows, 2 columns"));
+        Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf")), Does.Contain("60 rows, 2 columns"));
+        Run("stats", In("job.conf"), "--out", In("out"));
+    }
+
     private string In(string name) => Path.Combine(_folder, name);
 
     // Most patients above 60 have died.
