@@ -25,7 +25,7 @@ internal static class Comparison
             { ResumedAfterRound: > 0 } =>
                 $"{summary.Job}: {summary.Rounds:#,0} rounds, resumed after round {outcome.ResumedAfterRound:#,0}.",
             _ =>
-                $"{summary.Job}: {summary.Rounds:#,0} rounds in "
+                $"{summary.Job}: {FigureText.Plural(summary.Rounds, "round")} in "
                     + $"{FigureText.Duration(TimeSpan.FromSeconds(Math.Max(0, summary.DurationSeconds)))}.",
         });
         console.WriteLine();

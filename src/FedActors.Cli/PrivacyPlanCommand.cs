@@ -7,6 +7,7 @@ using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Simulation.Results;
+using static FedActors.Simulation.Results.FigureText;
 
 namespace FedActors.Cli;
 
@@ -84,13 +85,12 @@ internal static class PrivacyPlanCommand
     private static void Print(TextWriter output, JobPlan plan, JobSize? size, PrivacyForecast forecast)
     {
         string Text(double value) => NumberText.Of(value, 4);
-        string Some(long count, string what) => $"{FigureText.Count(count)} {what}{(count == 1 ? "" : "s")}";
         void Line(string name, string value) => output.WriteLine($"{name,-22}{value}");
 
         Line("job",
-            $"{plan.Name}, {Some(plan.Training.Rounds, "round")} and "
+            $"{plan.Name}, {Plural(plan.Training.Rounds, "round")} and "
                 + $"{JobPrivacy.Releases(plan) - plan.Training.Rounds} spare, "
-                + $"{Some(JobPrivacy.StepsPerRound(plan), "noisy sum")} each");
+                + $"{Plural(JobPrivacy.StepsPerRound(plan), "noisy sum")} each");
         Line("mode", Names.Of(plan.Privacy.Mode));
         Line("protects", $"{UnitOf(plan)}, added or removed");
         Line("noise",
@@ -102,15 +102,15 @@ internal static class PrivacyPlanCommand
                 + $"charged to each hospital; the tightest known bound is {FigureText.Bound(forecast.Shown)}"
                 + (plan.Privacy.Declared ? $"; {DpEvent.DeclaredGaussian.Caveat}" : ""));
         foreach (var (rounds, epsilon) in forecast.Course)
-            Line($"  after {Some(rounds, "round")}", FigureText.Bound(epsilon));
+            Line($"  after {Plural(rounds, "round")}", FigureText.Bound(epsilon));
         if (size is { } known && forecast.SignalToNoise is { } ratio)
         {
             Line("signal to noise",
-                $"at best {Text(ratio)}, in one step over {Some(known.Hospitals, "hospital")}, "
-                    + $"{Some(known.Patients, "patient")}, {Some(known.Parameters, "parameter")}");
+                $"at best {Text(ratio)}, in one step over {Plural(known.Hospitals, "hospital")}, "
+                    + $"{Plural(known.Patients, "patient")}, {Plural(known.Parameters, "parameter")}");
             foreach (var dropout in forecast.Dropouts)
                 Line($"  {Text(100 * dropout.Share)} % drop out", dropout.SignalToNoise is { } left
-                    ? $"at best {Text(left)} with {Some(dropout.Hospitals, "hospital")}; epsilon does not change"
+                    ? $"at best {Text(left)} with {Plural(dropout.Hospitals, "hospital")}; epsilon does not change"
                     : $"no sum: {dropout.Hospitals} hospitals are too few, but the attempt is charged"
                         + (dropout.MoreNoise is { } more
                             ? $"; allowing so few needs {Text(more)} times the noise"

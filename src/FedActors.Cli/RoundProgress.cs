@@ -56,7 +56,8 @@ internal sealed class RoundProgress : IRunObserver
         {
             _started = _terminal.Clock.GetTimestamp();
             _figure = header.Figure;
-            _title = $"{header.Job}: {header.Algorithm}, {header.Hospitals:#,0} hospitals, {header.Rounds:#,0} rounds";
+            _title = $"{header.Job}: {header.Algorithm}, {header.Hospitals:#,0} hospitals, "
+                + Simulation.Results.FigureText.Plural(header.Rounds, "round");
             if (header.CommittedRounds > 0 && header.CommittedRounds < header.Rounds)
                 _title += $", continuing after round {header.CommittedRounds:#,0}";
             if (_live is null)

@@ -11,6 +11,9 @@ public static class FigureText
 {
     public const string None = "–";
 
+    /// <summary>1 round, 2 rounds.</summary>
+    public static string Plural(long count, string noun) => $"{count:#,0} {noun}{(count == 1 ? "" : "s")}";
+
     /// <summary>Four decimals.</summary>
     public static string Number(double? value) => Number(value ?? double.NaN);
 

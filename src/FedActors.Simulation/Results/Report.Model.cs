@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Tabular.Tables;
+using static FedActors.Simulation.Results.FigureText;
 
 namespace FedActors.Simulation.Results;
 
@@ -279,7 +280,7 @@ internal sealed partial class Report
     {
         if (input.Kind == ColumnKind.Category)
             return "1 for its value, else 0: "
-                + $"{string.Join(", ", [.. input.Values.Skip(1), .. input.HasOthers ? (string[])["other"] : []])}. "
+                + $"{string.Join(", ", [.. input.Values.Skip(1), .. input.HasOthers ? new[] { input.Others } : []])}. "
                 + $"All 0: {input.Values.FirstOrDefault()}";
         var value = input.Transform == Transform.Log ? "logarithm" : "value";
         return (input.Centre, input.Scale) == (0, 1)

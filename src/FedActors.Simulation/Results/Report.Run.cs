@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using static FedActors.Simulation.Results.FigureText;
 
 namespace FedActors.Simulation.Results;
 

@@ -242,9 +242,9 @@ internal sealed partial class Report(
         }
     }
 
-    // Intervals may reach over the right end of the axis, but not over the left one.
     private RowPlot PlotOf(IEnumerable<ComparedMetrics> models) => new(
-        Axis.Around("", models.SelectMany(one => (double[])[one.Of(_main), one.MainInterval?.Low ?? double.NaN]),
+        Axis.Around("", models.SelectMany(one =>
+                (double[])[one.Of(_main), one.MainInterval?.Low ?? double.NaN, one.MainInterval?.High ?? double.NaN]),
             0, MetricInfo.Of(_main).Largest, ticks: 2), summary.Federated.Of(_main));
 
     private Html MainCell(ComparedMetrics figures) => Html.Of(
@@ -269,8 +269,6 @@ internal sealed partial class Report(
         MetricInfo.Of(metric).IsPercent ? FigureText.Percent(value)
         : metric == Metric.Rmse ? FigureText.Short(value)
         : FigureText.Score(value);
-
-    private static string Plural(long count, string noun) => $"{count:#,0} {noun}{(count == 1 ? "" : "s")}";
 
     // People write small numbers as words, above all at the start of a sentence.
     private static string InWords(int number)

@@ -11,8 +11,8 @@ internal static class ReportPlots
     /// <param name="chosen">The job's choice.</param>
     public static Html Roc(RocCurve curve, RocPoint chosen, CaseWords words)
     {
-        var (x, y) = (Axis.Between("False alarms, of 100 others", 0, 1, isShare: true),
-            Axis.Between($"Found, of 100 {words.Plural}", 0, 1, isShare: true));
+        var (x, y) = (Axis.Between("False alarms among the others", 0, 1, isShare: true),
+            Axis.Between($"Found among the {words.Plural}", 0, 1, isShare: true));
         return new Plot($"ROC curve of the federated model. It finds {FigureText.Percent(chosen.Sensitivity)} with "
                 + $"{FigureText.Percent(1 - chosen.Specificity)} false alarms.", x, y)
             .Line([(0, 0), (1, 1)], "guess")

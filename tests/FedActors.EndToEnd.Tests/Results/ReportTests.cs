@@ -284,7 +284,7 @@ public sealed partial class ReportTests
             Assert.That(plot.Descendants().Attributes().Select(attribute => attribute.Name.LocalName),
                 Has.None.EqualTo("fill").And.None.EqualTo("stroke"));
         }
-        Assert.That(Labels(plots[0]), Is.SupersetOf((string[])["0 %", "100 %", "Found, of 100 tumours", "from 45 % on"]));
+        Assert.That(Labels(plots[0]), Is.SupersetOf((string[])["0 %", "100 %", "Found among the tumours", "from 45 % on"]));
         Assert.That(Labels(plots[2]), Is.SupersetOf((string[])["0", "60", "Round", "AUROC", "federated", "pooled data"]));
         Assert.That(Labels(plots[3]), Does.Contain("Log loss"));
     }
