@@ -47,7 +47,8 @@ public sealed class PrivacyLedgerFile : IDisposable
         }
     }
 
-    /// <summary>Why the ledger refuses every charge now. Null if it accepts charges.</summary>
+    /// <summary>Why the ledger refuses every charge now. Null if it accepts charges. Reads the end of the file.
+    /// </summary>
     public PrivacyRefusal? Refusal
     {
         get
@@ -55,7 +56,7 @@ public sealed class PrivacyLedgerFile : IDisposable
             lock (_gate)
                 return _unusable ?? (_ledger.Contradiction is { } witnessed
                     ? new PrivacyRefusal.LedgerRollback(_ledger.Head, witnessed)
-                    : null);
+                    : IsUnchanged(_ledger.Head) ? null : new PrivacyRefusal.LedgerReplaced());
         }
     }
 

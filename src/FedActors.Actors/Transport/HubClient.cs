@@ -252,10 +252,12 @@ public sealed partial class HubClient : IHubClient
     }
 
     // Only host and port, because the system's address can hold a password. Null if there is no proxy.
-    private string? ProxyTo(HostPort hub) => _proxy.IsNone ? null
-        : _proxy.Address is { } own ? own.Authority
+    private string? ProxyTo(HostPort hub) => AddressOfProxyTo(hub)?.Authority;
+
+    private Uri? AddressOfProxyTo(HostPort hub) => _proxy.IsNone ? null
+        : _proxy.Address is { } own ? own
         : HttpClient.DefaultProxy.IsBypassed(new Uri($"https://{hub}")) ? null
-        : HttpClient.DefaultProxy.GetProxy(new Uri($"https://{hub}"))?.Authority;
+        : HttpClient.DefaultProxy.GetProxy(new Uri($"https://{hub}"));
 
     private HubException Unreadable(string what) => new(new Fault(FaultNumber.HubUnreachable,
         $"The hub's answer cannot be used: {what}", $"{_hub}",
@@ -269,6 +271,10 @@ public sealed partial class HubClient : IHubClient
         {
             HubException known => known,
             HttpRequestException { InnerException: HubException own } => own,
+            // The handler checks each TLS connection against the hub's certificate, also one to a proxy.
+            HttpRequestException or OperationCanceledException when AddressOfProxyTo(hub) is { Scheme: "https" } =>
+                Trouble(FaultNumber.HubUnreachable, $"The address of the proxy {ProxyTo(hub)} begins with https://.",
+                    "Write http:// in the variable HTTPS_PROXY. The connection to the hub stays encrypted."),
             // The exception's message has the proxy's address with its password.
             HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } =>
                 StatusInMessage().Match(failure.Message).Groups[1].Value switch

@@ -99,6 +99,9 @@ public sealed class PrivacyLedgerFileTests
                 break;
         }
         var left = File.Exists(Path) ? Bytes() : null;
+        // /readyz need not wait for a job. Only a write shows that a file with the same bytes is another file.
+        Assert.That(ledger.Refusal,
+            how.Contains("same bytes", StringComparison.Ordinal) ? Is.Null : Is.EqualTo(new PrivacyRefusal.LedgerReplaced()));
         foreach (var round in new[] { 2, 3 })
             Assert.That(Refusal(Charge(ledger, "a", round)), Is.EqualTo(new PrivacyRefusal.LedgerReplaced()));
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(1));

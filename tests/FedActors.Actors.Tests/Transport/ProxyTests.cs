@@ -78,6 +78,22 @@ public sealed class ProxyTests : IAsyncDisposable
         Assert.That(trouble.IsFinal, Is.EqualTo(isRunning));
     }
 
+    // Many people write the variable HTTPS_PROXY in this form.
+    [Test]
+    public async Task A_proxy_whose_address_begins_with_https_is_named_instead_of_the_hub()
+    {
+        await StartProxy("");
+        using var key = PrivateFile.Read(_federation.Office.KeyOf("berlin"));
+        using var client = new HubClient(
+            Kit.Open(_federation.Office.KitOf("berlin")), key, [new HostPort("127.0.0.1", 1)],
+            new ProxyPlan(new Uri($"https://127.0.0.1:{_port}"), "", ""), TimeProvider.System);
+
+        var trouble = Assert.ThrowsAsync<HubException>(() => client.AskAsync(
+            new SessionProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromSeconds(2), default))!;
+
+        Assert.That(trouble.Fault.Fix, Does.Contain("Write http://"));
+    }
+
     // Each hospital's open question is cut every second.
     [Test]
     public async Task A_proxy_that_cuts_silent_connections_early_changes_nothing()
