@@ -4,6 +4,7 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
@@ -45,7 +46,7 @@ public sealed partial class HospitalAgent
         {
             case RoundOpen open:
                 Apply(_masking!.Receive(open, new LocalView(
-                    _offer!.Model, _offer.PlanHash,
+                    _offer!.Model, PlanHash.OfUpdates(_offer.Plan, _offer.PlanHash),
                     _lastSum is { } last && (last.Training, last.Round) == (open.Spec.Training, open.Spec.Round - 1)
                         ? last.Sum
                         : null,

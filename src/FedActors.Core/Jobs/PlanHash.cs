@@ -35,6 +35,17 @@ public static class PlanHash
     public static Digest Of(JobPlan plan) =>
         Known.GetValue(plan, unknown => new StrongBox<Digest>(Compute(unknown))).Value;
 
+    /// <summary>
+    /// Names all settings that shape an update. This is the plan's hash, except for a network whose learning rate
+    /// falls until the last round: the rounds then count too. If hospitals in one sum had different rounds, a hub
+    /// could give all but one of them the rate 0.
+    /// </summary>
+    public static Digest OfUpdates(JobPlan plan, Digest planHash) =>
+        plan is { Privacy.Mode: PrivacyMode.Off, Model.Network: [_, ..] network }
+        && NetworkPlan.Parse(network).Schedule != RateSchedule.Constant
+            ? new CanonicalWriter("FA/plan-rounds/v1").Digest(planHash).Int32(plan.Training.Rounds).Seal()
+            : planHash;
+
     private static Digest Compute(JobPlan plan)
     {
         var text = new StringBuilder("FA/plan/v1\n");

@@ -12,10 +12,18 @@ public static class PlanRules
 {
     /// <summary>Why no job file gives this plan; null if the plan passes. The answer depends on the plan alone.
     /// </summary>
-    public static Fault? FaultOf(JobPlan plan) => (SettingOutOfRange(plan) ?? Contradiction(plan.Model)) is { } what
-        ? new Fault(FaultNumber.HospitalUnfit, $"The hub's plan is faulty: {what}.", "job",
-            "Use the same version of FedActors at the hub and at the hospital. If the error stays, the hub may be "
-                + "dishonest: tell the federation's office.")
+    public static Fault? FaultOf(JobPlan plan) =>
+        (SettingOutOfRange(plan) ?? OtherAlgorithm(plan) ?? Contradiction(plan.Model)) is { } what
+            ? new Fault(FaultNumber.HospitalUnfit, $"The hub's plan is faulty: {what}.", "job",
+                "Use the same version of FedActors at the hub and at the hospital. If the error stays, the hub may be "
+                    + "dishonest: tell the federation's office.")
+            : null;
+
+    // A policy allows algorithms by their names. But the model's kind and the robust rule decide what a hospital sends.
+    private static string? OtherAlgorithm(JobPlan plan) => plan.Training is { Algorithm: var named, Robust: var robust }
+        && (plan.Model.Kind == ModelKind.Statistics != (named == Algorithm.Sum)
+            || robust?.Rule != (named.IsRobust() ? named : null))
+        ? "it names another algorithm than it uses"
         : null;
 
     // A policy gives upper limits. A negative number would pass them.

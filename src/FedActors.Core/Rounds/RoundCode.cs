@@ -61,9 +61,9 @@ public static class RoundCode
         var thresholds = ThresholdsOf(plan, cohort.Length);
         var phase = plan.SecureAggregation.PhaseDeadline;
         return new RoundSpec(
-            TrainingOf(planHash), id.Round, id.Attempt, roster, model, planHash, previousSum, cohort,
-            RingOf(plan, code, cohort.Length), thresholds, GraphSpec.For(thresholds), NoiseOf(plan, cohort.Length),
-            new PhaseDeadlines(phase, phase, phase, phase));
+            TrainingOf(planHash), id.Round, id.Attempt, roster, model, PlanHash.OfUpdates(plan, planHash), previousSum,
+            cohort, RingOf(plan, code, cohort.Length), thresholds, GraphSpec.For(thresholds),
+            NoiseOf(plan, cohort.Length), new PhaseDeadlines(phase, phase, phase, phase));
     }
 
     /// <summary>The thresholds for a cohort of this size.</summary>

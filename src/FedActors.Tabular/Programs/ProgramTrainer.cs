@@ -254,10 +254,11 @@ public sealed partial class ProgramTrainer : ITrainer
     {
         Directory.CreateDirectory(_folder);
         _table ??= _patients.WriteTo(Path.Combine(_folder, ProgramProcess.Data));
-        var id = new CanonicalWriter("FA/trainer-task/v1")
-            .Text(task.Job.Name).Int32(task.Round).Int64(unchecked((long)task.Seed))
+        // A finished task is not done again. So the id covers everything that the result depends on.
+        var id = new CanonicalWriter("FA/trainer-task/v2")
+            .Digest(PlanHash.OfUpdates(task.Job, PlanHash.Of(task.Job))).Int32(task.Round).Int64(unchecked((long)task.Seed))
             .Digest(task.ModelHash ?? Digest.Of(task.Model.Span)).Digest(_files).Digest(_table.Value)
-            .Text(only is null ? task.Job.Model.Network : only.ToString()).Seal().ToString()[..32];
+            .Text($"{only}").Seal().ToString()[..32];
         var files = new TaskFiles(_folder, id);
         _last = null;
         if (_process is null && !IsAttached && ProgramProcess.Find(_folder) is { } left)

@@ -1,4 +1,6 @@
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
 using FedActors.Core.Tests.Training;
 
 namespace FedActors.Core.Tests.Jobs;
@@ -40,6 +42,41 @@ public sealed class PlanRulesTests
     public void A_model_that_cannot_learn_its_target_is_refused() =>
         Assert.That(WhatOf(Plan with { Model = Plan.Model with { Kind = ModelKind.LogisticRegression } }),
             Does.Contain("cannot learn"));
+
+    [Test]
+    public void A_plan_cannot_pass_a_policy_under_the_name_of_another_algorithm()
+    {
+        var statistics = StatisticsJob.Of(Plan, "counts", [], sums: 1);
+        Assert.That(WhatOf(statistics), Is.Null);
+        Assert.That(new[]
+        {
+            statistics with { Training = Plan.Training },
+            Plan with { Training = statistics.Training },
+            Plan with { Training = Plan.Training with { Robust = new RobustPlan(Algorithm.Median, 1, null, null) } },
+        }.Select(WhatOf), Has.All.Contains("another algorithm"));
+    }
+
+    [TestCase(RateSchedule.Cosine, false)]
+    [TestCase(RateSchedule.Constant, true)]
+    public void Hospitals_whose_learning_rates_depend_on_different_rounds_share_no_session(
+        RateSchedule schedule, bool isShared)
+    {
+        var network = new NetworkPlan(Schedule: schedule);
+        var model = new ModelPlan(ModelKind.External, []) { Network = $"{network}", Tensors = network.Tensors };
+        Digest SessionOf(int rounds)
+        {
+            var plan = Plan with
+            {
+                Model = model,
+                Privacy = new PrivacyPlan(PrivacyMode.Off),
+                Training = Plan.Training with { Rounds = rounds },
+            };
+            return RoundCode.SpecOf(plan, new RoundId("job", 5, 1), PlanHash.Of(plan), default, default,
+                [new("a"), new("b"), new("c")], default, RoundCode.Of(plan, 5, 3, plan.UpdateLength)).SessionId();
+        }
+
+        Assert.That(SessionOf(5) == SessionOf(20), Is.EqualTo(isShared));
+    }
 
     private static string? WhatOf(JobPlan plan) => PlanRules.FaultOf(plan)?.What;
 }

@@ -50,6 +50,24 @@ public sealed class ProgramTrainerTests
         Assert.That(Starts(), Is.EqualTo(1), "the program stays between rounds");
     }
 
+    // Otherwise a hub could let a hospital answer one plan with its result for another one.
+    [Test]
+    public async Task A_finished_task_counts_only_for_its_own_plan(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf("trains");
+        async Task<string[]> ResultsOf(JobPlan plan)
+        {
+            await trainer.TrainAsync(new TrainingTask(plan, 1, BytesOf(1, 2, 3, 4), 7), new byte[4 * sizeof(double)], stop);
+            return Directory.GetFileSystemEntries(Path.Combine(_disk.Folder, "trainer", ProgramProcess.Results));
+        }
+
+        var first = await ResultsOf(Plan);
+
+        Assert.That(await ResultsOf(Plan), Is.EquivalentTo(first));
+        Assert.That(await ResultsOf(Plan with { Training = Plan.Training with { LearningRate = 1e-12 } }),
+            Is.Not.SubsetOf(first));
+    }
+
     [Test]
     public async Task Its_predictions_evaluate_the_model_that_it_received(CancellationToken stop)
     {
