@@ -166,7 +166,7 @@ internal static class LedgerCommands
         var command = new CommandWithExample(
             "reconcile",
             "Corrects a ledger that was restored, forked, damaged or charged too little. Charges the budget that may "
-                + "be missing. Then the hospital can take part in jobs again.",
+                + "be missing. The hospital then takes part in jobs again, if the limit of its policy has room.",
             "fedactors privacy reconcile --ledger stroke-unit.ledger --operator 'Dr. Ode' "
                 + "--reason 'restored after a fire' --shared-up-to 60")
         {
@@ -305,6 +305,9 @@ internal static class LedgerCommands
             : "as of the ledger's creation";
         Line("cap", $"{cap}, {capOf}");
         Line("left", $"{Left(ledger, cap)}");
+        if (ledger.Spent.Epsilon > cap.Epsilon || ledger.Spent.Delta > cap.Delta)
+            Line("above the cap", "No new job with noise runs until the data officer raises epsilon-lifetime or "
+                + "delta-lifetime above the spent amount.");
         Line("rounds left", ledger.Grants.Any()
             ? ledger.Grants.Sum(grant => grant.Left).ToString(CultureInfo.InvariantCulture)
             : "no job has used this ledger yet");

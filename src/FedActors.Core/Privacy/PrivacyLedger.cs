@@ -167,16 +167,18 @@ public sealed class PrivacyLedger
 
     /// <summary>
     /// Adds the cost of missing records for an operator. It charges the amount that the witnessed head has spent since
-    /// the last shared record, plus <paramref name="charge"/>.
+    /// the last shared record, plus <paramref name="charge"/>. Each missing record may have charged a round of an open
+    /// grant, so each such grant loses this many rounds.
     /// </summary>
     /// <param name="known">The newest known head. Without it, the contradicting head is used.</param>
     /// <param name="shared">The amount spent at the last record that both ledgers share, or 0 if it is not
     /// known.</param>
+    /// <param name="sharedUpTo">The number of that record, or 0 if it is not known.</param>
     /// <exception cref="ArgumentException">The operator or the reason is missing, or the charge is negative or
     /// infinite. </exception>
     public LedgerDecision Reconcile(
         string @operator, string reason, LedgerHead? known, PrivacyBudget shared, PrivacyBudget charge,
-        DateTimeOffset now)
+        DateTimeOffset now, long sharedUpTo = 0)
     {
         if (string.IsNullOrWhiteSpace(@operator) || string.IsNullOrWhiteSpace(reason))
             throw new ArgumentException("A reconciliation needs an operator and a reason.");
@@ -189,9 +191,17 @@ public sealed class PrivacyLedger
             ? new PrivacyBudget(Beyond(head.Spent.Epsilon, shared.Epsilon), Beyond(head.Spent.Delta, shared.Delta))
             : default;
         var charged = new PrivacyBudget(missing.Epsilon + charge.Epsilon, missing.Delta + charge.Delta);
-        return AcceptAt(
-            Math.Max(Head.Sequence, other?.Sequence ?? 0) + 1,
+        // Without a head, any number of records may be missing.
+        var lost = other is not { Sequence: var newest } ? long.MaxValue
+            : newest > ReconciledAt ? Math.Max(0, newest - sharedUpTo)
+            : 0;
+        var used = Accept([.. Grants.SelectMany(grant => Enumerable.Repeat(
+            new LedgerEvent.Charged(now, grant.Sequence, grant.Round, grant.Attempt),
+            (int)Math.Min(lost, grant.Left)))]);
+        var reconciled = used.Next.AcceptAt(
+            Math.Max(used.Next.Head.Sequence, other?.Sequence ?? 0) + 1,
             new LedgerEvent.Reconciled(now, @operator, reason, charged));
+        return new LedgerDecision.Accepted([.. used.Records, .. reconciled.Records], reconciled.Next);
     }
 
     /// <exception cref="InvalidOperationException">The record does not match the last one, or its event is not possible

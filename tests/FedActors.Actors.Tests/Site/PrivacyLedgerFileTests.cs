@@ -322,7 +322,8 @@ public sealed class PrivacyLedgerFileTests
             Assert.That(Refusal(Charge(restarted, "a", 2)), Is.InstanceOf<PrivacyRefusal.LedgerRollback>());
             restarted.Reconcile("Dr. Ode", "restored after a fire", null, sharedUpTo: 2, default, Now);
             Assert.That(restarted.Ledger.Spent.Epsilon, Is.EqualTo(2 * Terms.Cost.Epsilon).Within(1e-12));
-            Assert.That(Charge(restarted, "a", 2), Is.InstanceOf<LedgerDecision.Accepted>());
+            Assert.That(Refusal(Charge(restarted, "a", 2)), Is.InstanceOf<PrivacyRefusal.GrantExhausted>(),
+                "the two lost records may have been rounds of this job");
             Assert.That(Refusal(Charge(restarted, "c", 1)), Is.InstanceOf<PrivacyRefusal.BudgetExhausted>(),
                 "what was lost is not to be had again");
         }

@@ -138,12 +138,28 @@ public sealed class PrivacyLedgerTests
             Is.EqualTo(new PrivacyRefusal.LedgerRollback(stopped.Head, lost.Head)));
         Assert.That(stopped.Witness(lost.Head, null, Now).Events(), Is.Empty, "it is said once");
 
-        var reconciled = stopped.Reconcile("Dr. Ode", "restored after a fire", null, backup.Spent, default, Now).Next();
+        var reconciled = stopped
+            .Reconcile("Dr. Ode", "restored after a fire", null, backup.Spent, default, Now, backup.Head.Sequence).Next();
         Assert.That(reconciled.Spent.Epsilon,
             Is.EqualTo(lost.Spent.Epsilon).Within(1e-12).And.GreaterThanOrEqualTo(lost.Spent.Epsilon));
         Assert.That(reconciled.Head.Sequence, Is.EqualTo(lost.Head.Sequence + 1));
         Assert.That(reconciled.Witness(lost.Head, null, Now).Events(), Is.Empty, "the old head is accounted for");
-        Assert.That(reconciled.Charge("a", 2), Is.InstanceOf<LedgerDecision.Accepted>());
+        Assert.That(reconciled.Charge("a", 2).Refusal(), Is.InstanceOf<PrivacyRefusal.GrantExhausted>(),
+            "the four lost records may have been rounds of this job");
+    }
+
+    [Test]
+    public void The_rounds_that_a_lost_ledger_charged_cannot_be_used_again_for_free()
+    {
+        var backup = New().Charged("a", 1);
+        var lost = backup.Charged("a", 2);
+        PrivacyLedger Reconciled(LedgerHead? head) =>
+            backup.Reconcile("Dr. Ode", "restored after a fire", head, backup.Spent, default, Now, backup.Head.Sequence).Next();
+
+        Assert.That(Reconciled(lost.Head).Spent, Is.EqualTo(lost.Spent));
+        Assert.That(Reconciled(lost.Head).Grants.Single().Left, Is.EqualTo(lost.Grants.Single().Left).And.Positive);
+        Assert.That(Reconciled(lost.Head).Charge("a", 3), Is.InstanceOf<LedgerDecision.Accepted>());
+        Assert.That(Reconciled(null).Grants.Single().Left, Is.Zero);
     }
 
     [Test]
