@@ -98,7 +98,8 @@ internal static class PolicyCommands
                 .ToList();
             if (PolicyRules.CheckWeight(rules, plan) is { Refusal: not null } weight)
                 verdicts.Add(weight);
-            if (question.StatisticsBefore(parsed, parsed.GetValue(job)!) is { } statistics)
+            var statistics = question.StatisticsBefore(parsed, parsed.GetValue(job)!);
+            if (statistics is not null)
                 verdicts.AddRange(PolicyRules.Check(rules, statistics, PlanHash.Of(statistics), null, size?.Hospitals)
                     .Where(verdict => verdict.Refusal is not null && !verdicts.Contains(verdict))
                     .Select(verdict => verdict with { Asked = $"{verdict.Asked}, in {statistics.Name}" }).ToList());
@@ -110,6 +111,10 @@ internal static class PolicyCommands
                     Document(rules, plan, isAllowed, verdicts).ToJsonString(ResultJson.Indented));
             else
                 Print(terminal.OutputText, rules, plan, plan.Patients > 0, isAllowed, verdicts);
+            if (rules.AllowedJobs is not null && (statistics is not null || plan.StartFrom is not null
+                || plan is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off }))
+                terminal.ProgressText.WriteLine("note: The hub completes this job's plan, or adds a second one. That "
+                    + "plan needs its own approval. The hospital declines it with FA-6019, which names its hash.");
             return Task.FromResult((int)(isAllowed ? ExitCode.Done : ExitCode.Refused));
         });
         return command;

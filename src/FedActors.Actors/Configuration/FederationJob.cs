@@ -75,8 +75,9 @@ public static class FederationJob
             if (plan.Patients == 0)
                 faults.Add(new Fault(FaultNumber.JobNotForFederation,
                     "The job does not give the number of training patients.", $"{path}: job.patients",
-                    "Write the total that the hospitals have agreed on. Or leave out one centre or scale: then the "
-                        + "hospitals count their patients in a secure sum."));
+                    "Write the total that the hospitals have agreed on." + (plan.Privacy.Mode != PrivacyMode.Off ? ""
+                        : " Or leave out one centre or scale: then the hospitals count their patients in a secure "
+                            + "sum.")));
             plan = plan.With(preparation);
             faults.AddRange(ModelRules.Faults(plan, Names.OfAny, path));
         }

@@ -144,6 +144,14 @@ public sealed class PolicyCommandsTests
         Assert.That(_output.ToString(), Does.Contain($"Example:\n  fedactors privacy {command}"));
     }
 
+    [TestCase("on", true)]
+    [TestCase("off", false)]
+    public async Task A_policy_that_lists_its_jobs_hears_that_the_hub_completes_a_plan(string restricts, bool isTold)
+    {
+        await Test($"restrict-jobs = {restricts}", "mode = off");
+        Assert.That($"{_progress}".Contains("needs its own approval", StringComparison.Ordinal), Is.EqualTo(isTold));
+    }
+
     private Task<int> Test(string rules, string privacy, params string[] more)
     {
         var (policy, job) = (Path.Combine(_folder, "policy.conf"), Path.Combine(_folder, "job.conf"));

@@ -519,7 +519,8 @@ public static class OperatorPalette
             // The hub does not know what each hospital's machine can enforce.
             + (plan.Privacy.Declared ? $", {DpEvent.DeclaredGaussian.Caveat}"
                 : plan.Privacy.Groups is not null ? ", trainer trusted where a node cannot isolate it"
-                : "");
+                : "")
+            + (plan.StartFrom is { } earlier ? $", plus all that the model of '{earlier}' reveals" : "");
 
     private static async IAsyncEnumerable<OperatorReply> WatchAsync(
         OperatorHub hub, string? name, [EnumeratorCancellation] CancellationToken cancel)
