@@ -348,7 +348,8 @@ internal static class DataCommands
                 ? "There is no table to read." : "Both a file and a query are given.", "command line",
                 "Give a file, or a query with --query."));
         return new PatientSource(
-            query ?? $"SELECT * FROM {TableOf(files.Select(Path.GetFullPath))}", files.Length > 0 ? files[0] : "--query")
+            query ?? $"SELECT * FROM {TableOf(files.Select(Path.GetFullPath))}",
+            files.Length > 0 ? files[0] : "--query")
         {
             Folders = [Environment.CurrentDirectory],
             MayQuote = true,

@@ -10,6 +10,7 @@
 using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using MathNet.Numerics.Statistics;
 
 namespace FedActors.Tabular.Tables;
 
@@ -120,9 +121,10 @@ public static partial class ColumnChecks
             : target.Kind is null or OutcomeKind.Real ? labels : null;
         if (numbers is { HoldsWords: false } && !column.HoldsWords)
         {
-            if (IsMultiple(column, numbers, rows))
+            var pairs = PairsOf(column, numbers, rows);
+            if (IsMultiple(pairs))
                 return $"gives the values of '{numbers.Name}' in other units, so it repeats the target";
-            if (HasSameOrder(column, numbers, rows))
+            if (HasSameOrder(pairs))
                 return $"orders the patients exactly as '{numbers.Name}' does, so it probably repeats the target";
         }
         var hasClasses = target.Kind == OutcomeKind.Class || target.Kind is null && labels is { HoldsWords: true };
@@ -257,46 +259,29 @@ public static partial class ColumnChecks
             || most - least < (double)rows.Length * rows.Length / Different;
     }
 
-    // Whether the points of two columns of many different numbers lie on a line.
-    private static bool IsMultiple(Column column, Column other, int[] rows)
+    // Values of both columns in rows from all over the table, ordered by the target. Empty if the target has few
+    // different values.
+    private static (double Target, double Own)[] PairsOf(Column column, Column target, int[] rows)
     {
-        var (count, x, y, xx, yy, xy) = (0, 0.0, 0.0, 0.0, 0.0, 0.0);
-        var (x0, y0, different) = (double.NaN, double.NaN, new HashSet<double>());
-        foreach (var row in rows)
-        {
-            var (a, b) = (column.Number(row), other.Number(row));
-            if (double.IsNaN(a) || double.IsNaN(b))
-                continue;
-            // Differences from a first value keep all digits.
-            if (count++ == 0)
-                (x0, y0) = (a, b);
-            (a, b) = (a - x0, b - y0);
-            (x, y, xx, yy, xy) = (x + a, y + b, xx + a * a, yy + b * b, xy + a * b);
-            if (different.Count < Enough / 2)
-                different.Add(b);
-            // A glance at the first rows is enough for most columns.
-            if (count == Glance && !IsLine())
-                return false;
-        }
-        return count >= Enough && different.Count == Enough / 2 && IsLine();
-
-        bool IsLine()
-        {
-            var (varianceX, varianceY, together) = (xx - x * x / count, yy - y * y / count, xy - x * y / count);
-            return varianceX > 0 && varianceY > 0 && together * together > OnLine * varianceX * varianceY;
-        }
+        var step = 1 + rows.Length / Glance;
+        (double Target, double Own)[] pairs = [.. Enumerable.Range(0, rows.Length / step).Select(k => rows[k * step])
+            .Select(row => (Target: target.Number(row), Own: column.Number(row)))
+            .Where(pair => !double.IsNaN(pair.Target + pair.Own)).OrderBy(pair => pair.Target)];
+        return pairs.Length >= Enough && pairs.DistinctBy(pair => pair.Target).Count() >= Enough / 2 ? pairs : [];
     }
 
-    // Whether a column of many different numbers only rises or only falls with the other one, as a logarithm does.
-    private static bool HasSameOrder(Column column, Column other, int[] rows)
-    {
-        var pairs = rows.Select(row => (Other: other.Number(row), Own: column.Number(row)))
-            .Where(pair => !double.IsNaN(pair.Other + pair.Own)).Take(Glance).ToArray();
-        Array.Sort(Array.ConvertAll(pairs, pair => pair.Other), pairs);
-        var steps = pairs.Zip(pairs.Skip(1), (one, next) => Math.Sign(next.Own - one.Own)).Where(step => step != 0);
-        return pairs.Length >= Enough && steps.Distinct().Take(2).Count() == 1 && steps.Count() >= Enough / 2
-            && pairs.DistinctBy(pair => pair.Other).Count() >= Enough / 2;
-    }
+    // One patient with huge values would put any two columns on a line. So the line must also hold without the ends.
+    private static bool IsMultiple((double Target, double Own)[] pairs) =>
+        IsLine(pairs) && IsLine(pairs[(pairs.Length / 10)..^(pairs.Length / 10)]);
+
+    private static bool IsLine((double Target, double Own)[] pairs) => pairs.Length > 0
+        && Math.Pow(Correlation.Pearson(pairs.Select(one => one.Target), pairs.Select(one => one.Own)), 2) > OnLine;
+
+    // Whether many different numbers only rise or only fall with the target, as its logarithm does.
+    private static bool HasSameOrder((double Target, double Own)[] pairs) =>
+        pairs.Zip(pairs.Skip(1), (one, next) => Math.Sign(next.Own - one.Own)).Where(step => step != 0).ToList()
+            is { Count: >= Enough / 2 } steps
+        && steps.TrueForAll(step => step == steps[0]);
 
     // Whether only the patients with one label have a value, such as a cause of death.
     private static bool GapsTellTarget(Column column, Column labels, int[] rows)

@@ -157,20 +157,35 @@ public static class Placeholders
             var mean = sum / others;
             var deviation = Math.Sqrt(Math.Max(0, squares / others - mean * mean));
             // Some databases write yes and no as -1 and 0, or as 1 and -1.
-            if (candidate == -1 && deviation == 0)
+            // -1 can also be the lowest step of a short scale.
+            if (candidate == -1 && (deviation == 0 || IsShortScale(rows.Select(column.Number))))
                 continue;
             // A negative number among numbers that are never negative need not be far away. But -1 and -3 can be
             // small changes.
             var isAlone = candidate < 0 && nearest >= -candidate && (candidate < -3 || mean - deviation > 0);
-            var isFrequent = isLong && count >= Enough / 4;
+            var isFrequent = isLong && IsFrequent(count, others);
             if ((isFrequent || Math.Abs(candidate - mean) > Far * deviation) && nearest > deviation || isAlone)
                 return candidate;
         }
         return null;
     }
 
+    // One patient's few records are not frequent in a large table.
+    private static bool IsFrequent(int count, int others) => count >= Math.Max(Enough / 4, others / 100);
+
+    private static bool IsShortScale(IEnumerable<double> values) => values.Contains(0)
+        && values.All(value => double.IsNaN(value) || value is >= -1 and <= 4 && double.IsInteger(value));
+
     private static bool IsPlaceholder(double value) =>
         (value < 0 || value >= 77) && (value is -1 or -3 or -7 or -8 or -9 || Usual.Contains(Math.Abs(value)));
+
+    // A long placeholder among real values is far more frequent than any of them.
+    private static double? Spike(List<double> values) => values.Exists(value => value > 100 && IsPlaceholder(value))
+        && values.CountBy(value => value).OrderByDescending(one => one.Value).ToList() is [var most, var next, ..] all
+        && all.Count > Enough && most.Key > 100 && IsPlaceholder(most.Key) && IsFrequent(most.Value, values.Count)
+        && most.Value > 3 * next.Value
+        ? most.Key
+        : null;
 
     /// <summary>A sentence about a largest or smallest value that no measurement explains; null if there is none. Of a
     /// large table, only some rows are checked.</summary>
@@ -185,9 +200,9 @@ public static class Placeholders
                 values.Add(column.Number(row));
         }
         values.Sort();
-        int? code = values is [-1, ..] && values.TrueForAll(value => value is -1 or 0 or 1) ? -1
+        var code = values is [-1, ..] && (IsShortScale(values) || values.TrueForAll(value => value is -1 or 1)) ? -1
             : values is [< 9, .., 9] && values.TrueForAll(value => value is 0 or 1 or 2 or 3 or 4 or 9) ? 9
-            : null;
+            : Spike(values);
         if (code is not null)
             return $"In '{column.Name}', {code} counts as an answer. If it means a missing value, write in the query: "
                 + $"{Sql.Replacing(column.Name, $"nullif({Sql.Name(column.Name)}, {code})")}.";

@@ -306,6 +306,30 @@ public class ColumnChecksTests
             isNamed ? Does.Contain("repeats the target") : Is.Null);
     }
 
+    [Test]
+    public void Minus_one_on_a_short_scale_is_only_named()
+    {
+        var (table, notes) = Checked([.. Enumerable.Range(0, Rows).Select(i => i % 4 - 1.0)]);
+        Assert.That(notes, Is.Empty);
+        Assert.That(Placeholders.FarValues(table.Columns[0], Rows), Does.Contain("-1 counts as an answer"));
+    }
+
+    [TestCase(8, true)]
+    [TestCase(2, false)]
+    public void A_frequent_placeholder_among_real_values_is_named(int count, bool isNamed) => Assert.That(
+        Placeholders.FarValues(new Column("ldh", [.. Enumerable.Range(0, Rows).Select(i => i < count ? 999.0 : 20 * i)]), Rows),
+        isNamed ? Does.Contain("999 counts as an answer") : Is.Null);
+
+    [Test]
+    public void One_patient_with_huge_values_makes_no_column_a_copy_of_the_target()
+    {
+        int[] rows = [.. Enumerable.Range(0, Rows)];
+        var before = new Column("before", [.. rows.Select(i => i == 0 ? 3200.0 : i % 13)]);
+        var after = new Column("after", [.. rows.Select(i => i == 0 ? 4100.0 : i % 13 + i % 7)]);
+        Assert.That(ColumnChecks.Suspicion(before, new TargetPlan { Column = "after" }, new Table([before, after], Rows), rows),
+            Is.Null);
+    }
+
     private static string? SuspicionOf(Column column, int rows = Rows)
     {
         var table = new Table([column, new Column("ill", [.. Ill])], Rows);
