@@ -159,7 +159,7 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
         return safe == text ? text : $"{safe}{$"{Digest.Of(Encoding.UTF8.GetBytes(text))}"[..8]}-";
     }
 
-    private static void Print(IAnsiConsole console, List<Row> rows)
+    private void Print(IAnsiConsole console, List<Row> rows)
     {
         var metrics = rows.SelectMany(row => row.Runs)
             .SelectMany(run => ComparisonColumns.MetricsOf(run.Federated.Outcome)).Distinct().ToList();
@@ -176,13 +176,13 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
         }
         console.Write(table);
         console.WriteLine("Each number is the mean over the runs, on held-out patients. If the runs differ, its 95 % "
-            + "interval follows.");
+            + "interval follows." + (Folds > 1 ? "" : " Without --folds, it shows only how much the seed matters."));
         if (rows.SelectMany(row => row.Models).Any(model => metrics.Exists(metric => IsPartial(metric, model.Runs))))
             console.WriteLine("'from N': only N runs have this metric. In the others, all test patients may have the "
                 + "same outcome. Use fewer folds.");
     }
 
-    private static string TextOf(Metric metric, List<Metrics> runs)
+    private string TextOf(Metric metric, List<Metrics> runs)
     {
         var (mean, interval) = IntervalOf(metric, runs);
         return FigureText.Of(metric, mean)
@@ -190,7 +190,7 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
             + (IsPartial(metric, runs) ? $" from {ValuesOf(metric, runs).Length}" : "");
     }
 
-    private static JsonArray Document(List<Row> rows) => new([.. rows.Select(row =>
+    private JsonArray Document(List<Row> rows) => new([.. rows.Select(row =>
     {
         var document = new JsonObject { ["setting"] = row.Setting, ["runs"] = row.Runs.Count };
         if (row.Failed is { } fault)
@@ -218,16 +218,16 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
     private static bool IsPartial(Metric metric, List<Metrics> runs) =>
         ValuesOf(metric, runs).Length is > 0 and var known && known < runs.Count;
 
-    // Student's interval for a mean, within the range of the metric. Parts of a cross-validation share patients, so the
-    // interval is somewhat too narrow there.
-    private static (double Mean, (double Low, double High)?) IntervalOf(Metric metric, List<Metrics> runs)
+    // Student's interval for a mean, within the range of the metric. The runs of a cross-validation share patients.
+    // Source of the correction: Nadeau, Bengio, Machine Learning 2003;52:239.
+    private (double Mean, (double Low, double High)?) IntervalOf(Metric metric, List<Metrics> runs)
     {
         var values = ValuesOf(metric, runs);
         if (values.Distinct().Count() < 2)
             return (values.Length == 0 ? double.NaN : values[0], null);
         var mean = values.Average();
-        var error = Math.Sqrt(
-            values.Sum(value => (value - mean) * (value - mean)) / (values.Length - 1.0) / values.Length);
+        var variance = values.Sum(value => (value - mean) * (value - mean)) / (values.Length - 1.0);
+        var error = Math.Sqrt(variance * (1.0 / values.Length + (Folds > 1 ? 1.0 / (Folds - 1) : 0)));
         var half = StudentT.InvCDF(0, 1, values.Length - 1, 0.975) * error;
         var lowest = metric == Metric.RSquared ? double.NegativeInfinity : 0;
         return (mean, (Math.Max(lowest, mean - half), Math.Min(MetricInfo.Of(metric).Largest, mean + half)));

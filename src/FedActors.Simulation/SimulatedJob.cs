@@ -104,6 +104,11 @@ public sealed record SimulatedJob(
         notes.AddRange(cohort.Hospitals.Select(one => one.Hospital).Except(patients.Keys)
             .Select(hospital => $"All patients of {hospital} are left out, so {hospital} does not train."));
         var leftOut = data.LeftOut.IsEmpty ? 0 : cohort.Patients - PatientsIn(cohort, preparation);
+        if (cohort.Patients < cohort.Table.Rows && cohort.Table.Files is null
+            && cohort.OfHospitals.Append(cohort.OfNoHospital).Sum(one => one.Rows.Length)
+                - data.Hospitals.Sum(one => one.Train.Rows) - data.Test.Rows is > 0 and var records)
+            notes.Add($"Records without a usable value in '{string.Join("' or '", preparation.Needed)}': "
+                + $"{records:#,0}. They are left out. A patient with other records still counts.");
         return new SimulatedJob(plan, source, cohort, data, [.. notes])
         {
             Start = earlier,

@@ -24,8 +24,12 @@ public sealed record Coefficient(
     // A matrix of more inputs takes too long to invert, and nobody reads a longer table.
     private const int MostInputs = 500;
 
-    // In units of a scaled input. The interval of a ratio then spans more than 17 powers of ten.
-    private const double HugeError = 10;
+    // Shares of the precision that come from the penalty.
+    private const double Much = 0.25, NearlyAll = 0.99;
+
+    /// <summary>Whether the penalty shapes the estimate, because the patients say little about this input.</summary>
+    [JsonIgnore]
+    public bool LeansOnPenalty { get; private init; }
 
     /// <summary>A typical step of the column: its standard deviation, or 1 for a category.</summary>
     [JsonIgnore]
@@ -57,7 +61,7 @@ public sealed record Coefficient(
         if (model.Model.Kind == ModelKind.External
             || ModelCatalog.Create(model.Model) is not ISecondOrderModel regression
             || regression.Layout.Length > MostInputs
-            || StandardErrors.Of(regression, model.Parameters.AsSpan(), data.Hospitals.Select(one => one.Train), l2)
+            || StandardErrors.Of(regression, model.Parameters.AsSpan(), [.. data.Hospitals.Select(at => at.Train)], l2)
                 is not { Errors: var errors } found)
             return [];
         var (preparation, all) = (model.Preparation, ImmutableArray.CreateBuilder<Coefficient>());
@@ -80,6 +84,7 @@ public sealed record Coefficient(
                         : StandardNormal.UpperTail(z)))
                 {
                     DegreesOfFreedom = freedom,
+                    LeansOnPenalty = l2 > 0 && found.PenaltyShares[all.Count] > Much,
                     Step = Math.Abs(step),
                     StepText = stepText,
                 });
@@ -88,12 +93,12 @@ public sealed record Coefficient(
         if (!found.HasConverged)
             warnings?.Add("The training has not reached the best fit, so do not publish this model's coefficients. "
                 + "For the best fit, add: --set job.training.algorithm=newton.");
-        if (hasRatio && all.Where((_, i) => errors[i] > HugeError).Select(one => $"'{one.Input}'").ToList()
+        if (hasRatio && all.Where((_, i) => found.PenaltyShares[i] > NearlyAll).Select(one => $"'{one.Input}'").ToList()
             is [_, ..] endless)
             warnings?.Add($"No ratio can be estimated for {string.Join(", ", endless.Take(3))}. Either all patients "
                 + "with this input have the same outcome, or inputs repeat each other"
                 + (model.Model.Kind == ModelKind.Cox ? ", or the input varies within no hospital" : "")
-                + ". Leave the input out, or set job.training.l2 to 1.");
+                + $". Leave the input out{(l2 > 0 ? "" : ", or set job.training.l2 to 1")}.");
         return [.. all.Where(one => !double.IsNaN(one.StandardError))];
     }
 

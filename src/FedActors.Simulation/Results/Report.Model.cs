@@ -16,8 +16,8 @@ internal sealed partial class Report
         OutcomeKind.Binary when ReportPlots.HasBoth(heldOut) => QualityOfProbabilities(heldOut),
         OutcomeKind.Survival => Html.Of($"""
             <figure class="one">{ReportPlots.Survival(ReportPlots.Thirds(heldOut), model.Preparation.Target.Time, _words)}
-            <figcaption>Held-out {Tested}, in thirds by their predicted risk (Kaplan-Meier). The further the lines are apart,
-            the better the model tells high risk from low risk.</figcaption></figure>
+            <figcaption>Held-out {Tested}, in thirds by their predicted risk (Kaplan-Meier). Equal risks stay in one
+            group. The further the lines are apart, the better the model tells high risk from low risk.</figcaption></figure>
             """),
         OutcomeKind.Class => Confusion(heldOut),
         OutcomeKind.Real => Html.Of($"""
@@ -197,9 +197,13 @@ internal sealed partial class Report
                 ? $"The penalty (l2 = {FigureText.Short(extras.L2, 1)}) pulls all "
                     + $"{(hasRatio ? "ratios towards 1" : "changes towards 0")}, so the intervals are approximate. With many more patients than inputs, exact ones are possible: "
                     + "--set job.training.algorithm=newton --set job.training.l2=0. "
+                : "")}{(ranked.FindAll(one => one.LeansOnPenalty) is [_, ..] weak
+                ? $"The patients say little about {HospitalChecks.Some([.. weak.Select(one => $"“{one.Input}”")], 3)}, "
+                    + "so the penalty shapes these numbers. Other inputs may repeat them, or all patients with such an "
+                    + "input have the same outcome. "
                 : "")}Numbers are compared for one standard deviation. The file summary.json has them for one unit of each
             column.{(summary.Patients.Rows > summary.Patients.Total
-                ? " The intervals assume that all records of one patient say the same, so they can be too wide."
+                ? " Some patients have several records, so the intervals are cluster-robust."
                 : "")}{(summary.Privacy.Mode != PrivacySummary.Off
                 ? " The intervals do not include the noise of differential privacy."
                 : "")}</p>

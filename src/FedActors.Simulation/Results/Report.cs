@@ -130,12 +130,12 @@ internal sealed partial class Report(
         if (_outcome == OutcomeKind.Real)
             yield return ("R²", FigureText.Score(federated.RSquared), "1 is perfect, 0 is a guess");
         if (_outcome == OutcomeKind.Survival && extras.HeldOut is { } heldOut
-            && model.Baseline is { Horizon: var horizon })
+            && model.Baseline is { Horizon: var horizon }
+            && ReportPlots.Thirds(heldOut) is [var low, .., var high])
         {
-            var thirds = ReportPlots.Thirds(heldOut);
             var after = $"until time {FigureText.Short(horizon, 1)} ({model.Preparation.Target.Time})";
-            foreach (var (third, risk) in ((KaplanMeier, string)[])[(thirds[0], "lowest"), (thirds[2], "highest")])
-                yield return ($"No {_words.Positive}, third with the {risk} risk",
+            foreach (var (third, risk) in ((KaplanMeier, string)[])[(low, "lowest"), (high, "highest")])
+                yield return ($"No {_words.Positive}, {risk} risk group",
                     FigureText.Percent(third.At(horizon)), after);
         }
     }

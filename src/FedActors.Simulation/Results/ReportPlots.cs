@@ -40,18 +40,23 @@ internal static class ReportPlots
     /// <summary>The share of held-out patients without the event over time, in thirds by predicted risk.</summary>
     public static Html Survival(ImmutableArray<KaplanMeier> thirds, string time, CaseWords words)
     {
-        string[] styles = ["low", "middle-risk", "high"], names = ["lowest third", "middle third", "highest third"];
+        (string Style, string Name)[] lines = thirds.Length switch
+        {
+            3 => [("low", "lowest third"), ("middle-risk", "middle third"), ("high", "highest third")],
+            2 => [("low", "lower risk"), ("high", "higher risk")],
+            _ => [("middle-risk", "equal risk")],
+        };
         var end = thirds.Min(third => third.EndOf(share: 0.1));
         var plot = new Plot("Kaplan-Meier curves of the thirds with the lowest, the middle and the highest risk.",
             Axis.Between(time, 0, end), Axis.Between($"Without {words.Positive}", 0, 1, isShare: true),
             names: 96, below: 4);
         for (var i = thirds.Length - 1; i >= 0; i--)
         {
-            var third = thirds[i];
+            var (third, (style, name)) = (thirds[i], lines[i]);
             plot.Line(
-                    [(0, 1), .. third.Steps.Where(step => step.Time <= end), (end, third.At(end))], styles[i],
-                    isStep: true, names[i])
-                .Below(i + 1, styles[i], at => FigureText.Count(third.AtRisk(at)));
+                    [(0, 1), .. third.Steps.Where(step => step.Time <= end), (end, third.At(end))], style,
+                    isStep: true, name)
+                .Below(i + 1, style, at => FigureText.Count(third.AtRisk(at)));
         }
         return plot.Heading("Still observed").ToHtml();
     }
@@ -72,17 +77,20 @@ internal static class ReportPlots
             .ToHtml();
     }
 
-    /// <summary>Held-out patients in thirds by predicted hazard, the lowest first.</summary>
+    /// <summary>Held-out patients in thirds by predicted hazard, the lowest first. Equal hazards stay together, because
+    /// the order of the rows would divide them by hospital. So there can be fewer than three groups.</summary>
     public static ImmutableArray<KaplanMeier> Thirds(Predictions predictions)
     {
         var (hazards, truth) = (predictions.Answers.ToArray(), predictions.Truth);
-        int[] order = [.. Enumerable.Range(0, hazards.Length).OrderBy(row => hazards[row])];
         var (times, events) = (truth.Times.ToArray(), truth.Labels.ToArray());
-        return [.. Enumerable.Range(0, 3).Select(third =>
+        var (thirds, below) = ((List<int>[])[[], [], []], 0);
+        foreach (var equal in Enumerable.Range(0, hazards.Length).GroupBy(row => hazards[row]).OrderBy(one => one.Key))
         {
-            var rows = order[(order.Length * third / 3)..(order.Length * (third + 1) / 3)];
-            return KaplanMeier.Of([.. rows.Select(row => times[row])], [.. rows.Select(row => events[row])]);
-        })];
+            thirds[(int)(3 * (below + equal.Count() / 2.0) / hazards.Length)].AddRange(equal);
+            below += equal.Count();
+        }
+        return [.. thirds.Where(rows => rows.Count > 0).Select(rows =>
+            KaplanMeier.Of([.. rows.Select(row => times[row])], [.. rows.Select(row => events[row])]))];
     }
 
     /// <summary>Whether the outcome has labels 0 and 1 of which both occur.</summary>

@@ -256,7 +256,8 @@ public sealed partial class ProgramTrainer : ITrainer
         _table ??= _patients.WriteTo(Path.Combine(_folder, ProgramProcess.Data));
         // A finished task is not done again. So the id covers everything that the result depends on.
         var id = new CanonicalWriter("FA/trainer-task/v2")
-            .Digest(PlanHash.OfUpdates(task.Job, PlanHash.Of(task.Job))).Int32(task.Round).Int64(unchecked((long)task.Seed))
+            .Digest(PlanHash.OfUpdates(task.Job, PlanHash.Of(task.Job)))
+            .Int32(task.Round).Int64(unchecked((long)task.Seed))
             .Digest(task.ModelHash ?? Digest.Of(task.Model.Span)).Digest(_files).Digest(_table.Value)
             .Text($"{only}").Seal().ToString()[..32];
         var files = new TaskFiles(_folder, id);

@@ -108,7 +108,8 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
         }
     }
 
-    /// <summary>The baseline over all hospitals. Its horizon is a round number near the median time.</summary>
+    /// <summary>The baseline over all hospitals. Its horizon is a round number near the median time, and some patients
+    /// were observed for longer.</summary>
     public static Baseline Read(ReadOnlySpan<double> sums)
     {
         var (times, hazards, left) = (new List<double>(), new List<double>(), new List<long>());
@@ -121,10 +122,13 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
         }
         if (times.Count == 0)
             return new Baseline([], [], 1);
-        var median = times[left.FindIndex(count => 2 * count >= patients)];
+        var median = Round(times[left.FindIndex(count => 2 * count >= patients)]);
+        // If all follow-up ends at day 365, nobody was observed until day 400.
+        var horizon = times.Where((time, at) => time <= median && time == Round(time) && left[at] < patients)
+            .LastOrDefault(median);
         // The intervals before the first event say nothing.
         var first = Math.Max(0, hazards.FindIndex(sum => sum > 0) - 1);
-        return new Baseline([.. times[first..]], [.. hazards[first..]], Round(median));
+        return new Baseline([.. times[first..]], [.. hazards[first..]], horizon);
     }
 
     // Keeps the first digit only.

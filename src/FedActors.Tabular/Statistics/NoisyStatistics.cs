@@ -137,7 +137,8 @@ internal static class NoisyStatistics
     // An interval includes its end, so that the curve at 1 year includes the events at 1 year.
     private static Axis TimeAxisOf(InputPlan input) => AxisOf(input) is var axis && axis.Edges.IsEmpty
         ? axis
-        : new Axis(axis.Input with { Maximum = null }, [axis.Edges[0], .. axis.Edges.Skip(1).Select(Math.BitIncrement)]);
+        : new Axis(
+            axis.Input with { Maximum = null }, [axis.Edges[0], .. axis.Edges.Skip(1).Select(Math.BitIncrement)]);
 
     private static Axis AxisOf(InputPlan input) => input.Values.IsEmpty
         ? new Axis(input with { Kind = ColumnKind.Number, Transform = Transform.None },

@@ -77,7 +77,9 @@ public sealed record SurvivalCurve(
 
     /// <summary>About how many patients are under observation at a time; NaN from the end of the curve on.</summary>
     public double AtRiskAt(double time) =>
-        time < Times[^1] ? Math.Round(At(time, [.. AtRisk.Select(count => (double)count)])) : double.NaN;
+        time < Times[^1]
+            ? Math.Round(At(Math.BitDecrement(time), [.. AtRisk.Select(count => (double)count)]))
+            : double.NaN;
 
     /// <summary>The part of the curve with at least <paramref name="minimum"/> patients under observation; null if
     /// there is none.</summary>
@@ -91,8 +93,8 @@ public sealed record SurvivalCurve(
     private double At(double time, ReadOnlySpan<double> values)
     {
         var ended = Times.Count(end => end <= time);
-        if (ended >= values.Length - 1)
-            return values[^1];
+        if (time < 0 || ended >= values.Length - 1)
+            return values[time < 0 ? 0 : ^1];
         var start = ended == 0 ? 0 : Times[ended - 1];
         return values[ended] + (time - start) / (Times[ended] - start) * (values[ended + 1] - values[ended]);
     }
@@ -402,11 +404,12 @@ public sealed record PatientStatistics(
         var last = summary.Mean + HalfWidth * summary.Deviation;
         if (!(last > 0) && summary.Known > 0)
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                $"The time '{column}' is 0 for all patients.", "job.target.time", "Check how the query makes the time."));
+                $"The time '{column}' is 0 for all patients.", "job.target.time",
+                "Check how the query makes the time."));
         // Short intervals first: most events and departures are early if a few patients are followed for long.
         var edges = Enumerable.Range(1, Bins).Select(k => last * k * k / (Bins * Bins));
         return new Axis(new InputPlan(column) { Kind = ColumnKind.Number },
-            [.. edges.Concat(BinsOf(WholeNumbers(0, Math.Floor(last)))).Distinct().Order()]);
+            [.. edges.Concat(BinsOf(WholeNumbers(0, Math.Floor(last)).Append(0))).Distinct().Order()]);
     }
 
     // Quantiles come from the counts of records. All counts and shares come from the counts of patients.
@@ -496,13 +499,13 @@ public sealed record PatientStatistics(
         for (var g = 0; g < axis.Edges.Length && atRisk > 0; g++)
         {
             var isMoment = g > 0 && axis.Edges[g] == Math.BitIncrement(axis.Edges[g - 1]);
-            if (isMoment && censored[g] + events[g] == 0)
+            if ((isMoment || axis.Edges[g] == 0) && censored[g] + events[g] == 0)
                 continue;
             risks.Add(atRisk);
             var observed = isMoment ? atRisk : atRisk - censored[g] / 2.0;
             share *= observed > 0 ? 1 - events[g] / observed : 1;
             // A bin that includes a round time ends just after this time.
-            times.Add(double.Parse(
+            times.Add(isMoment ? axis.Edges[g - 1] : double.Parse(
                 axis.Edges[g].ToString("G12", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture));
             // With noise, a count can be negative. It stays in the product, but the curve never rises.
             survival.Add(Math.Clamp(share, 0, survival.LastOrDefault(1)));

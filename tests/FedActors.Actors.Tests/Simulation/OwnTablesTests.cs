@@ -234,6 +234,23 @@ public sealed class OwnTablesTests
         Assert.That(SimulatedJob.Load(options with { Fold = (3, 0) }, default).LeftOut, Does.StartWith("225 patients are left out"));
     }
 
+    [Test]
+    public void Records_without_a_target_are_counted_although_their_patients_stay() => Assert.That(
+        SimulatedJob.Load(MadeUp("range % 47 AS age, if(range % 9 = 0, NULL, range % 5 = 0) AS died", "range // 9"), default).Notes,
+        Has.Some.Contains("Records without a usable value in 'died': 100."));
+
+    [Test]
+    public async Task Patients_with_equal_risks_stay_in_one_group_of_the_survival_plot()
+    {
+        var options = MadeUp("range % 2 AS smoker, 1 + range % 3 * 50 + range % 47 AS days, range % 5 > 0 AS died");
+        await SimulationRun.RunAsync(options with
+        {
+            Overrides = [new("job.model.kind", "cox"), new("job.target", "{time = days, event = died}"), new("job.training.rounds", "3")],
+        }, new Silence(), default);
+        Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")),
+            Does.Contain("higher risk").And.Not.Contain("middle third"));
+    }
+
     private SimulationOptions MadeUp(string columns, string patient = "range")
     {
         File.WriteAllText(Path.Combine(_folder, "job.conf"), $$"""

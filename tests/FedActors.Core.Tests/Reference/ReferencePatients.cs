@@ -26,11 +26,13 @@ internal static class ReferencePatients
     }
 
     /// <summary>One table for each hospital.</summary>
-    public static PatientTable[] Hospitals(OutcomeKind outcome) =>
-        [.. Patients.Skip(1).GroupBy(row => row[0]).Select(rows => TableOf([Patients[0], .. rows], outcome))];
+    /// <param name="knowsPatients">Whether the tables know which rows are of one patient.</param>
+    public static PatientTable[] Hospitals(OutcomeKind outcome, bool knowsPatients = false) =>
+        [.. Patients.Skip(1).GroupBy(row => row[0]).Select(rows => TableOf([Patients[0], .. rows], outcome, knowsPatients))];
 
-    private static PatientTable TableOf(string[][] rows, OutcomeKind outcome)
+    private static PatientTable TableOf(string[][] rows, OutcomeKind outcome, bool knowsPatients)
     {
+        var ids = Column("patient", rows);
         var columns = Inputs.Select(name => Column(name, rows)).ToArray();
         double[] values = [.. columns[0].SelectMany((_, row) => columns.Select(column => column[row]))];
         return new PatientTable(Inputs, values, outcome switch
@@ -38,7 +40,7 @@ internal static class ReferencePatients
             OutcomeKind.Binary => Outcomes.Binary(Column("sick", rows)),
             OutcomeKind.Real => Outcomes.Real(Column("pressure", rows)),
             _ => Outcomes.Survival(Column("days", rows), Column("died", rows)),
-        });
+        }, knowsPatients ? [.. ids.Select(id => ids.Distinct().ToList().IndexOf(id))] : null);
     }
 
     private static double[] Column(string name, string[][] rows) =>

@@ -1,5 +1,5 @@
 # Makes patients.csv and regression.csv, the reference numbers of CoefficientsTests and ConcordanceTests.
-# Needs R and its package survival: apt-get install r-base-core r-cran-survival; Rscript regression.R
+# Needs R and its packages survival and sandwich: apt-get install r-base-core r-cran-survival r-cran-sandwich; Rscript regression.R
 library(survival)
 
 if (!file.exists("patients.csv")) {
@@ -38,6 +38,17 @@ table("linear", lm(pressure ~ age + marker + female, patients))
 cox <- coxph(Surv(days, died) ~ age + marker + female + strata(hospital), patients, ties = "breslow",
              control = coxph.control(eps = 1e-13, toler.chol = 1e-14, iter.max = 50))
 table("cox", cox)
+
+# Cluster-robust errors. A patient of two hospitals counts at each of them.
+person <- paste(patients$hospital, patients$patient)
+robust <- function(what, fit, variance) {
+  for (name in c("age", "marker", "female"))
+    add(paste(what, "by patient"), name, coef(fit)[name], sqrt(setNames(diag(variance), names(coef(fit)))[name]))
+}
+clustered <- function(what, fit) robust(what, fit, sandwich::vcovCL(fit, cluster = person, type = "HC0", cadjust = FALSE))
+clustered("logistic", glm(sick ~ age + marker + female, binomial, patients, control = exactly))
+clustered("linear", lm(pressure ~ age + marker + female, patients))
+robust("cox", cox, update(cox, cluster = person)$var)
 
 pairs <- function(what, found) {
   add(what, "all", found$concordance, sqrt(found$var))

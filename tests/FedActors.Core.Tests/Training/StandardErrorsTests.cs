@@ -13,10 +13,14 @@ public sealed class StandardErrorsTests
     [TestCase("logistic", OutcomeKind.Binary)]
     [TestCase("linear", OutcomeKind.Real)]
     [TestCase("cox", OutcomeKind.Survival)]
+    [TestCase("logistic by patient", OutcomeKind.Binary)]
+    [TestCase("linear by patient", OutcomeKind.Real)]
+    [TestCase("cox by patient", OutcomeKind.Survival)]
     public void Weights_and_errors_of_three_hospitals_are_those_that_R_computes_from_all_patients(
         string what, OutcomeKind outcome)
     {
-        var (model, hospitals) = (ModelOf(outcome, 3), ReferencePatients.Hospitals(outcome));
+        var (model, hospitals) = (ModelOf(outcome, 3),
+            ReferencePatients.Hospitals(outcome, knowsPatients: what.EndsWith("patient", StringComparison.Ordinal)));
         var weights = NewtonFit.Run(model, PatientTable.Concat(hospitals), l2: 0);
         var errors = StandardErrors.Of(model, weights, hospitals, l2: 0)!.Errors;
         foreach (var (i, name) in ReferencePatients.Inputs.Index())
@@ -48,6 +52,21 @@ public sealed class StandardErrorsTests
         Assert.That(StandardErrors.Of(new LogisticRegression(2), [0, 0, 0], [patients], l2: 0), Is.Null);
         Assert.That(StandardErrors.Of(new LogisticRegression(2), [0, 0, 0], [patients], l2: 1), Is.Not.Null);
     }
+
+    [Test]
+    public void The_penalty_decides_about_inputs_that_repeat_each_other_or_never_differ()
+    {
+        double[] values = [.. Enumerable.Range(0, 400).SelectMany(row => (double[])[row % 5, row % 7, row % 7, 1])];
+        var patients = new PatientTable(["age", "year", "twin", "site"], values, Outcomes.Survival(
+            [.. Enumerable.Range(1, 400).Select(day => (double)day)], [.. Enumerable.Repeat(1.0, 400)]));
+        Assert.That(StandardErrors.Of(new CoxRegression(4), new double[4], [patients], l2: 1)!.PenaltyShares,
+            Is.EqualTo((double[])[0, 0.5, 0.5, 1]).Within(0.005));
+    }
+
+    [Test]
+    public void The_horizon_does_not_lie_after_the_end_of_all_observations() => Assert.That(
+        BaselineOf([0], [new PatientTable(["age"], new double[4], Outcomes.Survival([90, 365, 365, 365], [1, 0, 0, 0]))]).Horizon,
+        Is.EqualTo(300));
 
     [Test]
     public void Repeated_rows_of_a_patient_say_nothing_new()

@@ -1,4 +1,6 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Tabular.Statistics;
 
 namespace FedActors.EndToEnd.Tests.Cli;
 
@@ -83,6 +85,15 @@ public sealed class StatsCommandTests
         var curve = Described(Survival + inputs, "1 + range % 5 AS years, range % 2 = 0 AS died", 200)["survival"]!;
         var after = curve["times"]!.AsArray().Zip(curve["survival"]!.AsArray(), (time, share) => ((double)time!, (double)share!));
         Assert.That(after.Last(step => step.Item1 <= 2).Item2, Is.EqualTo(180 / 200.0 * 140 / 160).Within(1e-12));
+    }
+
+    [Test]
+    public void Patients_with_the_time_0_count_exactly_and_a_patient_is_observed_until_the_own_time()
+    {
+        var curve = Described(Survival, "range % 5 AS years, range % 2 = 0 AS died", 200)["survival"]!
+            .Deserialize<SurvivalCurve>(JsonSerializerOptions.Web)!;
+        Assert.That(curve.ShareAt(0), Is.EqualTo(0.9).Within(1e-12));
+        Assert.That((curve.AtRiskAt(0), curve.AtRiskAt(2)), Is.EqualTo((200, 120)));
     }
 
     [TestCase("1 + range AS years, 1 + range % 2 AS died", "does not tell who had the event")]

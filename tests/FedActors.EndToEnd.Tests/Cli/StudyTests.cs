@@ -36,8 +36,9 @@ public sealed class StudyTests
         Assert.That(parts.Sum(part => (int)part["n"]!), Is.EqualTo(Patients));
         var values = parts.ConvertAll(part => (double)part["auroc"]!);
         var mean = values.Average();
-        // 4.30265 is the 97.5 % point of Student's distribution with two degrees of freedom.
-        var half = 4.30265 * Math.Sqrt(values.Sum(value => (value - mean) * (value - mean)) / 2 / 3);
+        // 4.30265 is the 97.5 % point of Student's distribution with two degrees of freedom. The runs share patients: Nadeau
+        // and Bengio add the ratio of test to training patients, 1/2.
+        var half = 4.30265 * Math.Sqrt(values.Sum(value => (value - mean) * (value - mean)) / 2 * (1 / 3.0 + 1 / 2.0));
         Assert.That((double)auroc["mean"]!, Is.EqualTo(mean).Within(1e-12));
         Assert.That((double)auroc["interval"]![0]!, Is.EqualTo(mean - half).Within(1e-5));
     }
