@@ -433,18 +433,18 @@ public sealed record EvaluationPlan(
     [Setting("Minimum number of patients for showing the hospitals' combined metrics.",
         Default = "10", Minimum = 1, Maximum = 1_000_000)]
     int MinimumPatients = 1,
-    [Setting("Final model of the job: last, or best by the metric that the hospitals calculate. Only a trained model "
-        + "that the hospitals evaluated can be the best. They evaluate the model that a round starts from. So a job "
-        + "with keep = best has one more round if rounds is a multiple of every. In this round the hospitals "
-        + "evaluate the last model.")]
+    [Setting("Final model of the job: last, or best by the metric that the hospitals calculate. Only a model that the "
+        + "hospitals evaluated can be the best. They evaluate the model that a round starts from. So a job with "
+        + "keep = best has one more round if rounds is a multiple of every. In this round the hospitals evaluate "
+        + "the last model. If they have evaluated no trained model, the job keeps the last one.")]
     KeptModel Keep = KeptModel.Last,
     [Setting("Number of evaluations by hospitals without a better model after which the job stops. off: never.",
         Minimum = 1, Maximum = 1_000_000, Word = "off")]
     int Patience = 0)
 {
     [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
-        + "simulation uses it for all models that it compares, and model.json contains it. The model.json of a hub "
-        + "contains only a number that the job gives. The hospitals' own evaluation uses one half.",
+        + "simulation uses it for all models that it compares, and model.json contains it. At a hub, model.json "
+        + "contains it only if the job sets a number. The hospitals' own evaluation uses one half.",
         Maximum = 1, Word = "auto")]
     public double? Threshold { get; init; }
 

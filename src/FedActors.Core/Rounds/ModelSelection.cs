@@ -29,10 +29,12 @@ public static class ModelSelection
         plan.Patience > 0 && Best(rounds, plan.Metric) is { } best
         && Evaluated(rounds, plan.Metric).Count(evaluated => evaluated.Round > best) >= plan.Patience;
 
-    /// <summary>The round whose model is the job's result, after <paramref name="rounds"/>. It is never the
-    /// untrained model, even if the hospitals have evaluated no other.</summary>
+    /// <summary>The round whose model is the job's result, after <paramref name="rounds"/>. The initial model is the
+    /// result only if it was better than a trained model.</summary>
     public static int Kept(IReadOnlyList<RoundRecord> rounds, EvaluationPlan plan) =>
-        plan.Keep == KeptModel.Best && Best(OfTrained(rounds), plan.Metric) is { } best ? best : rounds.Count;
+        plan.Keep == KeptModel.Best && Evaluated(rounds, plan.Metric).Any(evaluated => evaluated.Round > 0)
+            ? Best(rounds, plan.Metric)!.Value
+            : rounds.Count;
 
     /// <summary>
     /// The rounds whose models must be kept after one more commit: the newest model and, if hospitals evaluate, the
@@ -42,14 +44,10 @@ public static class ModelSelection
     {
         if (!plan.HospitalsEvaluate)
             return [rounds.Count];
-        var evaluated = OfTrained(rounds);
+        var evaluated = rounds.Where(record => record.ByHospitals is not null).ToArray();
         return Enum.GetValues<Metric>().Select(metric => Best(evaluated, metric)).OfType<int>().Append(rounds.Count)
             .Distinct();
     }
-
-    // The records with an evaluation of a trained model.
-    private static RoundRecord[] OfTrained(IReadOnlyList<RoundRecord> rounds) =>
-        [.. rounds.Where(record => record is { Id.Round: > 1, ByHospitals: not null })];
 
     // Skips evaluations without this metric, for example if one class is absent.
     private static IEnumerable<(int Round, double Value)> Evaluated(IReadOnlyList<RoundRecord> rounds, Metric metric) =>

@@ -52,8 +52,8 @@ public class ModelSelectionTests
     public void The_newest_model_is_needed_and_whichever_another_metric_would_choose()
     {
         Assert.That(ModelSelection.Needed([], Job()), Is.EqualTo(new[] { 0 }));
-        Assert.That(ModelSelection.Needed(Rounds(0.5, 0.9, 0.8), Job()), Is.EquivalentTo(new[] { 1, 2, 3 }),
-            "of the trained models, 2 has the smallest loss");
+        Assert.That(ModelSelection.Needed(Rounds(0.5, 0.9, 0.8), Job()), Is.EquivalentTo(new[] { 0, 1, 3 }),
+            "0 has the smallest loss");
         Assert.That(ModelSelection.Needed(Rounds(null, null), Job()), Is.EqualTo(new[] { 2 }));
     }
 

@@ -247,6 +247,10 @@ public static class OperatorPalette
         var job = await request.Hub.JobAsync(request.Get("name"), cancel);
         var committed = (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed;
         var round = job.ResultIn(committed);
+        if (round == 0 && !committed.IsEmpty)
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.NothingCommitted,
+                $"No trained model of job '{job.Job.Name}' was better than the model that it started from.",
+                job.Job.Name, "Train with a smaller learning-rate under another name, or leave out keep = best."));
         if (round == 0 || job.Plan is not { } plan)
             throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.NothingCommitted,
                 $"Job '{job.Job.Name}' has no model yet.", job.Job.Name, "Wait until the job has committed a round."));
