@@ -210,7 +210,7 @@ public sealed partial class HospitalAgent
         _site.Security?.Spool.Remove(session);
     }
 
-    // Ends the attempt: its training, its update and its session. The hospital is then ready for no session.
+    // Ends the attempt: its training, its update and its session. The hospital joins no session until it trains again.
     private void EndSession()
     {
         if (_state.Phase == ParticipationPhase.Training)

@@ -200,7 +200,8 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         // The hub's receipt for the last attempt may arrive later, or never.
         if (offer.Plan.SecureAggregation.Enabled)
         {
-            foreach (var session in _ledger.SessionsBefore(offer.Id, offer.PlanHash).ToArray())
+            var task = PlanHash.OfUpdates(offer.Plan, offer.PlanHash);
+            foreach (var session in _ledger.SessionsBefore(offer.Id, task).ToArray())
                 Forget(session);
         }
         _state = _state.Begin(offer.Id);

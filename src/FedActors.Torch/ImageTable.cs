@@ -11,6 +11,8 @@ namespace FedActors.Torch;
 /// <summary>The images of a task's patients, in the size of the network.</summary>
 internal sealed class ImageTable : IDisposable
 {
+    private const string Absent = "does not exist";
+
     // The mean and the deviation of photographs (ImageNet). Pretrained weights expect them.
     internal static readonly float[] Mean = [.485f, .456f, .406f], Deviation = [.229f, .224f, .225f];
 
@@ -52,10 +54,12 @@ internal sealed class ImageTable : IDisposable
         var keys = files.ConvertAll(file => new FileInfo(Path.Combine(folder, file)) is { Exists: true } info
             ? $"{file} {info.Length} {info.LastWriteTimeUtc.Ticks}" : file);
         var fresh = keys.Zip(files).Where(one => !known.ContainsKey(one.First)).DistinctBy(one => one.First).ToArray();
-        var readable = new List<(string, ImageFacts)>();
+        var (readable, vanished) = (new List<(string, ImageFacts)>(), new List<string>());
         foreach (var (key, name) in fresh)
         {
             known[key] = Read(Path.Combine(folder, name), plan, out var facts);
+            if (facts.Fault == Absent && key != name)
+                vanished.Add(key);
             if (facts.Fault.Length > 0)
                 say($"Left out: '{name}': {facts.Fault}.");
             else
@@ -66,6 +70,9 @@ internal sealed class ImageTable : IDisposable
         foreach (var note in readable.Count == 0 ? [] : ImageFacts.Notes(readable, ImageFacts.FirstFrameOnly))
             say(note);
         (_pixels, _plan) = ([.. keys.Select(key => known[key])], plan);
+        // The node may have removed a file for another job just now. The file returns with the same key.
+        foreach (var key in vanished)
+            known.Remove(key);
         using var scope = NewDisposeScope();
         _labels = tensor(labels.ToArray(), device: device).DetachFromDisposeScope();
         float[] mean = plan.Colours ? Mean : [Mean.Average()];
@@ -147,7 +154,7 @@ internal sealed class ImageTable : IDisposable
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
-            facts = ImageFacts.Faulty("does not exist");
+            facts = ImageFacts.Faulty(Absent);
         }
         catch (NotSupportedException e)
         {

@@ -13,7 +13,7 @@ namespace FedActors.Actors.Transport;
 
 /// <summary>
 /// Passes the hub's messages to a hospital's agent, and moves their files. It fetches a model before it passes on the
-/// offer that needs the model. It lives as long as one start of the hub. Parent: the <see cref="HubConnection"/>.
+/// offer that needs the model. It is replaced when the hub restarts. Parent: the <see cref="HubConnection"/>.
 /// Children: a relay for each of the hub's actors that asked something.
 /// </summary>
 internal sealed class HubInbox : ReceiveActor

@@ -18,6 +18,8 @@ namespace FedActors.Tabular.Programs;
 /// <summary>Trains models with a hospital's own program. One call at a time.</summary>
 public sealed partial class ProgramTrainer : ITrainer
 {
+    private const string PatientsNameFile = "patients-of.txt";
+
     // A program that is asked to end may still save its own files.
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
 
@@ -253,7 +255,7 @@ public sealed partial class ProgramTrainer : ITrainer
         CancellationToken stop)
     {
         Directory.CreateDirectory(_folder);
-        _table ??= _patients.WriteTo(Path.Combine(_folder, ProgramProcess.Data));
+        _table ??= WritePatients();
         // A finished task is not done again. So the id covers everything that the result depends on.
         var id = new CanonicalWriter("FA/trainer-task/v2")
             .Digest(PlanHash.OfUpdates(task.Job, PlanHash.Of(task.Job)))
@@ -284,6 +286,17 @@ public sealed partial class ProgramTrainer : ITrainer
                 throw;
             throw Unfit(e);
         }
+    }
+
+    // A program may still work on a task of another job, and then read this job's patients. Its result must never
+    // count, even if that job returns. So each change of the job draws a new name for the patients.
+    private Digest WritePatients()
+    {
+        var (file, plan) = (Path.Combine(_folder, PatientsNameFile), $"{PlanHash.Of(_job!)}");
+        if (!File.Exists(file) || !File.ReadAllText(file).StartsWith(plan, StringComparison.Ordinal))
+            File.WriteAllText(file, $"{plan} {Guid.NewGuid()}");
+        var table = _patients.WriteTo(Path.Combine(_folder, ProgramProcess.Data));
+        return new CanonicalWriter("FA/trainer-patients/v1").Text(File.ReadAllText(file)).Digest(table).Seal();
     }
 
     // The array that holds a model. HospitalRound evaluates the very model that it trained on.

@@ -57,6 +57,7 @@ public sealed class ProgramTrainerTests
         await using var trainer = await TrainerOf("trains");
         async Task<string[]> ResultsOf(JobPlan plan)
         {
+            await trainer.PrepareAsync(plan, stop);
             await trainer.TrainAsync(new TrainingTask(plan, 1, BytesOf(1, 2, 3, 4), 7), new byte[4 * sizeof(double)], stop);
             return Directory.GetFileSystemEntries(Path.Combine(_disk.Folder, "trainer", ProgramProcess.Results));
         }
@@ -66,6 +67,7 @@ public sealed class ProgramTrainerTests
         Assert.That(await ResultsOf(Plan), Is.EquivalentTo(first));
         Assert.That(await ResultsOf(Plan with { Training = Plan.Training with { LearningRate = 1e-12 } }),
             Is.Not.SubsetOf(first));
+        Assert.That(await ResultsOf(Plan), Has.None.AnyOf(first), "the first task may have read the other job's patients");
     }
 
     [Test]
