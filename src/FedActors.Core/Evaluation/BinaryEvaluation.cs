@@ -72,7 +72,7 @@ public static class BinaryEvaluation
         for (int first = 0, next; first < keys.Length; first = next)
         {
             var tied = 0L;
-            for (next = first; next < keys.Length && keys[next] == keys[first]; next++)
+            for (next = first; next < keys.Length && keys[next].Equals(keys[first]); next++)
                 tied += (long)truth[next];
             twiceRanks += tied * (first + 1 + next);
         }

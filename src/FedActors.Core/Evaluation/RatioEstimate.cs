@@ -118,7 +118,8 @@ public static class RatioEstimate
         for (int first = 0, next; first < order.Length; first = next)
         {
             var tied = 0;
-            for (next = first; next < order.Length && keys[next] == keys[first]; next++)
+            // With ==, a score of NaN would not equal itself, and the loop would never end.
+            for (next = first; next < order.Length && keys[next].Equals(keys[first]); next++)
                 tied += (int)labels[order[next]];
             var others = next - first - tied;
             for (var i = first; i < next; i++)

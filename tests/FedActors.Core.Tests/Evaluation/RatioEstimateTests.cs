@@ -17,6 +17,11 @@ public sealed class RatioEstimateTests
     }
 
     [Test]
+    public void Scores_of_a_model_that_has_diverged_do_not_make_the_estimate_loop_forever() =>
+        Assert.That(Task.Run(() => RatioEstimate.Auroc([double.NaN, double.NaN, 1, 2], [0, 1, 0, 1], []))
+            .Wait(TimeSpan.FromMinutes(1)));
+
+    [Test]
     public void The_error_of_a_C_index_is_the_one_that_R_computes([Values] bool bySeveralRows)
     {
         var outcomes = Outcomes.Survival(Sorted("days"), Sorted("died"));
