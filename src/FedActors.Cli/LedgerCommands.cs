@@ -166,7 +166,7 @@ internal static class LedgerCommands
         var command = new CommandWithExample(
             "reconcile",
             "Corrects a ledger that was restored, forked, damaged or charged too little. Charges the budget that may "
-                + "be missing. The hospital then takes part in jobs again, if the limit of its policy has room.",
+                + "be missing. The hospital then takes part in jobs again, if its privacy budget is not used up.",
             "fedactors privacy reconcile --ledger stroke-unit.ledger --operator 'Dr. Ode' "
                 + "--reason 'restored after a fire' --shared-up-to 60")
         {

@@ -195,13 +195,12 @@ public sealed class PrivacyLedger
         var lost = other is not { Sequence: var newest } ? long.MaxValue
             : newest > ReconciledAt ? Math.Max(0, newest - sharedUpTo)
             : 0;
-        var used = Accept([.. Grants.SelectMany(grant => Enumerable.Repeat(
-            new LedgerEvent.Charged(now, grant.Sequence, grant.Round, grant.Attempt),
-            (int)Math.Min(lost, grant.Left)))]);
-        var reconciled = used.Next.AcceptAt(
-            Math.Max(used.Next.Head.Sequence, other?.Sequence ?? 0) + 1,
-            new LedgerEvent.Reconciled(now, @operator, reason, charged));
-        return new LedgerDecision.Accepted([.. used.Records, .. reconciled.Records], reconciled.Next);
+        var used = Grants.SelectMany(grant => Enumerable.Repeat(
+            new LedgerEvent.Charged(now, grant.Sequence, grant.Round, grant.Attempt), (int)Math.Min(lost, grant.Left)));
+        // The reconciliation comes first, because it covers all heads up to its own number.
+        return AcceptAt(
+            Math.Max(Head.Sequence, other?.Sequence ?? 0) + 1,
+            [new LedgerEvent.Reconciled(now, @operator, reason, charged), .. used]);
     }
 
     /// <exception cref="InvalidOperationException">The record does not match the last one, or its event is not possible

@@ -142,7 +142,7 @@ public sealed class PrivacyLedgerTests
             .Reconcile("Dr. Ode", "restored after a fire", null, backup.Spent, default, Now, backup.Head.Sequence).Next();
         Assert.That(reconciled.Spent.Epsilon,
             Is.EqualTo(lost.Spent.Epsilon).Within(1e-12).And.GreaterThanOrEqualTo(lost.Spent.Epsilon));
-        Assert.That(reconciled.Head.Sequence, Is.EqualTo(lost.Head.Sequence + 1));
+        Assert.That(reconciled.ReconciledAt, Is.EqualTo(lost.Head.Sequence + 1));
         Assert.That(reconciled.Witness(lost.Head, null, Now).Events(), Is.Empty, "the old head is accounted for");
         Assert.That(reconciled.Charge("a", 2).Refusal(), Is.InstanceOf<PrivacyRefusal.GrantExhausted>(),
             "the four lost records may have been rounds of this job");
@@ -160,6 +160,8 @@ public sealed class PrivacyLedgerTests
         Assert.That(Reconciled(lost.Head).Grants.Single().Left, Is.EqualTo(lost.Grants.Single().Left).And.Positive);
         Assert.That(Reconciled(lost.Head).Charge("a", 3), Is.InstanceOf<LedgerDecision.Accepted>());
         Assert.That(Reconciled(null).Grants.Single().Left, Is.Zero);
+        Assert.That(Reconciled(null).Witness(lost.Charged("a", 3).Head, null, Now).Next().Contradiction, Is.Not.Null,
+            "a head that turns up later still counts");
     }
 
     [Test]

@@ -170,7 +170,7 @@ public sealed class LedgerCommandsTests
 
         var document = JsonNode.Parse(_output.ToString())!;
         Assert.That((double)document["spent"]!["epsilon"]!, Is.EqualTo(lost.Spent.Epsilon).Within(1e-12));
-        Assert.That((long)document["headSequence"]!, Is.EqualTo(10));
+        Assert.That((long)document["headSequence"]!, Is.EqualTo(10 + Terms.Releases - 1), "the rounds that were left follow");
     }
 
     [Test]
