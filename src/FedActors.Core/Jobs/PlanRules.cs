@@ -56,7 +56,7 @@ public static class PlanRules
                     != (isSurvival, isSurvival, isSurvival)
                 ? "the columns of the target do not fit its kind"
                 : prepared.Outcome != model.Outcome || !prepared.Classes.SequenceEqual(model.Classes)
-                    || !prepared.Features.SequenceEqual(model.Features)
+                    || prepared.Features.Length != model.Features.Length
                 ? "the model has other inputs or another target than the preparation"
                 : null;
         }

@@ -51,7 +51,7 @@ public static class SimulationBench
             new CohortPlan(hospitals, 1, TimeSpan.FromMinutes(10), [], 0, 1),
             new SecureAggregationPlan(Enabled: false, RingBits: 32, Range: 8, WeightCap: Rows,
                 TimeSpan.FromMinutes(10)),
-            new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(int.MaxValue, Metric.Auto));
+            new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1_000_000, Metric.Auto));
         await MeasureAsync(
             plan with { Training = plan.Training with { Rounds = WarmUpRounds } }, sites, cancel);
         return await MeasureAsync(plan, sites, cancel);

@@ -48,7 +48,7 @@ public static class TrainingBench
             new CohortPlan(1, 1, TimeSpan.FromMinutes(1), [], 0, 1),
             new SecureAggregationPlan(Enabled: false, RingBits: 32, Range: 8, WeightCap: rows, TimeSpan.FromMinutes(1)),
             new PrivacyPlan(PrivacyMode.PatientLocal, NoiseMultiplier: Noise, SamplingRate: (double)batch / rows),
-            new EvaluationPlan(int.MaxValue, Metric.Auto));
+            new EvaluationPlan(1_000_000, Metric.Auto));
         var model = (IPerPatientModel)ModelCatalog.Create(modelPlan);
         var patients = MadeUp(names, rows, modelPlan);
         var grid = new NoisyGrid(model.Layout.Length, 1, Noise, shares: 1, NoisyGrid.BitsFor(Noise), rows);
