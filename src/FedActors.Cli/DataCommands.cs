@@ -70,12 +70,18 @@ internal static class DataCommands
         return command;
     }
 
-    // The CSV files of a folder. If it has none, its JSON or Parquet files.
-    private static string[] FilesOf(string name) => Directory.Exists(name)
-        && Directory.GetFiles(name, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal).ToArray()
-            is [_, ..] files
-        ? files.Any(PatientQuery.IsCsv) ? Array.FindAll(files, PatientQuery.IsCsv) : files
-        : [name];
+    // The CSV files of a folder. If no name says CSV, its JSON or Parquet files come first: a README is no table.
+    private static string[] FilesOf(string name)
+    {
+        if (!Directory.Exists(name))
+            return [name];
+        var files = Directory.GetFiles(name, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
+            .ToLookup(PatientQuery.IsCsv);
+        var isCsv = !files.Contains(false)
+            || files[true].Any(file =>
+                Path.GetFileName(file).ToLowerInvariant().Split('.').Intersect(["csv", "tsv"]).Any());
+        return files.Contains(isCsv) ? [.. files[isCsv]] : [name];
+    }
 
     // The files as they stand after FROM.
     private static string TableOf(IEnumerable<string> files) => files.Select(Sql.Text).ToList() switch

@@ -98,7 +98,8 @@ public sealed record Coefficient(
             warnings?.Add($"No ratio can be estimated for {string.Join(", ", endless.Take(3))}. Either all patients "
                 + "with this input have the same outcome, or inputs repeat each other"
                 + (model.Model.Kind == ModelKind.Cox ? ", or the input varies within no hospital" : "")
-                + $". Leave the input out{(l2 > 0 ? "" : ", or set job.training.l2 to 1")}.");
+                + (l2 > 1 ? ", or the penalty is too strong" : "")
+                + $". Leave the input out{(l2 == 1 ? "" : ", or set job.training.l2 to 1")}.");
         return [.. all.Where(one => !double.IsNaN(one.StandardError))];
     }
 

@@ -205,8 +205,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
             <section id="survival">
             <h2>Time until {@event}</h2>
             <p>Still without {@event}: {string.Join(", ", later.Select((tick, i) => FigureText.Fixed(100 * curve.ShareAt(tick.At), 0)
-                + (i == 0 ? $" of 100 {Cases} after {curve.Time} = {tick.Text}" : $" after {tick.Text}")))}. “{curve.Time}” is the
-            time, in the unit of the hospitals’ data.</p>
+                + (i == 0 ? $" of 100 {Cases}" : "") + $" at time {tick.Text}"))}. The times are those of the column
+            “{curve.Time}”.</p>
             <figure class="one">{new Plot($"Share without {@event} over time.", axis,
                     Axis.Between($"Without {@event}", 0, 1, isShare: true), below: 2)
                 .Line([(0, 1), .. curve.Times.Zip(curve.Survival)], "federated")

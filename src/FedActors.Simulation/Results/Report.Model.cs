@@ -198,7 +198,7 @@ internal sealed partial class Report
                     + $"{(hasRatio ? "ratios towards 1" : "changes towards 0")}, so the intervals are approximate. With many more patients than inputs, exact ones are possible: "
                     + "--set job.training.algorithm=newton --set job.training.l2=0. "
                 : "")}{(ranked.FindAll(one => one.LeansOnPenalty) is [_, ..] weak
-                ? $"The patients say little about {HospitalChecks.Some([.. weak.Select(one => $"“{one.Input}”")], 3)}, "
+                ? $"The data say little about {HospitalChecks.Some([.. weak.Select(one => $"“{one.Input}”")], 3)}, "
                     + "so the penalty shapes these numbers. Other inputs may repeat them, or all patients with such an "
                     + "input have the same outcome. "
                 : "")}Numbers are compared for one standard deviation. The file summary.json has them for one unit of each

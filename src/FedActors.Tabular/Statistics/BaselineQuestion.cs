@@ -108,24 +108,27 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
         }
     }
 
-    /// <summary>The baseline over all hospitals. Its horizon is a round number near the median time, and some patients
-    /// were observed for longer.</summary>
+    /// <summary>The baseline over all hospitals. Its horizon is a round number near the median time, and patients were
+    /// observed until then.</summary>
     public static Baseline Read(ReadOnlySpan<double> sums)
     {
         var (times, hazards, left) = (new List<double>(), new List<double>(), new List<long>());
-        var (hazard, patients) = (0.0, 0L);
+        var (hazard, patients, exposures) = (0.0, 0L, new List<double>());
         for (var at = 0; at < Ends.Length && Digits.Real(sums[(at * Width + SpentAt)..]) is > 0 and var spent; at++)
         {
             times.Add(Ends[at]);
+            exposures.Add(spent);
             hazards.Add(hazard += Digits.Count(sums[(at * Width + EventsAt)..]) / spent);
             left.Add(patients += Digits.Count(sums[(at * Width + LeavingAt)..]));
         }
         if (times.Count == 0)
             return new Baseline([], [], 1);
         var median = Round(times[left.FindIndex(count => 2 * count >= patients)]);
-        // If all follow-up ends at day 365, nobody was observed until day 400.
-        var horizon = times.Where((time, at) => time <= median && time == Round(time) && left[at] < patients)
-            .LastOrDefault(median);
+        // If all follow-up ends at day 365, nobody was observed until day 400. The patients then spend only a small
+        // part of the last interval at risk. If it ends at day 30, they spend all of it.
+        double SpentByOne(int at) => exposures[at] / (patients - (at == 0 ? 0 : left[at - 1]));
+        var horizon = times.Where((time, at) => time <= median && time == Round(time)
+            && (left[at] < patients || at > 0 && SpentByOne(at) > 0.75 * SpentByOne(at - 1))).LastOrDefault(median);
         // The intervals before the first event say nothing.
         var first = Math.Max(0, hazards.FindIndex(sum => sum > 0) - 1);
         return new Baseline([.. times[first..]], [.. hazards[first..]], horizon);

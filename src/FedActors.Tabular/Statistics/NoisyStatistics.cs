@@ -161,7 +161,8 @@ internal static class NoisyStatistics
             };
         // The first group lies below the minimum, so it holds only noise. The last but one holds the maximum.
         var limit = 3 * noise * Math.Sqrt(Parts);
-        if (axis.Input is { Minimum: 0, Maximum: 1 } && noisy[2..^2].Sum() <= limit && Ends(noisy) > 2 * limit)
+        if (axis.Input is { Minimum: 0, Maximum: 1 } && Ends(noisy) > 2 * limit
+            && noisy[2..^2].Sum() <= Math.Min(limit, Ends(noisy) / 20.0))
             return new ColumnDescription(axis.Input.Column, axis.Input.Unit, Ends(noisy), missing, ShareOfOnes(noisy),
                 Math.Sqrt(ShareOfOnes(noisy) * (1 - ShareOfOnes(noisy))), [], [.. by.Select(ShareOfOnes)], [])
             {

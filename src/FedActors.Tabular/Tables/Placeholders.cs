@@ -1,7 +1,7 @@
 //  Numbers that stand for a missing value
 //      77, 88, 99, 777, 998, 999.9, ... or -1, -9, -99, ..., far from all other values. A short one must occur twice. A
-//      frequent long one needs only a gap before it. A placeholder becomes a missing value, because a mean with it
-//      would scale the column wrongly for all hospitals. Any other value that lies so far away is only named.
+//      frequent one such as 999 need only stand apart from the nearest value. A placeholder becomes a missing value,
+//      because a mean with it would scale the column wrongly for all hospitals. Other far values are only named.
 
 using FedActors.Core.Jobs;
 
@@ -98,7 +98,7 @@ public static class Placeholders
                 && DistanceOf(input, without.Number(row)) > Far) is > 0 and var others)
                 far.Add($"Values of '{input.Column}' far from all that the model knows: {others:#,0}. "
                     + "Check their unit. The answers for these rows mean nothing if it is wrong.");
-            // Too small numbers are never far away, because they stay above 0.
+            // A unit that is too large makes all values tiny. They are still within a few deviations of the mean.
             else if (input.Transform == Transform.None && without.Range(table.Rows) is (_, > 0 and var most)
                 && Far * most < input.Centre && (rows.Length >= Enough || input.Centre > 2 * input.Scale))
                 far.Add($"All values of '{input.Column}' are below a tenth of the mean that the model knows. "

@@ -63,10 +63,12 @@ public sealed class StandardErrorsTests
             Is.EqualTo((double[])[0, 0.5, 0.5, 1]).Within(0.005));
     }
 
-    [Test]
-    public void The_horizon_does_not_lie_after_the_end_of_all_observations() => Assert.That(
-        BaselineOf([0], [new PatientTable(["age"], new double[4], Outcomes.Survival([90, 365, 365, 365], [1, 0, 0, 0]))]).Horizon,
-        Is.EqualTo(300));
+    [TestCase(365, 300)]
+    [TestCase(30, 30)]
+    [TestCase(5, 5)]
+    public void The_horizon_does_not_lie_after_the_end_of_all_observations(double end, double horizon) => Assert.That(
+        BaselineOf([0], [new PatientTable(["age"], new double[4], Outcomes.Survival([2, end, end, end], [1, 0, 0, 0]))]).Horizon,
+        Is.EqualTo(horizon));
 
     [Test]
     public void Repeated_rows_of_a_patient_say_nothing_new()

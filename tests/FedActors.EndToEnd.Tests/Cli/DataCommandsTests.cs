@@ -78,6 +78,7 @@ public sealed class DataCommandsTests
     {
         string[] files = [In("exports/a.ndjson"), In("exports/b.ndjson")];
         Directory.CreateDirectory(In("exports"));
+        File.WriteAllText(In("exports/README.md"), "Exported on Monday.");
         foreach (var file in files)
             File.WriteAllLines(file, Enumerable.Range(0, 30).Select(i => $$"""{"age": {{40 + i % 7}}, "died": {{i % 2}}}"""));
 

@@ -101,7 +101,7 @@ public sealed class PatientsPageTests
     {
         var curve = new SurvivalCurve([10, 20, 30], [0.9, 0.7, 0.5], [100, 60, 4]) { Time = "months" };
         var page = PatientsPage.Of(Patients with { Statistics = Statistics with { Groups = [], Survival = curve } });
-        Assert.That(ReportTests.Text(page), Does.Contain("95 of 100 biopsies after months = 5, 90 after 10"));
+        Assert.That(ReportTests.Text(page), Does.Contain("95 of 100 biopsies at time 5, 90 at time 10"));
         Assert.That(Regex.Matches(page, "role=\"img\""), Has.Count.EqualTo(1));
     }
 
