@@ -100,7 +100,7 @@ public static class Placeholders
                     + "Check their unit. The answers for these rows mean nothing if it is wrong.");
             // A unit that is too large makes all values tiny. They are still within a few deviations of the mean.
             else if (input.Transform == Transform.None && without.Range(table.Rows) is (_, > 0 and var most)
-                && Far * most < input.Centre && (rows.Length >= Enough || input.Centre > 2 * input.Scale))
+                && most < input.Centre / 10 && (rows.Length >= Enough || input.Centre > 2 * input.Scale))
                 far.Add($"All values of '{input.Column}' are below a tenth of the mean that the model knows. "
                     + "Check their unit. The answers mean nothing if it is wrong.");
         }
