@@ -72,7 +72,7 @@ internal sealed class ImageTable : IDisposable
         (_pixels, _plan) = ([.. keys.Select(key => known[key])], plan);
         // The node may have removed a file for another job just now. The file returns with the same key.
         foreach (var key in vanished)
-            known.Remove(key);
+            known.Remove(key, out _);
         using var scope = NewDisposeScope();
         _labels = tensor(labels.ToArray(), device: device).DetachFromDisposeScope();
         float[] mean = plan.Colours ? Mean : [Mean.Average()];
