@@ -107,9 +107,8 @@ public sealed class TrainingWorker : ReceiveActor
         // The ledger is charged for this plan. A trainer that is prepared for another one could reveal more.
         if (_prepared != task.Offer.PlanHash)
             throw new InvalidOperationException("The trainer is not prepared for this job.");
-        var (length, state) = (task.Model.Length, task.Model.StateLength);
-        if (length != plan.Model.Layout.Length || (training.Algorithm == Algorithm.Scaffold && state != length))
-            throw new InvalidOperationException("The offered model is not one of the plan.");
+        if (training.Algorithm == Algorithm.Scaffold && task.Model.StateLength != task.Model.Length)
+            throw new InvalidOperationException("The offered model lacks SCAFFOLD's control variate.");
         RoundNoise? noise = null;
         if (plan.Privacy.Mode != PrivacyMode.Off && Charge(task.Offer, out noise) is { } refusal)
             return new Refused(task.Offer, refusal);

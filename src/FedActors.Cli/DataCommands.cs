@@ -70,7 +70,8 @@ internal static class DataCommands
         return command;
     }
 
-    // The CSV files of a folder. If no name says CSV, its JSON or Parquet files come first: a README is no table.
+    // The tables in a folder. A file with an unknown ending counts as CSV, unless it lies beside JSON or Parquet files.
+    // There it is probably a README.
     private static string[] FilesOf(string name)
     {
         if (!Directory.Exists(name))

@@ -89,7 +89,7 @@ public sealed record SimulatedJob(
         if (options.Fold is not null && cohort.Patients - cohort.PatientsOf(cohort.OfHospitals) is > 0 and var others)
             data = data with { LeftOut = data.LeftOut.Add(new("", others, "no hospital trains on them")) };
         plan = plan with { Patients = PatientsOf(data, plan, said, path) };
-        var faults = ModelRules.Faults(plan, Names.OfAny, path).ToList();
+        var faults = ModelRules.Faults(plan, path).ToList();
         if (faults.Count > 0)
             throw new FaultException(faults);
         var patients = data.Hospitals.ToDictionary(one => one.Hospital, one => CountOf(plan, one.Train));

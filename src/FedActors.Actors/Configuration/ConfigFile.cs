@@ -36,7 +36,7 @@ public static class ConfigFile
         if (file.HasData)
             file.ReadPatients(faults);
         if (faults.Count == 0 && plan.Model.IsDecided)
-            faults.AddRange(ModelRules.Faults(plan.With(Preparation.Of(plan.Model)), Names.OfAny, path));
+            faults.AddRange(ModelRules.Faults(plan.With(Preparation.Of(plan.Model)), path));
         if (faults.Count > 0)
             throw new FaultException(faults);
     }

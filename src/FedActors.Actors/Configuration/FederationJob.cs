@@ -79,7 +79,7 @@ public static class FederationJob
                         : " Or leave out one centre or scale: then the hospitals count their patients in a secure "
                             + "sum.")));
             plan = plan.With(preparation);
-            faults.AddRange(ModelRules.Faults(plan, Names.OfAny, path));
+            faults.AddRange(ModelRules.Faults(plan, path));
         }
         else if (plan.Privacy.Mode != PrivacyMode.Off
             && (plan.Model.Kind != ModelKind.Statistics || preparation.Inputs.Any(input => !input.IsBounded)))
@@ -105,7 +105,7 @@ public static class FederationJob
             yield return new Fault(FaultNumber.JobNotForFederation,
                 "The job does not give the number of training patients.", $"{path}: job.patients",
                 "Write the total that the hospitals have agreed on.");
-        foreach (var fault in ModelRules.Faults(plan, Names.OfAny, path))
+        foreach (var fault in ModelRules.Faults(plan, path))
             yield return fault;
     }
 

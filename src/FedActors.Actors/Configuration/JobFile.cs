@@ -133,13 +133,13 @@ public sealed class JobFile
             return ReadStatistics(job, faults);
         var training = ReadTraining(job.Section("training"));
         var secure = ReadSecureAggregation(job.Section("secure-aggregation"), training.Algorithm);
-        var (model, start) = ReadModel(job, training.Algorithm);
+        var (model, start) = ReadModel(job);
         var plan = SettingReader.Read<JobPlan>(job) with
         {
             Start = start,
             Model = model,
             Training = training,
-            Cohort = ReadCohort(job.Section("cohort"), secure.Enabled),
+            Cohort = ReadAll<CohortPlan>(job.Section("cohort")),
             SecureAggregation = secure,
             Privacy = PrivacySection.Read(job.Section("privacy")),
             Evaluation = ReadAll<EvaluationPlan>(job.Section("evaluation")),
@@ -155,22 +155,7 @@ public sealed class JobFile
             var metric = ModelRules.MetricsOf(plan.Model.Outcome)[0];
             plan = plan with { Evaluation = plan.Evaluation with { Metric = metric } };
         }
-        if (secure.Enabled && training.Robust is not null)
-            job.Report(FaultNumber.NeedsSingleUpdates,
-                $"The algorithm '{Names.Of(training.Algorithm)}' needs every hospital's single update, but secure "
-                    + "aggregation hides them.",
-                "training.algorithm",
-                "Use an algorithm that only needs sums (fedavg, scaffold, ...). Or set secure-aggregation.enabled = "
-                    + "off if all hospitals agree.");
-        // The privacy guarantee is only proven if each hospital sends one update per round, which depends only on the
-        // round's model.
-        if (plan.Privacy.Mode != PrivacyMode.Off && (training.Robust is not null || training.KeepsOwnState))
-            job.Report(FaultNumber.NotAllowedTogether,
-                "Differential privacy is not supported for algorithms that keep state at the "
-                    + "hospital or compare updates.",
-                "privacy.mode", "Use an algorithm without local state (fedavg, fedprox, ...) and no local layers, or "
-                    + "set privacy.mode = off.");
-        Finish(job, faults);
+        Finish(job, plan, faults);
         return plan.Model.IsDecided ? plan with { Training = training.For(plan.Model) } : plan;
     }
 
@@ -180,28 +165,22 @@ public sealed class JobFile
         var secure = ReadSecureAggregation(job.Section("secure-aggregation"), Algorithm.Sum);
         var plan = SettingReader.Read<JobPlan>(job) with
         {
-            Cohort = ReadCohort(job.Section("cohort"), secure.Enabled),
+            Cohort = ReadAll<CohortPlan>(job.Section("cohort")),
             SecureAggregation = secure,
             Evaluation = ReadAll<EvaluationPlan>(job.Section("evaluation")),
         };
         CheckName(job, plan.Name);
         var privacy = PrivacySection.Read(job.Section("privacy"));
-        if (privacy.Mode is PrivacyMode.PatientLocal or PrivacyMode.Hospital)
-            job.Section("privacy").Report(FaultNumber.NotAllowedTogether,
-                "Statistics protect patients with noise that the hospitals share.", "mode",
-                "Set mode = patient-distributed, or off for exact sums.");
-        if (plan.FindSharedPatients && privacy.Mode != PrivacyMode.Off)
-            job.Report(FaultNumber.NotAllowedTogether,
-                "The search for shared patients identifies single patients, so it cannot run with noise.",
-                "find-shared-patients", "Remove the key, or search in another job with privacy.mode = off.");
         plan = StatisticsJob.Of(plan, plan.Name, [], 0, privacy.Mode == PrivacyMode.Off ? null : privacy);
         plan = plan with { Model = InputSection.Read(job, ModelKind.Statistics).In(plan.Model) };
-        Finish(job, faults);
+        Finish(job, plan, faults);
         return plan;
     }
 
-    private void Finish(HoconReader job, List<Fault> faults)
+    private void Finish(HoconReader job, JobPlan plan, List<Fault> faults)
     {
+        foreach (var fault in PlanRules.Conflicts(plan).Where(fault => !job.IsFaulty(fault.Where)).ToList())
+            job.Report(fault.Number, fault.What, fault.Where, fault.Fix);
         foreach (var section in Sections)
             job.Section(section);
         job.Done();
@@ -227,7 +206,6 @@ public sealed class JobFile
         var plan = SettingReader.Read<TrainingPlan>(reader);
         var server = SettingReader.Read<ServerPlan>(reader);
         var robust = SettingReader.Read<RobustPlan>(reader);
-        CheckLocalLayers(reader, plan);
         reader.Done();
         // The rate alone sets the length of an adaptive step, whatever the update's size. So the usual rate of 1 would
         // be far too long.
@@ -240,9 +218,9 @@ public sealed class JobFile
     }
 
     // The second value is the SHA-256 of the start weights, if the job names them.
-    private (ModelPlan Model, Digest? Start) ReadModel(HoconReader job, Algorithm algorithm)
+    private (ModelPlan Model, Digest? Start) ReadModel(HoconReader job)
     {
-        var (reader, training) = (job.Section("model"), job.Section("training"));
+        var reader = job.Section("model");
         var plan = SettingReader.Read<ModelPlan>(
             reader, (model, setting) => setting.Of is 0 || setting.Of == model.Kind);
         var kind = plan.Kind;
@@ -250,15 +228,6 @@ public sealed class JobFile
         // Without the key hidden, a network has one hidden layer. hidden = [] makes a linear model.
         if (kind == ModelKind.Mlp && !reader.Has("hidden"))
             plan = plan with { Hidden = [16] };
-        if (algorithm == Algorithm.Newton && !ModelRules.HasHessian(kind) && !reader.IsFaulty("kind"))
-            training.Report(FaultNumber.NotAllowedTogether,
-                $"newton needs second derivatives, which {Names.Of(kind)} does not support.",
-                "algorithm", "Use fedavg, or choose another model.");
-        if (kind == ModelKind.External && algorithm is Algorithm.Scaffold or Algorithm.FedProx)
-            training.Report(FaultNumber.NotAllowedTogether,
-                $"{Names.Of(algorithm)} changes the steps of the training. A program takes its steps itself.",
-                "algorithm",
-                "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the program.");
         Digest? start = null;
         if (kind == ModelKind.External)
             (plan, start) = reader.Has("network") ? ReadNetwork(reader, plan) : ReadStart(reader, plan);
@@ -274,26 +243,8 @@ public sealed class JobFile
     {
         var kind = Networks[reader.OneOf("network", Networks.Keys)];
         var network = SettingReader.Read<NetworkPlan>(reader) with { Kind = kind };
-        foreach (var unknown in network.Augmentation.Except(NetworkPlan.Augmentations))
-            reader.Report(FaultNumber.UnknownName, $"'{unknown}' is not an accepted value.", "augmentation",
-                $"Accepted values: {string.Join(", ", NetworkPlan.Augmentations)}.");
-        if (network.Widths.IsEmpty || network.Widths.Length > Math.Log2(network.ImageSize))
-            reader.Report(FaultNumber.ValueOutOfRange,
-                $"{network.Widths.Length} layers do not fit an image of {network.ImageSize} pixels.",
-                "widths", "Each layer halves the image. Use fewer layers, or larger images.");
-        foreach (var width in network.Widths.Where(width => width % 16 != 0))
-            reader.Report(FaultNumber.ValueOutOfRange, $"{width} filters are not a multiple of 16.", "widths",
-                $"Write {(width + 15) / 16 * 16}. With other numbers, some processors compute wrong gradients.");
-        if (network.WindowCentre.HasValue != network.WindowWidth.HasValue)
-            reader.Report(FaultNumber.MissingKey, "A window needs a centre and a width.", "window-width",
-                "Give window-centre and window-width, or neither.");
-        var hasFile = reader.Text("start", "").Length > 0;
-        if (network.Norm == NetworkNorm.None && kind == NetworkKind.ResNet18 && !hasFile)
-            reader.Report(FaultNumber.MissingKey,
-                "A resnet-18 without a norm cannot learn from random weights.", "start",
-                "Name a file with pretrained weights, or remove norm.");
         plan = plan with { Network = $"{network}", Tensors = plan.Tensors.IsEmpty ? network.Tensors : plan.Tensors };
-        if (!hasFile)
+        if (reader.Text("start", "").Length == 0)
             return (plan, null);
         var (started, start) = ReadStart(reader, plan);
         if (start is not null && !started.Tensors.Order().SequenceEqual(network.Tensors.Order()))
@@ -340,35 +291,9 @@ public sealed class JobFile
         return (plan with { Tensors = ["none 1"] }, null);
     }
 
-    private static void CheckLocalLayers(HoconReader reader, TrainingPlan plan)
-    {
-        var layers = plan.LocalLayers;
-        if (layers.Distinct().Count() < layers.Length)
-            reader.Report(FaultNumber.DuplicateName, "A layer appears twice.",
-                "local-layers", "Name each layer once.");
-        if (layers.Length > 0 && plan.Algorithm is Algorithm.Newton or Algorithm.Scaffold)
-            reader.Report(FaultNumber.NotAllowedTogether,
-                $"{Names.Of(plan.Algorithm)} needs every layer in the sum, so no layer can stay at the hospitals.",
-                "local-layers", "Remove local-layers, or use fedavg.");
-    }
-
-    private static CohortPlan ReadCohort(HoconReader reader, bool secure)
-    {
-        var plan = ReadAll<CohortPlan>(reader);
-        if (secure && plan.Minimum < 3 && !reader.IsFaulty("minimum"))
-            reader.Report(FaultNumber.NotAllowedTogether,
-                $"A secure sum of {plan.Minimum} hides nothing: each of two hospitals can subtract its own update "
-                    + "and see the other's.",
-                "minimum", "Set it to 3 or more.");
-        return plan;
-    }
-
     private static SecureAggregationPlan ReadSecureAggregation(HoconReader reader, Algorithm algorithm)
     {
         var plan = ReadAll<SecureAggregationPlan>(reader);
-        if (algorithm == Algorithm.Newton && plan.RingBits == 32)
-            reader.Report(FaultNumber.NotAllowedTogether, "newton needs more precision than 32 bits.",
-                "ring-bits", "Set ring-bits = 64, or remove the key.");
         return plan.RingBits == 0 ? plan with { RingBits = algorithm == Algorithm.Newton ? 64 : 32 } : plan;
     }
 

@@ -27,9 +27,6 @@ public static class Names
         return values.GetValueOrDefault(name, values.Values.First());
     }
 
-    /// <summary>As <see cref="Of{T}"/>, for a value of any of the enums that files name.</summary>
-    public static string OfAny(Enum value) => EnumText.Of(value);
-
     private static class Spelled<T> where T : struct, Enum
     {
         public static readonly Dictionary<T, string> ByValue =

@@ -69,7 +69,7 @@ public sealed partial class JobScheduler
         foreach (var note in notes)
             _log.Warning("Job {Job}: {Note}", open.Name, note);
         // Only now are the inputs, the classes and the length of an update known.
-        var faults = ModelRules.Faults(plan, Names.OfAny, open.Name).ToList();
+        var faults = ModelRules.Faults(plan, open.Name).ToList();
         if (faults.Count == 0)
             faults.AddRange(FederationJob.Faults(plan, _hospitals.Members, open.Name));
         return faults.Count == 0 ? plan : throw new FaultException(faults);

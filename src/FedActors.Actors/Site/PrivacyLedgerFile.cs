@@ -164,7 +164,7 @@ public sealed class PrivacyLedgerFile : IDisposable
         DateTimeOffset now) => Append(ledger =>
     {
         var shared = sharedUpTo is { } record ? LedgerAfter(record)?.Head ?? default : default;
-        return ledger.Reconcile(@operator, reason, known, shared.Spent, charge, now, shared.Sequence);
+        return ledger.Reconcile(@operator, reason, known, shared, charge, now);
     });
 
     /// <summary>
@@ -184,8 +184,7 @@ public sealed class PrivacyLedgerFile : IDisposable
         var reading = LedgerReading.Of(file);
         if (reading.Ledger is not { } ledger)
             throw new InvalidDataException("Not even the first record of the ledger is valid.");
-        var mended = (LedgerDecision.Accepted)ledger.Reconcile(
-            @operator, reason, known, ledger.Spent, charge, now, ledger.Head.Sequence);
+        var mended = (LedgerDecision.Accepted)ledger.Reconcile(@operator, reason, known, ledger.Head, charge, now);
         kept = Enumerable.Range(1, int.MaxValue)
             .Select(number => $"{path}.damaged-{number}").First(name => !File.Exists(name));
         File.Copy(path, kept);

@@ -32,15 +32,14 @@ public static class ModelRules
     public static bool CanClipPatients(ModelPlan model) => model.Kind != ModelKind.Cox && !model.IsUnknownProgram;
 
     /// <summary>The errors in the plan. Empty if there are none. The plan's outcome must be known.</summary>
-    /// <param name="spell">Returns the name of a kind or metric in a job file.</param>
     /// <param name="file">The file name that the errors show.</param>
-    public static IEnumerable<Fault> Faults(JobPlan plan, Func<Enum, string> spell, string file)
+    public static IEnumerable<Fault> Faults(JobPlan plan, string file)
     {
         var outcomes = ModelPlan.OutcomesOf(plan.Model.Kind);
         if (!outcomes.Contains(plan.Model.Outcome))
         {
             yield return new Fault(FaultNumber.OutcomeNotOfModel,
-                $"{spell(plan.Model.Kind)} cannot learn a {spell(plan.Model.Outcome)} target, "
+                $"{EnumText.Of(plan.Model.Kind)} cannot learn a {EnumText.Of(plan.Model.Outcome)} target, "
                     + $"only {Listed(outcomes)}.",
                 $"{file}: job.model.kind", "Choose another model, or another target.");
             yield break;
@@ -48,13 +47,14 @@ public static class ModelRules
         var metrics = MetricsOf(plan.Model.Outcome);
         if (plan.Evaluation.Metric != Metric.Auto && !metrics.Contains(plan.Evaluation.Metric))
             yield return new Fault(FaultNumber.MetricNotOfModel,
-                $"A model with a {spell(plan.Model.Outcome)} target has no metric {spell(plan.Evaluation.Metric)}.",
+                $"A model with a {EnumText.Of(plan.Model.Outcome)} target has no metric "
+                    + $"{EnumText.Of(plan.Evaluation.Metric)}.",
                 $"{file}: job.evaluation.metric", $"Choose one of: {Listed(metrics)}.");
         if (LengthFault(plan, file) is { } tooLong)
             yield return tooLong;
 
-        string Listed<T>(ImmutableArray<T> names) where T : struct, Enum =>
-            string.Join(", ", names.Select(name => spell(name)));
+        static string Listed<T>(ImmutableArray<T> names) where T : struct, Enum =>
+            string.Join(", ", names.Select(name => EnumText.Of(name)));
     }
 
     /// <summary>The fault of a model whose updates are too long; null if they are not. The plan's outcome need not be

@@ -43,7 +43,7 @@ public sealed record NetworkPlan(
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
         // A program must not ignore a setting of a newer version.
         UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-        Converters = { new JsonStringEnumConverter() },
+        Converters = { new JsonStringEnumConverter(allowIntegerValues: false) },
     };
 
     public NetworkKind Kind { get; init; } = NetworkKind.Cnn;
@@ -71,7 +71,9 @@ public sealed record NetworkPlan(
     [JsonIgnore]
     public int Channels => Colours ? 3 : 1;
 
-    public static NetworkPlan Parse(string json) => JsonSerializer.Deserialize<NetworkPlan>(json, Json)!;
+    /// <exception cref="JsonException">The text does not describe a network.</exception>
+    public static NetworkPlan Parse(string json) => JsonSerializer.Deserialize<NetworkPlan>(json, Json)
+        ?? throw new JsonException("The network is null.");
 
     /// <summary>As <see cref="ModelPlan.Network"/>.</summary>
     public override string ToString() => JsonSerializer.Serialize(this, Json);

@@ -1,42 +1,64 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using FedActors.Core.Faults;
 
 namespace FedActors.Core.Jobs;
 
 /// <summary>
-/// Checks a plan before a hospital's trainer sees it. An honest hub sends only plans that pass, because it reads them
-/// from job files. A changed hub could send a plan that fails for one chosen patient. The failure would then reveal
-/// this patient, and no noise would hide it.
+/// The rules that every plan must keep. The reader of job files applies them, and each hospital applies them again
+/// before its trainer sees the plan. A changed hub could otherwise send a plan that fails for one chosen patient. The
+/// failure would reveal this patient, and no noise would hide it.
 /// </summary>
 public static class PlanRules
 {
-    /// <summary>Why no job file gives this plan; null if the plan passes. The answer depends on the plan alone.
+    /// <summary>Why a hospital refuses this plan; null if the plan passes. The answer depends on the plan alone.
     /// </summary>
-    public static Fault? FaultOf(JobPlan plan) =>
-        (SettingOutOfRange(plan) ?? OtherAlgorithm(plan) ?? Contradiction(plan.Model)) is { } what
-            ? new Fault(FaultNumber.HospitalUnfit, $"The hub's plan is faulty: {what}.", "job",
-                "Use the same version of FedActors at the hub and at the hospital. If the error stays, the hub may be "
-                    + "dishonest: tell the federation's office.")
-            : null;
-
-    // A policy allows algorithms by their names. But the model's kind and the robust rule decide what a hospital sends.
-    private static string? OtherAlgorithm(JobPlan plan) => plan.Training is { Algorithm: var named, Robust: var robust }
-        && (plan.Model.Kind == ModelKind.Statistics != (named == Algorithm.Sum)
-            || robust?.Rule != (named.IsRobust() ? named : null))
-        ? "it names another algorithm than it uses"
+    public static Fault? FaultOf(JobPlan plan) => Objection(plan) is { } what
+        ? new Fault(FaultNumber.HospitalUnfit, $"The hub's plan is faulty: {what}.", "job",
+            "Use the same version of FedActors at the hub and at the hospital. If the error stays, the hub may be "
+                + "dishonest: tell the federation's office.")
         : null;
 
+    /// <summary>The settings that do not fit together. Each fault names its key below <c>job</c>.</summary>
+    /// <exception cref="JsonException">The model's network cannot be read.</exception>
+    public static IEnumerable<Fault> Conflicts(JobPlan plan) =>
+        OfTraining(plan.Training, plan.Model.Kind).Concat(OfSums(plan))
+            .Concat(NetworkOf(plan).SelectMany(network => OfNetwork(network, plan.Start is not null)));
+
+    private static string? Objection(JobPlan plan)
+    {
+        try
+        {
+            return SettingOutOfRange(plan) ?? OtherAlgorithm(plan) ?? Contradiction(plan.Model)
+                ?? Conflicts(plan).Select(fault => $"{fault.Where} does not fit the other settings").FirstOrDefault();
+        }
+        catch (JsonException)
+        {
+            return "the description of the model cannot be read";
+        }
+    }
+
     // A policy gives upper limits. A negative number would pass them.
-    private static string? SettingOutOfRange(JobPlan plan) => plan.Parts()
+    private static string? SettingOutOfRange(JobPlan plan) => plan.Parts().Concat(NetworkOf(plan))
         .SelectMany(part => PlanFields.Of(part.GetType())
             .Where(field => field.Setting is { } setting && field.Property.GetValue(part) switch
             {
                 int number => !setting.Allows(number),
                 long number => !setting.Allows(number),
                 double number => !setting.Allows(number),
+                TimeSpan time => !setting.Allows(time.TotalSeconds),
+                ImmutableArray<int> numbers => !numbers.All(number => setting.Allows(number)),
+                Enum name => !Enum.IsDefined(name.GetType(), name),
                 _ => false,
             }))
         .Select(field => $"{field.Key} is out of range").FirstOrDefault();
+
+    // A policy allows algorithms by their names. But the model's kind and the robust rule decide what a hospital sends.
+    private static string? OtherAlgorithm(JobPlan plan) => plan.Training is { Algorithm: var named, Robust: var robust }
+        && (plan.Model.Kind == ModelKind.Statistics != (named == Algorithm.Sum)
+            || robust?.Rule != (named.IsRobust() ? named : null))
+        ? $"it says {EnumText.Of(named)}, but its other settings belong to another algorithm"
+        : null;
 
     private static string? Contradiction(ModelPlan model)
     {
@@ -45,24 +67,101 @@ public static class PlanRules
         // The lines of a statistics job are questions.
         if (model.Kind == ModelKind.Statistics || model.Meaning.IsEmpty)
             return null;
-        try
-        {
-            var preparation = Preparation.Of(model);
-            var (target, prepared) = (preparation.Target, preparation.In(model));
-            var isSurvival = model.Outcome == OutcomeKind.Survival;
-            return preparation.Inputs.SelectMany(input => input.Values).Concat(target.Classes).Any(word => word is null)
-                ? "a category has a value without a name"
-                : (target.Column.Length == 0, target.Time.Length > 0, target.Event.Length > 0)
-                    != (isSurvival, isSurvival, isSurvival)
-                ? "the columns of the target do not fit its kind"
-                : prepared.Outcome != model.Outcome || !prepared.Classes.SequenceEqual(model.Classes)
-                    || prepared.Features.Length != model.Features.Length
-                ? "the model has other inputs or another target than the preparation"
-                : null;
-        }
-        catch (JsonException)
-        {
-            return "the preparation cannot be read";
-        }
+        var preparation = Preparation.Of(model);
+        var (target, prepared) = (preparation.Target, preparation.In(model));
+        var isSurvival = model.Outcome == OutcomeKind.Survival;
+        return preparation.Inputs.SelectMany(input => input.Values).Concat(target.Classes).Any(word => word is null)
+            ? "a category has a value without a name"
+            : (target.Column.Length == 0, target.Time.Length > 0, target.Event.Length > 0)
+                != (isSurvival, isSurvival, isSurvival)
+            ? "the columns of the target do not fit its kind"
+            : prepared.Outcome != model.Outcome || !prepared.Classes.SequenceEqual(model.Classes)
+                || prepared.Features.Length != model.Features.Length
+            ? "the model has other inputs or another target than the preparation"
+            : null;
     }
+
+    private static IEnumerable<Fault> OfTraining(TrainingPlan training, ModelKind kind)
+    {
+        var (algorithm, layers) = (training.Algorithm, training.LocalLayers);
+        if (layers.Distinct().Count() < layers.Length)
+            yield return new Fault(FaultNumber.DuplicateName, "A layer appears twice.",
+                "training.local-layers", "Name each layer once.");
+        if (layers.Length > 0 && algorithm is Algorithm.Newton or Algorithm.Scaffold)
+            yield return new Fault(FaultNumber.NotAllowedTogether,
+                $"{EnumText.Of(algorithm)} needs every layer in the sum, so no layer can stay at the hospitals.",
+                "training.local-layers", "Remove local-layers, or use fedavg.");
+        if (algorithm == Algorithm.Newton && !ModelRules.HasHessian(kind))
+            yield return new Fault(FaultNumber.NotAllowedTogether,
+                $"newton needs second derivatives, which {EnumText.Of(kind)} does not support.",
+                "training.algorithm", "Use fedavg, or choose another model.");
+        if (kind == ModelKind.External && algorithm is Algorithm.Scaffold or Algorithm.FedProx)
+            yield return new Fault(FaultNumber.NotAllowedTogether,
+                $"{EnumText.Of(algorithm)} changes the steps of the training. A program takes its steps itself.",
+                "training.algorithm",
+                "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the program.");
+    }
+
+    private static IEnumerable<Fault> OfSums(JobPlan plan)
+    {
+        var (secure, training) = (plan.SecureAggregation, plan.Training);
+        if (training.Algorithm == Algorithm.Newton && secure.RingBits == 32)
+            yield return new Fault(FaultNumber.NotAllowedTogether, "newton needs more precision than 32 bits.",
+                "secure-aggregation.ring-bits", "Set ring-bits = 64, or remove the key.");
+        if (secure.Enabled && plan.Cohort.Minimum < 3)
+            yield return new Fault(FaultNumber.NotAllowedTogether,
+                $"A secure sum of {plan.Cohort.Minimum} hides nothing: each of two hospitals can subtract its own "
+                    + "update and see the other's.",
+                "cohort.minimum", "Set it to 3 or more.");
+        if (secure.Enabled && training.Robust is not null)
+            yield return new Fault(FaultNumber.NeedsSingleUpdates,
+                $"The algorithm '{EnumText.Of(training.Algorithm)}' needs every hospital's single update, but secure "
+                    + "aggregation hides them.",
+                "training.algorithm",
+                "Use an algorithm that only needs sums (fedavg, scaffold, ...). Or set secure-aggregation.enabled = "
+                    + "off if all hospitals agree.");
+        // The privacy proof needs one update per round that depends only on the round's model.
+        if (plan.Privacy.Mode != PrivacyMode.Off && (training.Robust is not null || training.KeepsOwnState))
+            yield return new Fault(FaultNumber.NotAllowedTogether,
+                "Differential privacy is not supported for algorithms that keep state at the hospital or compare "
+                    + "updates.",
+                "privacy.mode",
+                "Use an algorithm without local state (fedavg, fedprox, ...) and no local layers, or set "
+                    + "privacy.mode = off.");
+        if (plan.Model.Kind != ModelKind.Statistics)
+            yield break;
+        if (plan.Privacy.Mode is PrivacyMode.PatientLocal or PrivacyMode.Hospital)
+            yield return new Fault(FaultNumber.NotAllowedTogether,
+                "Statistics protect patients with noise that the hospitals share.",
+                "privacy.mode", "Set mode = patient-distributed, or off for exact sums.");
+        if (plan.FindSharedPatients && plan.Privacy.Mode != PrivacyMode.Off)
+            yield return new Fault(FaultNumber.NotAllowedTogether,
+                "The search for shared patients identifies single patients, so it cannot run with noise.",
+                "find-shared-patients", "Remove the key, or search in another job with privacy.mode = off.");
+    }
+
+    private static IEnumerable<Fault> OfNetwork(NetworkPlan network, bool hasStartWeights)
+    {
+        foreach (var unknown in network.Augmentation.Except(NetworkPlan.Augmentations))
+            yield return new Fault(FaultNumber.UnknownName, $"'{unknown}' is not an accepted value.",
+                "model.augmentation", $"Accepted values: {string.Join(", ", NetworkPlan.Augmentations)}.");
+        if (network.Widths.IsEmpty || network.Widths.Length > Math.Log2(network.ImageSize))
+            yield return new Fault(FaultNumber.ValueOutOfRange,
+                $"{network.Widths.Length} layers do not fit an image of {network.ImageSize} pixels.",
+                "model.widths", "Each layer halves the image. Use fewer layers, or larger images.");
+        foreach (var width in network.Widths.Where(width => width % 16 != 0))
+            yield return new Fault(FaultNumber.ValueOutOfRange, $"{width} filters are not a multiple of 16.",
+                "model.widths",
+                $"Write {(width + 15) / 16 * 16}. With other numbers, some processors compute wrong gradients.");
+        if (network.WindowCentre.HasValue != network.WindowWidth.HasValue)
+            yield return new Fault(FaultNumber.MissingKey, "A window needs a centre and a width.",
+                "model.window-width", "Give window-centre and window-width, or neither.");
+        if (network is { Norm: NetworkNorm.None, Kind: NetworkKind.ResNet18 } && !hasStartWeights)
+            yield return new Fault(FaultNumber.MissingKey,
+                "A resnet-18 without a norm cannot learn from random weights.",
+                "model.start", "Name a file with pretrained weights, or remove norm.");
+    }
+
+    private static NetworkPlan[] NetworkOf(JobPlan plan) =>
+        plan.Model.Network.Length > 0 ? [NetworkPlan.Parse(plan.Model.Network)] : [];
 }

@@ -171,14 +171,12 @@ public sealed class PrivacyLedger
     /// grant, so each such grant loses this many rounds.
     /// </summary>
     /// <param name="known">The newest known head. Without it, the contradicting head is used.</param>
-    /// <param name="shared">The amount spent at the last record that both ledgers share, or 0 if it is not
-    /// known.</param>
-    /// <param name="sharedUpTo">The number of that record, or 0 if it is not known.</param>
+    /// <param name="shared">The last head that both ledgers share, or the default if it is not known.</param>
     /// <exception cref="ArgumentException">The operator or the reason is missing, or the charge is negative or
     /// infinite. </exception>
     public LedgerDecision Reconcile(
-        string @operator, string reason, LedgerHead? known, PrivacyBudget shared, PrivacyBudget charge,
-        DateTimeOffset now, long sharedUpTo = 0)
+        string @operator, string reason, LedgerHead? known, LedgerHead shared, PrivacyBudget charge,
+        DateTimeOffset now)
     {
         if (string.IsNullOrWhiteSpace(@operator) || string.IsNullOrWhiteSpace(reason))
             throw new ArgumentException("A reconciliation needs an operator and a reason.");
@@ -188,12 +186,13 @@ public sealed class PrivacyLedger
             ? told
             : Contradiction;
         var missing = other is { } head && head.Sequence > ReconciledAt
-            ? new PrivacyBudget(Beyond(head.Spent.Epsilon, shared.Epsilon), Beyond(head.Spent.Delta, shared.Delta))
+            ? new PrivacyBudget(
+                Beyond(head.Spent.Epsilon, shared.Spent.Epsilon), Beyond(head.Spent.Delta, shared.Spent.Delta))
             : default;
         var charged = new PrivacyBudget(missing.Epsilon + charge.Epsilon, missing.Delta + charge.Delta);
         // Without a head, any number of records may be missing.
         var lost = other is not { Sequence: var newest } ? long.MaxValue
-            : newest > ReconciledAt ? Math.Max(0, newest - sharedUpTo)
+            : newest > ReconciledAt ? Math.Max(0, newest - shared.Sequence)
             : 0;
         var used = Grants.SelectMany(grant => Enumerable.Repeat(
             new LedgerEvent.Charged(now, grant.Sequence, grant.Round, grant.Attempt), (int)Math.Min(lost, grant.Left)));

@@ -122,7 +122,7 @@ internal static class NoisyStatistics
                 columns.Add(Describe(question.Axes[^1], all, by, noise * Math.Sqrt(Math.Max(1, by.Length))));
                 continue;
             }
-            var curve = PatientStatistics.CurveOf(question, counts) with
+            var curve = SurvivalCurve.Of(question, counts) with
             {
                 LeftOut = AboveNoise(counts.Sum() - all[..^1].Sum(), counts.Length - by.Length * (all.Length - 1)),
             };

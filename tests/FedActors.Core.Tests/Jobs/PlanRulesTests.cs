@@ -35,6 +35,36 @@ public sealed class PlanRulesTests
             Does.Contain(why));
 
     [Test]
+    public void Durations_lists_and_names_must_be_in_range_too() => Assert.That(new[]
+    {
+        Plan with { Cohort = Plan.Cohort with { Deadline = TimeSpan.FromSeconds(-1) } },
+        Plan with { Model = Plan.Model with { Hidden = [16, 0] } },
+        Plan with { Model = Plan.Model with { Activation = (Activation)7 } },
+        Plan with { Privacy = Plan.Privacy with { Mode = (PrivacyMode)9 } },
+    }.Select(WhatOf), Has.All.Contains("is out of range"));
+
+    [TestCase("""{"imageSize":100000}""", "image-size is out of range")]
+    [TestCase("""{"widths":[32,4096]}""", "widths is out of range")]
+    [TestCase("""{"widths":[24]}""", "model.widths does not fit")]
+    [TestCase("""{"windowCentre":40}""", "model.window-width does not fit")]
+    [TestCase("""{"augmentation":["blur"]}""", "model.augmentation does not fit")]
+    [TestCase("""{"kind":7}""", "cannot be read")]
+    [TestCase("""{"widths":null}""", "cannot be read")]
+    [TestCase("null", "cannot be read")]
+    public void A_network_that_a_job_file_cannot_declare_is_refused(string network, string why) =>
+        Assert.That(WhatOf(Plan with { Model = new ModelPlan(ModelKind.External, []) { Network = network } }),
+            Does.Contain(why));
+
+    [Test]
+    public void Settings_that_a_job_file_cannot_combine_are_refused() => Assert.That(new[]
+    {
+        Plan with { Training = Plan.Training with { Algorithm = Algorithm.Newton } },
+        Plan with { Training = Plan.Training with { LocalLayers = ["biases"] } },
+        Plan with { Cohort = Plan.Cohort with { Minimum = 2 } },
+        StatisticsJob.Of(Plan, "counts", [], sums: 1, Plan.Privacy) with { FindSharedPatients = true },
+    }.Select(WhatOf), Has.All.Contains("does not fit the other settings"));
+
+    [Test]
     public void A_model_with_fewer_inputs_than_the_preparation_is_refused() =>
         Assert.That(WhatOf(Plan with { Model = Plan.Model with { Features = [] } }), Does.Contain("other inputs"));
 

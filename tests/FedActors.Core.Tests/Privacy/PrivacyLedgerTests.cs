@@ -139,7 +139,7 @@ public sealed class PrivacyLedgerTests
         Assert.That(stopped.Witness(lost.Head, null, Now).Events(), Is.Empty, "it is said once");
 
         var reconciled = stopped
-            .Reconcile("Dr. Ode", "restored after a fire", null, backup.Spent, default, Now, backup.Head.Sequence).Next();
+            .Reconcile("Dr. Ode", "restored after a fire", null, backup.Head, default, Now).Next();
         Assert.That(reconciled.Spent.Epsilon,
             Is.EqualTo(lost.Spent.Epsilon).Within(1e-12).And.GreaterThanOrEqualTo(lost.Spent.Epsilon));
         Assert.That(reconciled.ReconciledAt, Is.EqualTo(lost.Head.Sequence + 1));
@@ -154,7 +154,7 @@ public sealed class PrivacyLedgerTests
         var backup = New().Charged("a", 1);
         var lost = backup.Charged("a", 2);
         PrivacyLedger Reconciled(LedgerHead? head) =>
-            backup.Reconcile("Dr. Ode", "restored after a fire", head, backup.Spent, default, Now, backup.Head.Sequence).Next();
+            backup.Reconcile("Dr. Ode", "restored after a fire", head, backup.Head, default, Now).Next();
 
         Assert.That(Reconciled(lost.Head).Spent, Is.EqualTo(lost.Spent));
         Assert.That(Reconciled(lost.Head).Grants.Single().Left, Is.EqualTo(lost.Grants.Single().Left).And.Positive);

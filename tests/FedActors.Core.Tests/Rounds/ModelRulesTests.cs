@@ -32,15 +32,15 @@ public class ModelRulesTests
     public void A_target_that_the_model_does_not_learn_is_refused_and_the_keys_are_named()
     {
         var plan = Plan with { Model = Plan.Model with { Outcome = OutcomeKind.Real } };
-        var fault = ModelRules.Faults(plan, value => $"<{value}>", "job.conf").Single();
+        var fault = ModelRules.Faults(plan, "job.conf").Single();
         Assert.That((fault.Number, fault.Where),
             Is.EqualTo((FaultNumber.OutcomeNotOfModel, "job.conf: job.model.kind")));
         Assert.That(fault.ToString(),
-            Does.Contain("<Real>").And.Contain("<Survival>").And.Contain("Choose another model, or another target."));
+            Does.Contain("real target").And.Contain("only survival").And.Contain("Choose another model, or another target."));
     }
 
     private static IEnumerable<FaultNumber> Numbers(JobPlan plan) =>
-        ModelRules.Faults(plan, value => value.ToString(), "job.conf").Select(fault => fault.Number);
+        ModelRules.Faults(plan, "job.conf").Select(fault => fault.Number);
 
     [Test]
     public void What_the_inputs_mean_is_part_of_a_plans_name()
