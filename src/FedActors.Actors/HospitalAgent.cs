@@ -96,7 +96,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
 
     protected override void OnWriteRefused(string reason)
     {
-        // An event that was not written has no effect outside. The hospital leaves the round, so that nobody waits.
+        // The event was not written, so its message was never sent. Leave the round, or the hub waits for the message.
         _log.Error("The journal of {Hospital} refused a write: {Reason}", _site.Hospital, reason);
         if (_masking is { Phase: < MaskingPhase.Ended } masking)
             _aggregator.Tell(masking.Withdraw(AbortCode.SecretsLost));
@@ -209,8 +209,8 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         _trainer.Tell(new TrainingWorker.Train(offer, model, _training.Token));
     }
 
-    // The data officer's command leaves a file, so the command also works while the node is stopped. Once the set is
-    // cleared, the agent handles the message again.
+    // 'fedactors policy clear-hospitals' writes a marker file, so the command also works while the node is stopped. If
+    // the file exists, the agent forgets the hospitals of its last sum. Then it handles the message again.
     private bool IsClearing(object message)
     {
         if (_site.ClearMark is not { } mark || !File.Exists(mark))

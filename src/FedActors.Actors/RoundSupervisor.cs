@@ -328,8 +328,9 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
         _aggregator.Tell(task);
     }
 
-    // Hospitals reach this node only. So this node adds large vectors: passing them on would cost more. The sum is one
-    // vector. Another node opens the sum if many masks must be removed.
+    // Chooses the node for the aggregator; null means this node. Hospitals upload only to this node. So this node adds
+    // large vectors itself, because forwarding them all would cost more. Their sum is a single vector and is cheap to
+    // forward. So another node opens the sum if many masks must be removed.
     private RemoteNode? NodeFor(RoundSpec spec) =>
         _isAggregatorLost || IsLarge && MasksToTakeOff(spec.Graph) < _hub.MasksWorthMoving ? null : _hub.Aggregator();
 
@@ -451,7 +452,8 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
 
     private void Close(SupervisionProtocol.CloseRound message)
     {
-        // With plain sums, a hospital keeps nothing that needs a receipt. But other hospitals must hear of its ledger.
+        // After a committed round with plain sums, hospitals have nothing to delete and need no RoundClosed. In a job
+        // with noise, send it anyway: it carries the heads of the other hospitals' ledgers.
         var ledgers = (IsSecure ? [] : Shown).ToLookup(head => head.Hospital);
         if (IsSecure || message.Committed is null || ledgers.Count > 0)
         {

@@ -77,7 +77,8 @@ public sealed class TrainingWorker : ReceiveActor
         base.PreRestart(reason, message);
     }
 
-    // A trainer in this process is done when the call returns. Others take no thread while they work.
+    // A trainer in this process has finished when the call returns, so reply at once. A trainer in another process is
+    // still working. Await its result without blocking a thread.
     private void Answer<T>(ValueTask<T> work)
     {
         if (work.IsCompletedSuccessfully)
@@ -137,7 +138,7 @@ public sealed class TrainingWorker : ReceiveActor
         return new Trained(task.Offer, update);
     }
 
-    // The ledger is on the disk before any patient is looked at. Another attempt is charged again.
+    // The charge is on the disk before training starts. Each new attempt at a round is charged again.
     private PrivacyRefusal? Charge(RoundProtocol.RoundOffered offer, out RoundNoise? noise)
     {
         var (id, plan, cohort) = (offer.Id, offer.Plan, offer.Cohort.Length);
@@ -219,7 +220,8 @@ public sealed class TrainingWorker : ReceiveActor
         }
     }
 
-    // In a simulation a thousand hospitals may diverge in every round: the run itself says so.
+    // Divergence is logged only at level Info. In a simulation, a thousand hospitals may diverge in every round, and
+    // the simulation reports this itself.
     private void LogFailure(RoundId id, Exception? cause)
     {
         // The fault itself can quote a value of a patient.

@@ -231,7 +231,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         }
     }
 
-    // After a few rounds, the model knows what the other hospitals mean by yes and no.
+    // Warns if this hospital may have swapped yes and no in its target. After a few rounds, the model follows the other
+    // hospitals. It then predicts worse than chance at this hospital.
     private void CheckTarget(TrainingTask task)
     {
         var job = task.Job;

@@ -17,7 +17,7 @@ namespace FedActors.Actors.Site;
 
 /// <summary>
 /// The privacy ledger of one patient population, on disk. All methods are thread-safe. Each call may wait for the disk.
-/// So call it from the thread that draws the noise, not from an actor.
+/// So an actor that calls these methods needs its own dispatcher, as TrainingWorker has.
 /// </summary>
 public sealed class PrivacyLedgerFile : IDisposable
 {

@@ -4,7 +4,7 @@ namespace FedActors.Core.Privacy;
 
 /// <summary>
 /// Adds up the privacy loss of jobs whose parameters may depend on the results of earlier jobs. An accountant cannot do
-/// this: stopping it at the budget proves nothing in this case. Immutable.
+/// this, because its bound holds only if all parameters are fixed before the first job. Immutable.
 /// </summary>
 public interface IPrivacyFilter
 {

@@ -162,9 +162,9 @@ public sealed class NoisyGrid
     }
 
     /// <summary>
-    /// Calculates weights = keep weights - rate released, where released is <paramref name="sums"/> rounded to the grid
-    /// with this party's noise, in the contribution's units. Does this in one pass and writes nothing else: a network's
-    /// private step takes half of the time.
+    /// Takes one noisy gradient step. Rounds <paramref name="sums"/> to the grid, adds this party's noise, and converts
+    /// the result back to the contribution's units. Then sets weights = keep * weights - rate * result. One pass does
+    /// all of this, which halves the time of a network's private step.
     /// </summary>
     /// <param name="sums">Some coordinates of a sum.</param>
     /// <param name="mostUnits">The same as for a release, so that the same sum gives the same result.</param>

@@ -166,9 +166,9 @@ public sealed class PrivacyLedger
             : Accept(new LedgerEvent.Contradicted(now, witnessed));
 
     /// <summary>
-    /// Adds the cost of missing records for an operator. It charges the amount that the witnessed head has spent since
-    /// the last shared record, plus <paramref name="charge"/>. Each missing record may have charged a round of an open
-    /// grant, so each such grant loses this many rounds.
+    /// Lets an operator charge the cost of lost records. The witnessed head shows how much the lost ledger had spent.
+    /// This method charges the part of that amount after the last shared record, plus <paramref name="charge"/>. Each
+    /// lost record may have charged one round. So each open grant loses one round for each lost record.
     /// </summary>
     /// <param name="known">The newest known head. Without it, the contradicting head is used.</param>
     /// <param name="shared">The last head that both ledgers share, or the default if it is not known.</param>

@@ -147,7 +147,7 @@ public sealed record HospitalRound(
         return new RoundOutcome(training.Cause is not null, training.Cause);
     }
 
-    // The program clipped each patient and added the noise, as it says.
+    // The job declares that the hospital's program clips each patient and adds the noise. The node cannot check this.
     private async ValueTask<RoundOutcome> PassOnAsync(Memory<byte> encoded, CancellationToken stop)
     {
         var rented = Rent(Code.Values, out var bytes);
@@ -273,7 +273,7 @@ public sealed record HospitalRound(
         ? TensorPrimitives.IsFiniteAll(MemoryMarshal.Cast<byte, double>(update))
         : TensorPrimitives.IsFiniteAll(MemoryMarshal.Cast<byte, float>(update));
 
-    // The pool rounds lengths up to powers of two, and keeps what it has.
+    // Large buffers do not come from the pool. The pool rounds lengths up to powers of two and keeps returned buffers.
     private static byte[] Rent(int numbers, out Memory<byte> bytes)
     {
         var length = sizeof(double) * numbers;

@@ -7,8 +7,9 @@ using FedActors.Core.Jobs;
 namespace FedActors.Core.Rounds;
 
 /// <summary>
-/// A hospital's training engine. Its patients stay behind it. A trainer that throws, hangs or returns nonsense costs
-/// its own hospital one update and costs nobody else anything.
+/// Trains a model on one hospital's patients. The rest of the federation never reads their records. If training throws
+/// or returns numbers that are not finite, the hospital uses zeros as its update. If training hangs, the hospital
+/// misses the round.
 /// </summary>
 public interface ITrainer : IAsyncDisposable
 {
@@ -32,7 +33,7 @@ public interface ITrainer : IAsyncDisposable
 /// <summary>A trainer that limits what one patient adds. Without it, a job can protect whole hospitals only.</summary>
 public interface IClipsPatients
 {
-    /// <summary>Patients to train on. Only the sampling and the masked weight use this number.</summary>
+    /// <summary>The number of training patients. Only the sampling uses this number.</summary>
     int Patients { get; }
 
     /// <summary>
@@ -47,8 +48,8 @@ public interface IClipsPatients
         CancellationToken stop);
 }
 
-/// <summary>A trainer that can train on a group of its patients as if there were no others. So the code that trains
-/// need not be trusted.</summary>
+/// <summary>A trainer that can train on one group of its patients at a time. The training code sees only that group,
+/// and the hospital clips each group's result. So the hospital need not trust the training code.</summary>
 public interface ITrainsGroups
 {
     /// <summary>Trains on one of the groups that the job divides patients into. Whatever the training changes is gone
@@ -82,7 +83,8 @@ public sealed record TrainingTask(JobPlan Job, int Round, ReadOnlyMemory<byte> M
     /// </summary>
     public Digest? ModelHash { get; init; }
 
-    /// <summary>Hears of the steps that are done. The hub does not: steps can tell the number of patients.</summary>
+    /// <summary>Receives the number of finished steps. The hub never gets this number, because it can reveal the
+    /// number of patients.</summary>
     public IProgress<TrainingProgress>? Progress { get; init; }
 }
 
@@ -95,6 +97,7 @@ public readonly record struct TrainingProgress(int Done, int Total);
 /// <param name="HasFailed">Whether training ended early. The update is then the last finite one, or zeros.</param>
 public readonly record struct TrainingResult(long Patients, double Loss, bool HasFailed = false)
 {
-    /// <summary>The exception that ended training; null if there was none. Only its place may be logged.</summary>
+    /// <summary>The exception that ended training; null if there was none. Log only its type and where it was thrown.
+    /// Its message may contain a patient's values.</summary>
     public Exception? Cause { get; init; }
 }

@@ -26,8 +26,8 @@ public abstract record Invitation
     /// <summary>Decides about the next round.</summary>
     /// <param name="members">The hospitals of the federation, sorted.</param>
     /// <param name="absence">Why a hospital cannot take part now, as "away"; null if it can.</param>
-    /// <param name="remembered">Only for secure sums without noise: what the hospitals answered. A hospital that did
-    /// not answer counts as free.</param>
+    /// <param name="remembered">Only for secure sums without noise: each hospital's rule and the hospitals of its last
+    /// sum. A hospital without an entry may be invited with any other hospitals.</param>
     public static Invitation Of(
         JobPlan plan, int round, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence,
         ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> remembered)

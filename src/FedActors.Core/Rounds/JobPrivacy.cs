@@ -12,8 +12,8 @@ namespace FedActors.Core.Rounds;
 /// cost.</summary>
 public static class JobPrivacy
 {
-    /// <summary>Noisy sums in one round: one for each local step. It is a single one if hospitals share the noise, or
-    /// if a program trains on groups: its own steps release nothing.</summary>
+    /// <summary>The number of noisy sums in one round. Usually each local step has one sum. A round has only one sum if
+    /// hospitals share the noise, or if a program trains on groups.</summary>
     public static long StepsPerRound(JobPlan plan) =>
         plan.Privacy.IsDistributed || plan.Privacy.Groups is not null ? 1 : plan.Training.LocalSteps;
 
@@ -21,8 +21,8 @@ public static class JobPrivacy
     public static long Releases(JobPlan plan) =>
         plan.Training.Rounds + (long)Math.Ceiling(plan.Training.Rounds * plan.Privacy.Spare);
 
-    /// <summary>The plan's noise multiplier, or the least one that keeps its epsilon by the enforced
-    /// accountant.</summary>
+    /// <summary>The noise multiplier that the plan gives. If the plan gives epsilon instead, this is the smallest
+    /// multiplier for which <see cref="RdpAccountant"/> stays within that epsilon.</summary>
     /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon.</exception>
     /// <exception cref="ArgumentException">The plan's privacy is off, or is out of range.</exception>
     public static double NoiseMultiplier(JobPlan plan) =>

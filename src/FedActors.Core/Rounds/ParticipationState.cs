@@ -58,8 +58,8 @@ public readonly record struct HospitalFacts(
 /// thousands of simulated hospitals change it three times per round.</summary>
 public readonly record struct ParticipationState
 {
-    // Each attempt may end with another sum over the same updates. If a job is submitted again after its last attempt,
-    // the numbers of the attempts continue.
+    // A hospital limits the attempts at a round, because each attempt can give the hub another sum of the same updates.
+    // Attempt numbers keep counting when a job is submitted again. So the limit allows for several submissions.
     private const int Submissions = 10;
     private const int MostAttempts = 1000;
 
@@ -91,7 +91,8 @@ public readonly record struct ParticipationState
             return new OfferAnswer.NotInvited($"{offer.Id} does not invite {Hospital}.");
         if (offer.PlanHash != PlanHash.Of(offer.Plan))
             return Refuse(FaultNumber.SecaggPlanMismatch, "The plan is not the one its hash names.");
-        // A policy limits the plan's rounds. Without noise, no ledger counts them.
+        // The policy checks only the number of rounds in the plan. In a job without noise, no ledger counts the rounds.
+        // So this check stops a hub that offers more rounds than it planned.
         if (offer.Id.Round > offer.Plan.LastRound)
             return Refuse(FaultNumber.SecaggPlanMismatch,
                 $"This is round {offer.Id.Round}, but the plan ends with round {offer.Plan.LastRound}.");

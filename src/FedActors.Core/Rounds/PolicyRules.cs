@@ -95,8 +95,9 @@ public static class PolicyRules
             rules.Add(Verdict(key, holds, number, asked, allowed));
     }
 
-    /// <summary>Whether the job's weights have room for the hospital. The public number of patients decides. With the
-    /// true number, the hub could find it by trying caps. Exact statistics have no weights.</summary>
+    /// <summary>Checks that the hospital's public number of patients is at most the job's weight cap. The check never
+    /// uses the true number, because the hub could find that number by trying different caps. Statistics without noise
+    /// have no weights and always pass.</summary>
     public static RuleVerdict CheckWeight(HospitalPolicy policy, JobPlan plan) => Verdict("nominal-patients",
         plan is { Model.Kind: ModelKind.Statistics, Privacy.Mode: PrivacyMode.Off }
             || policy.NominalPatients <= plan.SecureAggregation.WeightCap,

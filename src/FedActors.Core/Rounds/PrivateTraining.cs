@@ -95,7 +95,7 @@ public sealed class PrivateTraining(JobPlan plan, NoisyGrid grid, IRandomSource 
         {
             throw;
         }
-        // The values of a patient may have caused any exception.
+        // Catch every exception: a patient's values may have caused it, so the hub must not learn of it.
         catch (Exception e)
         {
             Cause = e;

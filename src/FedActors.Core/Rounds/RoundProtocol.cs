@@ -20,8 +20,8 @@ namespace FedActors.Core.Rounds;
 ///      │ ◀───────────────────┼───── SumFollowed │   and has journaled the model's hash
 ///      │ ── RoundClosed ─────┼────────────────▶ │
 /// </code>
-/// A hospital that does not know the round's model, because it was absent, asks those who computed it (secure sums
-/// only):
+/// With secure sums, a hospital that was absent does not know the round's model. It asks the other hospitals to sign
+/// the model. It needs n_c + 1 signatures, where n_c is the number of hospitals that may collude with the hub:
 /// <code>
 ///   supervisor                           hospitals
 ///      │ ◀──────────────────── ModelUnknown │   after RoundOffered, in place of training

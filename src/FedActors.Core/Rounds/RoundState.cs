@@ -47,7 +47,8 @@ public sealed record RoundState
     public ImmutableSortedDictionary<HospitalId, Dropout> Unheard { get; private init; } =
         ImmutableSortedDictionary<HospitalId, Dropout>.Empty;
 
-    /// <summary>The sets of the secure session that are fixed so far: U1, then U2. Empty with plain sums.</summary>
+    /// <summary>The sets that the secure session has fixed so far. U1 holds the hospitals that sent keys. U2 holds the
+    /// hospitals that sent shares. Empty with plain sums.</summary>
     public ImmutableArray<AggregationEvent> Session { get; private init; } = [];
 
     /// <summary>The running sum's blob, once it is durable.</summary>

@@ -16,10 +16,11 @@ namespace FedActors.Core.SecureAggregation;
 //  Proof:    AggregationSession.md
 
 /// <summary>
-/// One attempt at one secure sum. The caller sends <see cref="MessagesFor"/> to each hospital at the start of a phase
-/// (and again to those <see cref="Awaited"/>), hands in the answers, calls <see cref="Advance"/> once
-/// <see cref="IsReady"/> or <see cref="DeadlinePassed"/>, and journals the events a decision gives before it sends
-/// anything of the next phase. Not safe for use from two threads.
+/// One attempt at one secure sum. At the start of each phase, the caller sends <see cref="MessagesFor"/> to each
+/// hospital. It may send them again to the hospitals in <see cref="Awaited"/>. It passes each answer to this session.
+/// When <see cref="IsReady"/> is true, it calls <see cref="Advance"/>. When the phase's time is over, it calls
+/// <see cref="DeadlinePassed"/> instead. The caller journals the decision's events before it sends any message of the
+/// next phase. Not thread-safe.
 /// </summary>
 public sealed class AggregationSession
 {

@@ -137,7 +137,8 @@ public sealed class HospitalMasking : IDisposable
         if (_secrets!.Split(graph, adverts, u1Hash, _random!, out var envelopes) is { } badKey)
             return End(AbortCode.BadKey, badKey, $"the platform refuses a key of {badKey}");
         (_u1, _u1Hash) = (u1, u1Hash);
-        // Only the neighbours' heads. So the hospital remembers little, even in a cohort of thousands.
+        // Keep only the last ledger records (heads) of this hospital's neighbours in the mask graph. The list then
+        // stays short, even in a cohort of thousands.
         _ledgers =
             [.. adverts.Where(advert => graph.AreNeighbours(_self, advert.Hospital)).Select(advert => advert.Ledger)
                 .OfType<SignedLedgerHead>()];
@@ -235,10 +236,11 @@ public sealed class HospitalMasking : IDisposable
     }
 
     /// <summary>
-    /// Releases one share for each member of U2 whose secrets this hospital holds: of the seed for a survivor, and of
-    /// the mask key for a dropout. It does this only once, and only for the set that it signed itself, with the
-    /// signatures of a quorum. Under the rule same-hospitals, a sum without noise needs the signatures of all
-    /// survivors. A hospital that did not sign could otherwise take part in a sum over another set.
+    /// Releases the shares that open the sum. For each survivor, this hospital releases its share of the survivor's
+    /// seed. For each hospital that sent shares and then dropped out, it releases its share of the mask key. It
+    /// releases shares only once, and only for the survivor set that it signed. A quorum must have signed the same set.
+    /// Under the rule same-hospitals, all survivors must have signed a sum without noise. Otherwise a hospital that did
+    /// not sign could take part in a sum over another set.
     /// </summary>
     public MaskingDecision Receive(UnmaskRequest message)
     {

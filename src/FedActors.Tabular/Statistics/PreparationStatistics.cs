@@ -14,7 +14,8 @@ namespace FedActors.Tabular.Statistics;
 /// <summary>Asks for the statistics that a job's inputs need, and completes the job with them.</summary>
 public static class PreparationStatistics
 {
-    /// <summary>A value, or a gap, needs as many patients to become an input.</summary>
+    /// <summary>A category's value becomes an input only if at least this many patients have it. The same limit applies
+    /// to the input that marks missing values.</summary>
     public const int EnoughPatients = 10;
 
     // With fewer records, chance can make any hospital differ.

@@ -144,7 +144,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         else if (shared > 0)
             notes.Add($"Patients with records at several hospitals: {shared:#,0}. Each counts once, and either trains "
                 + $"or tests everywhere. {string.Join(' ', SharedByHospital().Take(MostNamed))}");
-        // A larger table would wait for this.
+        // Skip this check if there are very many ids, because it would take too long.
         if (roles.PatientColumn is { Words.Length: <= MostSpellings } spelled
             && spelled.Words.Length - spelled.Words.Select(id => id.TrimStart('0'))
                 .Distinct(StringComparer.OrdinalIgnoreCase).Count() is > 0 and var twins)
@@ -238,9 +238,10 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         return (patientOf, patients, roles.PatientColumn is null || patients < table.Rows ? KeysOf(table) : null);
     }
 
-    // Equal rows are different patients. With the same hash, all of them would train, or all would test. The hash
-    // covers the target, so whole outcomes would be missing on one side. Adding a patient changes the side of no other
-    // patient. Returns how many rows are equal to an earlier one.
+    // Gives equal rows different hashes, because they are different patients. The hash decides whether a row trains or
+    // tests, and the hash includes the target. With equal hashes, an outcome could be missing from the training set or
+    // from the test set. Adding a patient moves no other patient between the sets. Returns the number of rows that
+    // equal an earlier row at the same hospital.
     private static int TellApart(UInt128[] keys, Func<int, int> hospitalAt)
     {
         var (seen, copies) = (new Dictionary<(int Hospital, UInt128 Key), UInt128>(), 0);

@@ -62,8 +62,8 @@ public static class PatientQuery
     /// <summary>
     /// Reads any table on files. Columns that are neither numbers nor words, such as dates, come as text.
     /// </summary>
-    /// <param name="isCopied">Whether a column is only repeated. Then it comes as text, so that no number is rounded.
-    /// Null: none is.</param>
+    /// <param name="isCopied">Whether the caller only copies a column to its output. Such a column is read as text, so
+    /// that no number is rounded. Null if the caller copies no column.</param>
     /// <returns>The table, and the type of each column that became text.</returns>
     /// <inheritdoc cref="Read(PatientSource, Func{string, bool}, CancellationToken)"/>
     public static (Table Table, IReadOnlyDictionary<string, string> Others) ReadAny(

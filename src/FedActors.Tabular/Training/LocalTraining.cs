@@ -3,9 +3,9 @@
 //               w0.
 //      fedprox: the gradient has mu (w - w0) beside it.   scaffold: it has c - c_i beside it (Scaffold.cs).
 //      newton:  update = gradient, then packed Hessian, of the mean log loss over all its patients; the hub adds l2.
-//  Source:   McMahan et al., AISTATS 2017 (FedAvg); Li et al., MLSys 2020, section 3 (FedProx). The penalty is (l2 /
-//            2N)|w|² beside a mean over a batch, N all training
-//            patients of the federation, so that its sum over the federation is the (l2/2)|w|² of the pooled objective.
+//  Source:   McMahan et al., AISTATS 2017 (FedAvg); Li et al., MLSys 2020, section 3 (FedProx).
+//  Penalty:  each step adds (l2 / 2N)|w|² to the batch's mean loss. N is the number of training patients at all
+//            hospitals. Summed over these N patients, the penalty is (l2/2)|w|², as in training on pooled data.
 //  Batches:  each pass over the patients uses a new permutation; the last batch has the remaining patients.
 
 using System.Numerics.Tensors;
@@ -168,7 +168,9 @@ public static class LocalTraining
         {
             // The output buffer holds gradients until the end. This saves one vector, which matters for large models.
             var gradient = update;
-            // SCAFFOLD computes the gradients from the update, and local layers must not depend on the others.
+            // LocalStep centres the 0/1 inputs of a logistic regression, but not if the hospital keeps a state.
+            // SCAFFOLD recovers the gradients from the update, so it needs plain steps. With local layers, centring
+            // would mix the gradients of local and shared layers.
             var shares = model is LogisticRegression && !plan.KeepsOwnState ? patients.Shares.AsSpan() : [];
             if (!batches.IsFull)
                 incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
