@@ -142,6 +142,8 @@ internal sealed class MixingSearch
             (_, "WINDOW", _) => "a window function",
             (_, _, "query" or "query_table" or "json_execute_serialized_sql" or "query_to_xml" or "dblink"
                 or "crosstab" or "crosstab2" or "crosstab3" or "crosstab4") => "a query inside a text",
+            (_, _, var name) when name.Contains("_to_xml", StringComparison.Ordinal) =>
+                "a function that reads a whole table",
             (_, _, "read_text" or "read_blob" or "parquet_metadata" or "parquet_file_metadata"
                 or "parquet_full_metadata") => "a function that describes a whole file",
             (_, "FUNCTION", var name) when !isGrouped && IsAggregate(name) =>

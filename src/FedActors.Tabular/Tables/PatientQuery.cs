@@ -1,4 +1,3 @@
-using System.Data;
 using System.Data.Common;
 using DuckDB.NET.Data;
 using FedActors.Core.Faults;
@@ -9,9 +8,6 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Runs the query of a <see cref="PatientSource"/>. The query can read patients, and nothing else.</summary>
 public static class PatientQuery
 {
-    private const string PostgreSql = "postgresql";
-    private const string PostgreSqlDriver = "Npgsql.NpgsqlFactory, Npgsql";
-
     /// <param name="isName">Whether a column holds names or numbers of persons or places.</param>
     /// <exception cref="FaultException">FA-20nn: the query or one of its files cannot be used.</exception>
     public static Table Read(PatientSource source, Func<string, bool> isName, CancellationToken stop = default) =>
@@ -27,16 +23,15 @@ public static class PatientQuery
         {
             var query = source.Database == PatientSource.Files
                 ? QueryFiles.Open(source, isCopied)
-                : new OpenQuery(Connect(source), source.Query, GuessesTypes: false);
+                : QueryServer.Open(source);
             using var connection = query.Connection;
             using var command = connection.CreateCommand();
-            command.CommandText =
-                wrap(connection, source.Database == PostgreSql ? WithDoubles(command, query.Text) : query.Text);
             if (command is DuckDBCommand files)
                 files.UseStreamingMode = true;
             // Servers stop after 30 s, unless they are told otherwise. The driver for files knows only Cancel().
             command.CommandTimeout = (int)Math.Ceiling(source.TimeLimit.TotalSeconds);
             using var cancelled = limit.Token.Register(command.Cancel);
+            command.CommandText = wrap(connection, QueryServer.Checked(command, query.Text, source, isName));
             var table = QueryReader.Read(command, isName, source, limit.Token);
             if (source.KeepsPatientsApart)
                 QueryRules.Check(table, source, query.GuessesTypes);
@@ -55,7 +50,7 @@ public static class PatientQuery
         catch (DbException e)
         {
             stop.ThrowIfCancellationRequested();
-            throw new FaultException(QueryFaults.Of(e, source));
+            throw QueryFaults.Of(e, source);
         }
     }
 
@@ -90,57 +85,4 @@ public static class PatientQuery
     private static bool IsPlain(string type) => type is "VARCHAR" or "BOOLEAN" or "DOUBLE" or "FLOAT" or "UUID"
         || type.EndsWith("INT", StringComparison.Ordinal) || type.EndsWith("INTEGER", StringComparison.Ordinal)
         || type.StartsWith("DECIMAL", StringComparison.Ordinal) || type.StartsWith("ENUM", StringComparison.Ordinal);
-
-    // PostgreSQL's type numeric can have more digits than the driver reads, for example after a division.
-    private static string WithDoubles(DbCommand command, string query)
-    {
-        command.CommandText = query;
-        using var result = command.ExecuteReader(CommandBehavior.SchemaOnly);
-        var columns = Enumerable.Range(0, result.FieldCount).ToList();
-        return !columns.Exists(IsNumeric) ? query : $"""
-            SELECT {string.Join(", ", columns.Select(k =>
-                $"c{k}{(IsNumeric(k) ? "::float8" : "")} AS {Sql.Name(result.GetName(k))}"))}
-            FROM ({query.TrimEnd().TrimEnd(';')}
-            ) AS patients ({string.Join(", ", columns.Select(k => $"c{k}"))})
-            """;
-
-        bool IsNumeric(int column) => result.GetFieldType(column) == typeof(decimal);
-    }
-
-    private static DbConnection Connect(PatientSource source)
-    {
-        if (source.KeepsPatientsApart)
-            QueryRules.Check(source);
-        var driver = source.Database == PostgreSql ? PostgreSqlDriver : source.Database;
-        var factory = Type.GetType(driver)?.GetField("Instance")?.GetValue(null) as DbProviderFactory
-            ?? throw new FaultException(new Fault(FaultNumber.UnknownName,
-                $"There is no database driver '{source.Database}'.", source.Where,
-                "Write source = duckdb for files, source = postgresql, or the type of a driver's factory: "
-                    + "\"Company.ClientFactory, Company.Client\". Put the driver's files beside the program."));
-        var connection = factory.CreateConnection()!;
-        try
-        {
-            connection.ConnectionString = source.Connection.Trim();
-            connection.Open();
-            if (source.Database == PostgreSql)
-            {
-                using var readOnly = connection.CreateCommand();
-                readOnly.CommandText = "SET default_transaction_read_only = on";
-                readOnly.ExecuteNonQuery();
-            }
-            return connection;
-        }
-        catch (Exception e) when (e is DbException or ArgumentException or InvalidOperationException
-            or FormatException)
-        {
-            connection.Dispose();
-            // The message of a faulty connection string can contain the password. If a semicolon is missing, the
-            // server's message can contain it too: role "reader Password=..." does not exist.
-            var mayQuote = e is DbException && !Fault.MayHoldPassword(e.Message);
-            throw new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.DatabaseUnreachable,
-                "The database with the patients cannot be reached" + (mayQuote ? $": {e.Message}" : "."),
-                source.Where, "Check that the server runs, and check the connection-file beside the query. "
-                    + "Its settings are separated by semicolons."));
-        }
-    }
 }

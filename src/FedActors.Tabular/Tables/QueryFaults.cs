@@ -8,19 +8,37 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Says what to do about a query that the database refused.</summary>
 internal static partial class QueryFaults
 {
+    // Servers that speak another language use these quotation marks.
+    private const string Quotes = "»«„“”‘’「」";
+
     // Texts in quotes, and numbers.
-    [GeneratedRegex("""'[^']*'|"[^"]*"|\b\d+""")]
+    [GeneratedRegex($"""'[^']*'|"[^"]*"|[{Quotes}][^{Quotes}]*.?|\b\d+""")]
     private static partial Regex Values();
 
-    public static Fault Of(DbException failure, PatientSource source)
+    [GeneratedRegex(@"\s*\nPOSITION: (?<place>\d{1,9})")]
+    private static partial Regex Position();
+
+    public static FaultException Of(DbException failure, PatientSource source)
     {
-        var message = failure.Message.ReplaceLineEndings("\n").Trim();
-        // A server's message begins with its number, which helps nobody here.
-        if (failure.SqlState is { Length: > 0 } state && message.StartsWith($"{state}: ", StringComparison.Ordinal))
+        var (message, state) = (failure.Message.ReplaceLineEndings("\n").Trim(), failure.SqlState ?? "");
+        // The first two letters of a state of standard SQL name a class. 08: connection. 57P: an operator stopped it.
+        if (state is ['0', '8', ..] or ['5', '7', 'P', ..] || state.Length == 0 && failure.IsTransient)
+            return new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.DatabaseUnreachable,
+                "The connection to the database with the patients ended during the query.", source.Where,
+                "Check that the server runs, and try again."));
+        // A server's message begins with its state, which helps nobody here.
+        if (message.StartsWith($"{state}: ", StringComparison.Ordinal))
             message = message[(state.Length + 2)..];
-        return new Fault(FaultNumber.QueryFailed,
-            $"The database refused the query: {(source.MayQuote ? Shown(message) : Hidden(message, source.Query))}",
-            source.Where, FixOf(message, source.MayQuote));
+        var line = Position().Match(message) is { Success: true } position
+            ? $" in line {source.Query.Take(int.Parse(position.Groups["place"].Value) - 1).Count('\n'.Equals) + 1}"
+            : "";
+        message = Position().Replace(message, "");
+        // Only three classes are about the query itself. 42: syntax and rights. 25: read-only. 0A: not supported.
+        var said = source.MayQuote ? Shown(message)
+            : state is "" or ['4', '2', ..] or ['2', '5', ..] or ['0', 'A', ..] ? Hidden(message, source.Query)
+            : $"error {state}. The message can quote a patient, so it is not shown here.";
+        return new FaultException(new Fault(FaultNumber.QueryFailed, $"The database refused the query{line}: {said}",
+            source.Where, FixOf(message, source.MayQuote)));
     }
 
     // The settings that DuckDB lists after a faulty row help nobody.
@@ -35,8 +53,9 @@ internal static partial class QueryFaults
     private static string Hidden(string message, string query)
     {
         var line = message.Split('\n')[0];
+        char[] around = ['\'', '"', ' ', .. Quotes];
         var strange = Values().Matches(line).FirstOrDefault(value => !Regex.IsMatch(
-            query, $@"(?<!\w){Regex.Escape(value.Value.Trim('\'', '"'))}(?!\w)", RegexOptions.IgnoreCase));
+            query, $@"(?<!\w){Regex.Escape(value.Value.Trim(around))}(?!\w)", RegexOptions.IgnoreCase));
         return strange is null ? line : $"{line[..strange.Index]}...";
     }
 
@@ -64,7 +83,7 @@ internal static partial class QueryFaults
             _ when Has("Out of Memory") => "Select fewer columns or rows, or raise memory beside the query.",
             _ when Has("not found in FROM clause", "does not exist") =>
                 "Check the name. 'fedactors data describe FILE' lists the columns of a file.",
-            _ when Has("Expected a single SELECT") => "Write one SELECT without anything else.",
+            _ when Has("Expected a single SELECT", "multiple commands") => "Write one SELECT without anything else.",
             _ => "Correct the query at the place that the message names.",
         };
         return mayQuote ? fix : $"{fix} 'fedactors doctor' shows the whole message on your screen.";

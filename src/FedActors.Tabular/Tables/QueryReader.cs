@@ -32,13 +32,25 @@ internal static class QueryReader
             return table;
         using var rows = query.ExecuteReader();
         var columns = ReadersOf(
-            [.. Enumerable.Range(0, rows.FieldCount).Select(i => (rows.GetName(i), rows.GetFieldType(i)))],
+            [.. Enumerable.Range(0, rows.FieldCount).Select(i => (rows.GetName(i), TypeAt(rows, i)))],
             isName, source.Where);
         var count = 0;
         while (rows.Read())
         {
             for (var i = 0; i < columns.Length; i++)
-                columns[i].Add(rows, i);
+            {
+                try
+                {
+                    columns[i].Add(rows, i);
+                }
+                catch (Exception e) when (IsUnreadable(e))
+                {
+                    throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                        $"The database's driver cannot read '{columns[i].Name}' in row {count + 1:#,0}.", source.Where,
+                        "Look for an impossible value, such as a date in the year 20200. Or let the query convert the "
+                            + "column to a number or to text."));
+                }
+            }
             if ((++count & 0xFFF) != 0)
                 continue;
             stop.ThrowIfCancellationRequested();
@@ -46,6 +58,21 @@ internal static class QueryReader
         }
         return TableOf(columns, count);
     }
+
+    private static Type TypeAt(DbDataReader rows, int field)
+    {
+        try
+        {
+            return rows.GetFieldType(field);
+        }
+        catch (Exception e) when (IsUnreadable(e))
+        {
+            return typeof(object);
+        }
+    }
+
+    private static bool IsUnreadable(Exception e) =>
+        e is InvalidCastException or NotSupportedException or OverflowException or ArgumentOutOfRangeException;
 
     // The database limits only its own memory. The result is in the memory of this program.
     private static void CheckSize(Reader[] columns, int rows, PatientSource source)
@@ -152,6 +179,11 @@ internal static class QueryReader
     private static Reader ReaderOf(string name, Type type, Func<string, bool> isName, string where)
     {
         var code = Type.GetTypeCode(type);
+        // All lists would have the same text, and so would all blobs.
+        if (isName(name) && code == TypeCode.Object && type != typeof(Guid) && type != typeof(BigInteger))
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"'{name}' is neither a number nor a word, but a {TypeName(type)}.", where,
+                $"Convert it to text in the query: (...)::text AS {name}."));
         if (isName(name))
             return code is not (TypeCode.Single or TypeCode.Double or TypeCode.Decimal)
                 ? new WordReader(name)
@@ -170,14 +202,17 @@ internal static class QueryReader
             return new NumberReader(name, type);
         throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
             $"'{name}' is neither a number nor a word, but a {TypeName(type)}.", where,
-            $"Leave the column out: SELECT * EXCLUDE (\"{name}\")."));
+            $"Convert the column in the query, or leave it out. With files: SELECT * EXCLUDE (\"{name}\")."));
     }
 
     private static bool IsDate(Type type) => type == typeof(DateTime) || type == typeof(DateOnly)
         || type == typeof(DateTimeOffset) || type == typeof(TimeOnly);
 
     private static string TypeName(Type type) =>
-        type == typeof(byte[]) ? "blob" : type.IsGenericType ? "list or a structure" : type.Name;
+        type == typeof(byte[]) || type == typeof(Stream) ? "blob"
+        : type.IsGenericType || type.IsAssignableTo(typeof(System.Array)) || type == typeof(object)
+            ? "list or a structure"
+        : type.Name;
 
     private abstract class Reader(string name)
     {

@@ -18,7 +18,7 @@ internal static partial class QueryRules
     // Without ids, up to this many rows can belong to one patient.
     private const int Few = 10;
 
-    // Aggregates of PostgreSQL that DuckDB does not have. Those with agg in their names need no list.
+    // Aggregates of standard SQL that DuckDB does not have. Those with agg in their names need no list.
     private static readonly string[] ServerAggregates = ["every", "percentile_cont", "percentile_disc"];
 
     // DuckDB takes these words for numbers. It takes 007 and +1 for text.
@@ -29,15 +29,16 @@ internal static partial class QueryRules
     private static partial Regex Truth();
 
     /// <param name="source">Has the query as the database will get it.</param>
+    /// <param name="aggregates">Further names of aggregates. A server can have its own.</param>
     /// <exception cref="FaultException">FA-2040: one patient can change another patient's row.</exception>
-    public static void Check(PatientSource source)
+    public static void Check(PatientSource source, IEnumerable<string>? aggregates = null)
     {
         using var connection = new DuckDBConnection("DataSource=:memory:");
         connection.Open();
         var tree = Sql.TreeOf(connection, source.Query);
         // DuckDB itself refuses a text that is not SQL, with a message that names the line.
         var found = !(bool)tree["error"]!
-            ? MixingSearch.Find(tree, AggregatesOf(connection))
+            ? MixingSearch.Find(tree, AggregatesOf(connection, aggregates ?? []))
             : source.Database == PatientSource.Files && tree.Text("error_type") == "parser" ? null
             : $"something that this program cannot check ({tree.Text("error_message").TrimEnd('!', '.')})";
         if (found is not null)
@@ -116,7 +117,7 @@ internal static partial class QueryRules
         }
     }
 
-    private static HashSet<string> AggregatesOf(DuckDBConnection connection)
+    private static HashSet<string> AggregatesOf(DuckDBConnection connection, IEnumerable<string> further)
     {
         using var command = connection.CreateCommand();
         // Macros, such as geomean, call aggregates. Other macros, such as wavg, call these macros.
@@ -131,7 +132,7 @@ internal static partial class QueryRules
             FROM mixing
             """;
         using var rows = command.ExecuteReader();
-        var names = new HashSet<string>(ServerAggregates, StringComparer.OrdinalIgnoreCase);
+        var names = new HashSet<string>([.. ServerAggregates, .. further], StringComparer.OrdinalIgnoreCase);
         while (rows.Read())
             names.Add(rows.GetString(0));
         return names;

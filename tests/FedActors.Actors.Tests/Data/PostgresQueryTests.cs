@@ -31,6 +31,8 @@ public sealed class PostgresQueryTests
             INSERT INTO person VALUES (9223372036854775807, 1950, 'F'), (9223372036854775806, 1961, NULL);
             INSERT INTO measurement VALUES (9223372036854775807, 3020460, 4.5), (9223372036854775807, 3020460, 7.25),
               (9223372036854775806, 3020460, 0.1), (9223372036854775806, 1, 99);
+            CREATE AGGREGATE total(numeric) (sfunc = numeric_add, stype = numeric);
+            CREATE FUNCTION strict_parse(name text) RETURNS int LANGUAGE plpgsql AS $$ BEGIN RAISE 'no %', name; END $$;
             """);
     }
 
@@ -55,9 +57,45 @@ public sealed class PostgresQueryTests
         Assert.That((table.Find("third")!.Number(0), table.Find("No value")!.IsMissing(0)), Is.EqualTo((1 / 3.0, true)));
     }
 
+    [Test]
+    public void Money_and_long_numeric_ids_are_read_also_before_a_last_comment()
+    {
+        var table = Read("SELECT 123456789012345678901.0 AS patient, 2.5::money AS cost, '; --' AS word; -- it's done");
+        Assert.That(table.Columns.Select(column => column.Text(0)),
+            Is.EqualTo(new[] { "123456789012345678901", "2.5", "; --" }));
+    }
+
+    [TestCase("sha256(person_id::text::bytea) AS patient", "a blob")]
+    [TestCase("ARRAY[1, person_id] AS patient", "a list")]
+    [TestCase("(1, person_id) AS patient", "a list")]
+    [TestCase("person AS whole", "a list")]
+    [TestCase("'20200-01-01'::timestamp AS seen", "cannot read 'seen' in row 1")]
+    public void A_value_that_is_no_number_and_no_word_is_refused(string column, string says) => Assert.That(
+        () => Read($"SELECT {column} FROM person"), Throws.TypeOf<FaultException>().With.Message.Contain(says));
+
+    [TestCase("(SELECT total(value_as_number) AS x FROM measurement) t", "the aggregate total")]
+    [TestCase("table_to_xml('measurement', true, true, '') AS t (x)", "a whole table")]
+    public void With_a_ledger_the_servers_own_functions_may_not_mix_patients(string others, string says) => Assert.That(
+        () => Read($"SELECT person_id AS patient, x::text FROM person, {others}", hasLedger: true),
+        Throws.TypeOf<FaultException>().With.Message.Contain(says));
+
+    [Test]
+    public void With_a_ledger_a_typing_error_is_named_with_its_line() => Assert.That(
+        () => Read("SELECT person_id\nFROM person\nWHER person_id > 1", hasLedger: true),
+        Throws.TypeOf<FaultException>().With.Message.Contain("in line 3: syntax error"));
+
+    [Test]
+    public void A_connection_that_ends_is_not_blamed_on_the_query() => Assert.That(
+        Assert.Throws<FaultException>(() => Read("SELECT pg_terminate_backend(pg_backend_pid()), pg_sleep(60)::text"))!
+            .Faults.Single().Number, Is.EqualTo(FaultNumber.DatabaseUnreachable));
+
     [TestCase("SELEKT 1", "syntax error")]
+    [TestCase("SET TRANSACTION READ WRITE; DELETE FROM person; SELECT 1", "one SELECT")]
+    [TestCase("SELECT 1 AS x; SELECT 2 AS x", "one SELECT")]
+    [TestCase("COPY person TO STDOUT", "one SELECT")]
+    [TestCase("SELECT strict_parse('Ann' || 400 + 71)", "error P0001")]
     [TestCase("WITH gone AS (DELETE FROM person RETURNING *) SELECT * FROM gone", "read-only transaction")]
-    [TestCase("SELECT 'Ann 471'::int AS x", "invalid input syntax")]
+    [TestCase("SELECT 'Ann 471'::int AS x", "error 22P02")]
     public void A_query_that_the_server_refuses_is_told_with_its_message_and_without_values(string query, string says)
     {
         var fault = Assert.Throws<FaultException>(() =>
