@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -121,7 +120,7 @@ public sealed partial class HospitalAgent
             return false;
         var expected = RoundCode.SpecOf(
             offer.Plan, offer.Id, offer.PlanHash, offer.Model, spec.PreviousSum, offer.Cohort, security.Roster.Hash,
-            CodeOf(offer));
+            RoundCode.Of(offer));
         return expected.SessionId() == spec.SessionId();
     }
 
@@ -224,7 +223,4 @@ public sealed partial class HospitalAgent
         UpdateBuffers.Return(_update);
         (_masking, _session, _update, _state) = (null, default, [], _state.Close());
     }
-
-    private static FixedPointCode CodeOf(RoundProtocol.RoundOffered offer) =>
-        RoundCode.Of(offer.Plan, offer.Id.Round, offer.Cohort.Length, offer.Plan.UpdateLength);
 }

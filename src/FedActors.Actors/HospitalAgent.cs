@@ -264,6 +264,9 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
                 new Fault(FaultNumber.Unexpected, "The trainer cannot take part in the job.", $"{id}", ""), 1));
             Stash.UnstashAll();
         }
+        // The exception restarted the worker, so the worker must prepare again.
+        else if (result is TrainingWorker.Failed && _ready is { Answer: not null })
+            _ready = null;
         // The hub can offer the same round again with other hospitals. The noise of the first offer is then wrong.
         if (!ReferenceEquals(result.Offer, _offer) || _state.Phase != ParticipationPhase.Training)
             return;

@@ -119,7 +119,7 @@ public sealed class MaskingWorker : ReceiveActor
     private static GlobalModelName? Compute(ComputeNextModel task)
     {
         var plan = task.Offer.Plan;
-        var code = RoundCode.Of(plan, task.Offer.Id.Round, task.Offer.Cohort.Length, plan.UpdateLength);
+        var code = RoundCode.Of(task.Offer);
         if (task.Sum.Length != code.Bytes || Digest.Of(task.Sum.AsSpan()) != task.SumHash
             || code.Decode(task.Sum.AsSpan(), task.Parties) is not { } sum)
             return null;

@@ -478,7 +478,5 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
     private DateTimeOffset Now => _hub.Clock.GetUtcNow();
 
     private FixedPointCode Code() =>
-        _code ??= RoundCode.Of(
-            _order!.Plan, _id.Round, _state.Cohort.Length,
-            _order.Plan.UpdateLength);
+        _code ??= RoundCode.Of(_order!.Plan, _id.Round, _state.Cohort.Length, _order.Plan.UpdateLength);
 }

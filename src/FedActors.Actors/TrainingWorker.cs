@@ -183,8 +183,7 @@ public sealed class TrainingWorker : ReceiveActor
         var evaluates = offer.Plan.HospitalsEvaluateIn(offer.Id.Round);
         if (_code is not { } known || !ReferenceEquals(known.Plan, offer.Plan)
             || known.Code.Parties != offer.Cohort.Length || known.Code.Counts > 0 != evaluates)
-            _code = known = (offer.Plan,
-                RoundCode.Of(offer.Plan, offer.Id.Round, offer.Cohort.Length, offer.Plan.UpdateLength));
+            _code = known = (offer.Plan, RoundCode.Of(offer));
         return known.Code;
     }
 

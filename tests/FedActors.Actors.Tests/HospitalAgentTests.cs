@@ -61,6 +61,22 @@ public sealed class HospitalAgentTests : ActorTest
         FishForMessage<RoundProtocol.UpdateChunk>(chunk => chunk.Id.Job == next.Name);
     }
 
+    [Test]
+    public async Task A_worker_that_an_exception_restarted_prepares_again_for_the_next_round()
+    {
+        var agent = Start();
+        agent.Tell(Offer, TestActor);
+        ExpectMsg<RoundProtocol.UpdateChunk>();
+        var worker = Sys.ActorSelection(agent.Path / "trainer");
+        worker.Tell(new TrainingWorker.Train(Offer with { PlanHash = default }, Model, default), agent);
+        await worker.ResolveOne(TimeSpan.FromMinutes(1));
+
+        agent.Tell(new RoundProtocol.RoundClosed(Offer.Id, null), TestActor);
+        agent.Tell(Offer with { Id = Offer.Id with { Attempt = 2 } }, TestActor);
+
+        ExpectMsg<RoundProtocol.UpdateChunk>();
+    }
+
     // With shared noise, the update for 10,000 invented hospitals would have almost no noise.
     [Test]
     public async Task An_update_for_other_hospitals_does_not_answer_a_second_offer_of_the_same_round()
@@ -162,7 +178,7 @@ public sealed class HospitalAgentTests : ActorTest
     [Test]
     public void No_answer_to_an_offer_depends_on_the_patients([Values] bool isSecure)
     {
-        var small = Plans.Small(secure: isSecure, minimum: 1) with
+        var small = Plans.Small(secure: isSecure) with
         {
             Evaluation = new EvaluationPlan(1, Metric.LogLoss, ByHospitals: true),
         };
@@ -182,7 +198,7 @@ public sealed class HospitalAgentTests : ActorTest
             small with { SecureAggregation = small.SecureAggregation with { Range = 1e-6 } },
             small with { Training = small.Training with { Algorithm = Algorithm.Scaffold } },
             small with { Model = small.Model with { Kind = ModelKind.Mlp, Hidden = [3] } },
-            Plans.Small(secure: isSecure, minimum: 1, algorithm: Algorithm.Newton),
+            Plans.Small(secure: isSecure, algorithm: Algorithm.Newton),
         ];
         var (jobs, answered) = (0, new HashSet<string>());
         foreach (var shape in plans)

@@ -39,6 +39,10 @@ public static class RoundCode
         // The chance that a draw lies beyond 12 standard deviations is 10^-32.
         plan.Privacy.IsDistributed ? Math.Ceiling(12 * JobPrivacy.GridOf(plan, parties).ShareSigma) : 0);
 
+    /// <summary>The code that encodes the updates for an offer.</summary>
+    public static FixedPointCode Of(RoundProtocol.RoundOffered offer) =>
+        Of(offer.Plan, offer.Id.Round, offer.Cohort.Length, offer.Plan.UpdateLength);
+
     /// <summary>The code that encodes the updates of a session, derived from its ring.</summary>
     public static FixedPointCode Of(RoundSpec spec)
     {
