@@ -57,6 +57,10 @@ public sealed record SimulatedJob(
     /// <summary>The program that trains; null if FedActors trains.</summary>
     public TrainerProgram? Program { get; private init; }
 
+    /// <summary>Why the hospitals' numbers of patients who are left out can exceed the total.</summary>
+    internal const string SharedAreCounted =
+        "The hospitals' numbers also count patients who have records at several hospitals.";
+
     /// <summary>How many patients take no part, and why; empty if all take part.</summary>
     public string LeftOut { get; private init; } = "";
 
@@ -115,9 +119,7 @@ public sealed record SimulatedJob(
             Program = program,
             LeftOut = leftOut == 0 ? "" : $"{leftOut:#,0} {(leftOut == 1 ? "patient is" : "patients are")} left out: "
                 + $"{string.Join("; ", data.LeftOut.GroupBy(one => one.Reason).Select(ByHospital))}."
-                + (data.LeftOut.Sum(one => one.Patients) > leftOut
-                    ? " The hospitals' numbers also count patients who have records at several hospitals."
-                    : ""),
+                + (data.LeftOut.Sum(one => one.Patients) > leftOut ? $" {SharedAreCounted}" : ""),
         };
 
         static string ByHospital(IGrouping<string, PatientsLeftOut> reason) =>
@@ -287,10 +289,7 @@ public sealed record SimulatedJob(
                     !string.Equals(column.Name, PatientRoles.HeldOut, StringComparison.OrdinalIgnoreCase))],
             };
         var cleans = !source.KeepsPlaceholders && plan.Privacy.Mode == PrivacyMode.Off;
-        var cohort = Cohort.Of(table, only: null, holdout, cleans, source.Where);
-        // In a cross-validation, each patient tests once. Patients without a hospital would test every time.
-        if (options.Fold is not null)
-            cohort = cohort with { OfNoHospital = new Records(cohort.Table, [], []) };
+        var cohort = Cohort.Of(table, only: null, holdout, cleans, source.Where, isFold: options.Fold is not null);
         notes.AddRange(cohort.Notes);
         if (isNetwork)
             notes.AddRange(new PatientFolder(cohort.OfNoHospital, cohort.OfNoHospital, source).Unlisted());

@@ -304,7 +304,7 @@ public static class SimulationRun
                 : isPrivate ? plan.Evaluation.Threshold
                 : threshold,
             Baseline = BaselineQuestion.After(plan, model.Parameters) is { } after
-                ? BaselineQuestion.Read(SimulatedJob.SumsOf(after, job.Cohort))
+                ? BaselineQuestion.Read(SimulatedJob.SumsOf(after, job.Cohort), plan.Evaluation.Horizon)
                 : null,
         };
     }
@@ -495,8 +495,14 @@ public static class SimulationRun
 
     private static string CommandOf(SimulationOptions options)
     {
-        var set = string.Concat(options.Overrides.Select(pair => $" --set {pair.Key}={pair.Value}"));
-        var data = options.DataDirectory is { } directory ? $" --data {directory}" : "";
-        return $"fedactors simulate {options.JobFile}{data}{set}";
+        var set = string.Concat(options.Overrides.Select(pair => $" --set {Word($"{pair.Key}={pair.Value}")}"));
+        var data = options.DataDirectory is { } directory ? $" --data {Word(directory)}" : "";
+        var fold = options.Fold is var (parts, part) ? $" --folds {parts}  # part {part + 1} is this model" : "";
+        return $"fedactors simulate {Word(options.JobFile)}{data}{set}{fold}";
+
+        // A shell would split or expand other characters.
+        static string Word(string text) => text.All(one => char.IsLetterOrDigit(one) || "=./_-:,".Contains(one))
+            ? text
+            : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
     }
 }

@@ -135,6 +135,8 @@ public sealed partial class JobScheduler
             result["network"] = JsonNode.Parse(plan.Model.Network);
         if (plan.Evaluation.Threshold is { } threshold)
             result["threshold"] = threshold;
+        if (plan.Evaluation.Horizon is { } horizon)
+            result["horizon"] = horizon;
         return result;
     }
 

@@ -25,11 +25,23 @@ public sealed record RocCurve(ImmutableArray<RocPoint> Points)
         {
             (found, alarms) = truth[i] == 1 ? (found + 1, alarms) : (found, alarms + 1);
             if (i == 0 || keys[i - 1] != keys[i])
-                points.Add(new RocPoint(keys[i], found / positives, 1 - alarms / negatives));
+                points.Add(new RocPoint(keys[i], found / positives, (negatives - alarms) / negatives));
         }
         return new RocCurve(points.ToImmutable());
     }
 
-    /// <summary>The most sensitive choice that clears at least this share of the cases with label 0.</summary>
-    public RocPoint At(double specificity) => Points.Last(point => point.Specificity >= specificity);
+    /// <summary>The most sensitive choice that clears at least this share of the cases with label 0. Its
+    /// threshold has few digits, so that a report can print it in full.</summary>
+    public RocPoint At(double specificity)
+    {
+        var last = Points.Count(point => point.Specificity >= specificity) - 1;
+        var (point, lower) = (Points[last], last + 1 < Points.Length ? Points[last + 1].Threshold : -1);
+        // Each threshold above the next lower score makes the same decisions.
+        return point with
+        {
+            Threshold = Enumerable.Range(3, 10)
+                .Select(digits => Math.Round(point.Threshold, digits, MidpointRounding.ToNegativeInfinity))
+                .FirstOrDefault(rounded => rounded > lower && rounded <= point.Threshold, point.Threshold),
+        };
+    }
 }

@@ -451,6 +451,10 @@ public sealed record EvaluationPlan(
     [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
     public double Specificity { get; init; } = 0.9;
 
+    [Setting("cox: the model predicts the risk of an event until this time, in the unit of the target's time. auto: a "
+        + "round number near the median time of observation.", Minimum = 0.01, Maximum = 9e7, Word = "auto")]
+    public double? Horizon { get; init; }
+
     /// <summary>Whether the hospitals' evaluations decide which model is kept or when the job stops.</summary>
     public bool Selects => Keep == KeptModel.Best || Patience > 0;
 }

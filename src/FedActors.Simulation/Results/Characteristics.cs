@@ -26,7 +26,7 @@ internal sealed record Characteristics(
     {
         var hospitals = cohort.Hospitals.Select(one => (
             Name: $"{one.Hospital}", Records: (Records[])[one.Train.Usable(preparation), one.Test.Usable(preparation)]))
-            .Append((Name: "no hospital", Records: [cohort.OfNoHospital.Usable(preparation)]))
+            .Append((Name: "test only", Records: [cohort.OfNoHospital.Usable(preparation)]))
             .Where(one => one.Records.Any(records => records.Rows.Length > 0)).ToList();
         List<(string Name, Records[] Records)> groups =
         [

@@ -69,7 +69,7 @@ internal sealed partial class Report
                 ? ", as the job says"
                 : $": about the share of “{_words.Positive}” among the training {_words.Case}")}. Choose another number with
             evaluation.threshold.{(summary.Federated.ByHospital.IsEmpty
-                ? $" The held-out {_words.Case} belong to no hospital, so there are no results for single hospitals."
+                ? $" The held-out {_words.Case} belong to no hospital that trains, so there are no results for single hospitals."
                 : "")}</p>
             """);
 
@@ -241,6 +241,8 @@ internal sealed partial class Report
 
                         """)))}
                     </tbody></table></div>
+                    <p class="small">{(patients.LeftOut.Length > LongestList ? $"Only the {LongestList} largest of {patients.LeftOut.Length:#,0} rows are shown. " : "")
+                        + (patients.LeftOut.Sum(one => one.Patients) > patients.WithoutPart ? SimulatedJob.SharedAreCounted : "")}</p>
                     """))}
             {(extras.Notes.IsEmpty ? Html.Empty : Html.Of($"""
                 <h3>What was decided about the data</h3>

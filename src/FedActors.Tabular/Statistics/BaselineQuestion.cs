@@ -25,8 +25,12 @@ public sealed record Baseline(ImmutableArray<double> Times, ImmutableArray<doubl
     public double At(double time)
     {
         var place = Times.BinarySearch(time);
-        place = place >= 0 ? place : ~place - 1;
-        return place < 0 ? 0 : CumulativeHazard[place];
+        var (before, after) = (~place - 1, ~place);
+        return place >= 0 ? CumulativeHazard[place]
+            : before < 0 ? 0
+            : after == Times.Length ? CumulativeHazard[before]
+            : double.Lerp(CumulativeHazard[before], CumulativeHazard[after],
+                (time - Times[before]) / (Times[after] - Times[before]));
     }
 
     /// <summary>The value of the key <c>baseline</c> in <c>model.json</c>.</summary>
@@ -72,7 +76,7 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     public static void AddTo(JsonNode result, ImmutableArray<double> sums)
     {
         if ((string?)result["kind"] == "cox")
-            result["baseline"] = Read(sums.AsSpan()).ToJson();
+            result["baseline"] = Read(sums.AsSpan(), (double?)result["horizon"]).ToJson();
     }
 
     public override void Count(Records records, Span<double> into) =>
@@ -108,9 +112,10 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
         }
     }
 
-    /// <summary>The baseline over all hospitals. Its horizon is a round number near the median time, and patients were
-    /// observed until then.</summary>
-    public static Baseline Read(ReadOnlySpan<double> sums)
+    /// <summary>The baseline over all hospitals.</summary>
+    /// <param name="wanted">The job's horizon. A later one than the last interval with patients becomes the end of this
+    /// interval. Null: a round number near the median time, until which patients were observed.</param>
+    public static Baseline Read(ReadOnlySpan<double> sums, double? wanted = null)
     {
         var (times, hazards, left) = (new List<double>(), new List<double>(), new List<long>());
         var (hazard, patients, exposures) = (0.0, 0L, new List<double>());
@@ -131,7 +136,7 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
             && (left[at] < patients || at > 0 && SpentByOne(at) > 0.75 * SpentByOne(at - 1))).LastOrDefault(median);
         // The intervals before the first event say nothing.
         var first = Math.Max(0, hazards.FindIndex(sum => sum > 0) - 1);
-        return new Baseline([.. times[first..]], [.. hazards[first..]], horizon);
+        return new Baseline([.. times[first..]], [.. hazards[first..]], Math.Min(wanted ?? horizon, times[^1]));
     }
 
     // Keeps the first digit only.

@@ -4,8 +4,8 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Tabular.Statistics;
 
 /// <summary>Counts of patients for one column, among all patients or in one group of the target.</summary>
-/// <param name="Values">Patients with each word, the last being "other"; or patients with a 0 and with a 1. Not used
-/// for other numbers.</param>
+/// <param name="Values">Patients with each word, the last being "other"; or patients in each range of a
+/// number.</param>
 /// <param name="Known">Patients with any value.</param>
 /// <param name="Patients">Patients with or without a value.</param>
 /// <param name="Effective">How many patients decide a mean over the records with a value. Near 1 if one patient has
@@ -23,7 +23,7 @@ internal sealed record CrossTableLine(ImmutableArray<long> Values, long Known, l
 /// value that the patient has. So the totals do not follow from the cells, and they are counted too.
 /// </summary>
 /// <param name="Target">Divides the records into groups; null if there are no groups.</param>
-/// <param name="Column">Words, or numbers with a single edge.</param>
+/// <param name="Column">Words, or numbers with one or two edges.</param>
 public sealed record CrossTableQuestion(Axis? Target, Axis Column) : Question
 {
     // One line for each group of the target, then one for all patients.

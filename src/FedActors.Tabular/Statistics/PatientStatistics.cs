@@ -48,8 +48,8 @@ public sealed record ColumnDescription(
     [JsonIgnore]
     public ImmutableArray<double> Effective { get; init; } = [];
 
-    /// <summary>For numbers of which most lie in one bin: the records in all other bins. Else 0. Mean and deviation
-    /// tell the values of these records.</summary>
+    /// <summary>For numbers of which most lie in one bin: the patients with other values. Else 0. Mean and
+    /// deviation tell the values of these patients.</summary>
     [JsonIgnore]
     public long Unusual { get; init; }
 }
@@ -139,7 +139,7 @@ public sealed record PatientStatistics(
             questions.Add(new GroupsQuestion(target is null ? [axis] : [target, axis]));
             if (hasSeveralRecords)
                 questions.Add(new CrossTableQuestion(
-                    target, axis.Edges.IsDefaultOrEmpty ? axis : axis with { Edges = [0.5] }));
+                    target, axis.Edges.Length <= 1 ? axis : axis with { Edges = UsualOf(summaries[input.Column]) }));
         }
         if (preparation.Target is { Time.Length: > 0 } survival)
             questions.Add(summaries[survival.Event] is { IsBinary: true, Known: > 0 } || patients == 0
@@ -345,6 +345,10 @@ public sealed record PatientStatistics(
         return [.. edges.Concat(tail).Concat(BinsOf(wholes)).Distinct().Order()];
     }
 
+    // A value that most records share lies between these two edges.
+    private static ImmutableArray<double> UsualOf(ColumnSummary summary) =>
+        [summary.Mean - summary.Deviation, Math.BitIncrement(summary.Mean + summary.Deviation)];
+
     // In a narrow range, each whole number gets a bin of its own. So ages, scores and whole years are exact.
     private static IEnumerable<double> WholeNumbers(double first, double last) => last - first <= 2 * Bins
         ? Enumerable.Range(0, (int)(last - first) + 1).Select(k => first + k).Where(whole => whole != 0)
@@ -389,7 +393,7 @@ public sealed record PatientStatistics(
                 Mean = summary.Mean,
                 Deviation = summary.Deviation * Correction(summary.Known),
                 Quantiles = QuantilesOf(axis, records),
-                Unusual = records[..^1] is var bins && 2 * bins.Max() > bins.Sum() ? bins.Sum() - bins.Max() : 0,
+                Unusual = UnusualOf(records[..^1], all),
                 Effective = [.. byTarget.Append(all).Select(line => line.Effective)],
                 MediansByTarget = [.. recordsByTarget.Select(counts => Quantile(axis, counts, .5))],
             };
@@ -404,6 +408,14 @@ public sealed record PatientStatistics(
 
         // The deviation of a sample divides by n - 1.
         static double Correction(long count) => Math.Sqrt(count / Math.Max(1.0, count - 1));
+    }
+
+    // One patient can have many unusual records. So if patients have several records, the cross-table counts the
+    // patients below and above the usual values.
+    private static long UnusualOf(ImmutableArray<long> bins, CrossTableLine patients)
+    {
+        var records = 2 * bins.Max() > bins.Sum() ? bins.Sum() - bins.Max() : 0;
+        return patients.Values is [var below, _, var above] ? Math.Min(records, Math.Max(1, below + above)) : records;
     }
 
     internal static ImmutableArray<long> SumOf(ImmutableArray<long>[] rows) =>

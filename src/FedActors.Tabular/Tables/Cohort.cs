@@ -86,8 +86,11 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     /// <param name="cleans">Whether placeholders such as 999 count as missing. Never with a privacy ledger, because
     /// other patients' values decide what a placeholder is.</param>
     /// <param name="where">The query, for faults.</param>
+    /// <param name="isFold">Whether this is one part of a cross-validation. Each patient then tests in one part only.
+    /// Rows without a hospital would test in every part, so they are left out.</param>
     /// <exception cref="FaultException">FA-20nn: a column with a special meaning is missing or wrong.</exception>
-    public static Cohort Of(Table table, HospitalId? only, KeyedHoldout holdout, bool cleans, string where)
+    public static Cohort Of(
+        Table table, HospitalId? only, KeyedHoldout holdout, bool cleans, string where, bool isFold = false)
     {
         var roles = new PatientRoles(table, where);
         if (only is null && roles.HospitalColumn is null)
@@ -128,7 +131,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             : holdout.HoldsOut(rowKeys!);
         for (var row = 0; row < table.Rows; row++)
         {
-            var isTest = HospitalAt(row) < 0 || (roles.HeldOutColumn is { } column
+            var isTest = HospitalAt(row) < 0 && !isFold || (roles.HeldOutColumn is { } column
                 ? column.Number(row) == 1
                 : isHeldOut[patientOf[row]]);
             (isTest ? tests : trains)[patientOf[row]] = true;
@@ -182,7 +185,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         var others = sets[0, 1] ?? [];
         foreach (var empty in records.Where(one => one.Train.Rows.Length == 0))
             others.AddRange(empty.Test.Rows);
-        return new Cohort(training, Sorted(others), content)
+        return new Cohort(training, Sorted(isFold ? [] : others), content)
         {
             Patients = patients,
             PatientOf = patientOf,

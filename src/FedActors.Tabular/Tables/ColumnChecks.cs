@@ -86,7 +86,8 @@ public static partial class ColumnChecks
 
     /// <summary>What to do about a column of dates.</summary>
     public static string DateAdvice(Column column) => column.HoldsDates
-        ? $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date)."
+        ? $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date). "
+            + "In PostgreSQL, subtract two dates."
         : "The dates are text. 'fedactors data describe' shows how to convert them.";
 
     /// <summary>What to do about a column that has one value for some patients, and is empty for the others.</summary>
@@ -203,6 +204,19 @@ public static partial class ColumnChecks
                     + (!column.Words.Any(word => word is ['<' or '>', ..]) ? ""
                         : " Some begin with < or >. To take the limit as the value, write: " + Sql.Replacing(
                             column.Name, $"TRY_CAST(ltrim({Sql.Name(column.Name)}, '<>= ') AS DOUBLE)") + ".");
+        }
+    }
+
+    /// <summary>Which columns lack values that the training needed, one sentence each.</summary>
+    public static IEnumerable<string> NeverMissing(Preparation preparation, Table table)
+    {
+        foreach (var input in preparation.Inputs.Where(input => input.Missing == MissingRule.Drop))
+        {
+            var column = table.Find(input.Column)!;
+            if (Enumerable.Range(0, table.Rows).Count(row => column.IsMissing(row) || input.Kind == ColumnKind.Number
+                && double.IsNaN(PreparedTable.NumberOf(input, column, row))) is > 0 and var rows)
+                yield return $"Rows without a value in '{input.Column}': {rows:#,0}. The training left such rows out, "
+                    + "so nobody has tested the answers for them.";
         }
     }
 

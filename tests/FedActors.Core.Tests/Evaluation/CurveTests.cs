@@ -31,6 +31,14 @@ public sealed class CurveTests
             && Math.Abs(metrics.Specificity!.Value - point.Specificity) < 1e-12;
     });
 
+    [TestCase(0.1, 0.367)]
+    [TestCase(0.36751, 0.36753)]
+    public void A_threshold_has_few_digits_and_a_specificity_can_be_met_exactly(double lower, double threshold)
+    {
+        double[] scores = [.. Enumerable.Repeat(lower, 93), .. Enumerable.Repeat(0.367537, 8)];
+        Assert.That(RocCurve.Of(scores, [.. new double[100], 1]).At(0.93), Is.EqualTo(new RocPoint(threshold, 1, 0.93)));
+    }
+
     [Test]
     public void Groups_of_similar_predictions_hold_every_case_once_and_keep_equal_ones_together() =>
         Judged.Sample((scores, labels) =>

@@ -60,9 +60,9 @@ public class TrainedModelTests
     {
         var target = new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival };
         var plan = (Preparation.Of(Logistic) with { Target = target }).In(new ModelPlan(ModelKind.Cox, []));
-        var model = new TrainedModel("job", plan, [0.5], "") { Baseline = new Baseline([10, 100], [0.1, 0.3], 99) };
+        var model = new TrainedModel("job", plan, [0.5], "") { Baseline = new Baseline([10, 100], [0.1, 0.3], 55) };
         Assert.That(model.Predict(new Table([new Column("age", [80])], 1)),
-            Is.EqualTo(new[] { 1 - Math.Exp(-0.1 * Math.Exp(1)) }).Within(1e-15));
+            Is.EqualTo(new[] { 1 - Math.Exp(-0.2 * Math.Exp(1)) }).Within(1e-15));
     }
 
     [Test]

@@ -249,6 +249,16 @@ public class PreparationStatisticsTests
         Assert.That((double[])[column.Mean, column.MediansByTarget[0], .. column.Quantiles], Is.All.NaN);
     }
 
+    [TestCase(1, false)]
+    [TestCase(10, true)]
+    public void A_mean_is_hidden_if_few_patients_have_another_value_even_in_many_records(int treated, bool isShown)
+    {
+        int[] patients = [.. Enumerable.Range(0, 12 * 200).Select(i => i / 12)];
+        var column = Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => one < treated ? 737.0 : 0)]),
+            new Column("ill", [.. patients.Select(one => one % 2.0)]))).WithoutSmallCounts(10).Columns.Single();
+        Assert.That((double[])[column.Mean, column.Deviation], isShown ? Has.None.NaN : Is.All.NaN);
+    }
+
     [TestCase(2, true)]
     [TestCase(200, false)]
     public void A_median_is_hidden_if_one_patient_has_most_of_its_records(int records, bool isShown)

@@ -107,13 +107,13 @@ public sealed class StandardErrorsTests
         Assert.That(baseline.Times, Has.Length.AtMost(100).And.Contain(baseline.Horizon));
     }
 
-    private static Baseline BaselineOf(double[] weights, IEnumerable<PatientTable> hospitals)
+    private static Baseline BaselineOf(double[] weights, IEnumerable<PatientTable> hospitals, double? horizon = null)
     {
         var question = new BaselineQuestion(new Preparation([], new TargetPlan()), [.. weights]);
         var sums = new double[question.Length];
         foreach (var patients in hospitals)
             question.Count(patients, sums);
-        return BaselineQuestion.Read(sums);
+        return BaselineQuestion.Read(sums, horizon);
     }
 
     [Test]
@@ -123,6 +123,17 @@ public sealed class StandardErrorsTests
         double[] died = [.. Enumerable.Range(0, 100).Select(k => k < 44 ? 1.0 : 0)];
         var patients = new PatientTable(["age"], new double[100], Outcomes.Survival([.. died.Select(one => 2 - one)], died));
         Assert.That(1 - Math.Exp(-BaselineOf([0], [patients]).At(1)), Is.EqualTo(0.44).Within(0.01));
+    }
+
+    [Test]
+    public void A_job_can_choose_the_horizon_but_not_one_long_after_the_last_patient()
+    {
+        // Ten of 1,000 patients die each day. The observation ends after 28 days.
+        double[] days = [.. Enumerable.Range(0, 1000).Select(k => Math.Min(28, (k + 0.5) / 10))];
+        var patients = new PatientTable(["age"], new double[1000], Outcomes.Survival(days, [.. days.Select(day => day < 28 ? 1.0 : 0)]));
+        var baseline = BaselineOf([0], [patients], horizon: 28);
+        Assert.That(1 - Math.Exp(-baseline.At(baseline.Horizon)), Is.EqualTo(0.28).Within(0.002));
+        Assert.That(BaselineOf([0], [patients], horizon: 365).Horizon, Is.EqualTo(30));
     }
 
     [Test]

@@ -58,6 +58,17 @@ public sealed class DataCommandsTests
     }
 
     [Test]
+    public void A_prediction_for_a_row_that_the_training_would_leave_out_gets_a_note()
+    {
+        WritePatients("patients.csv");
+        Run("data", "describe", "--write", In("job.conf"), "--query", $"SELECT age, died FROM '{In("patients.csv")}'");
+        Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison",
+            "--set", "job.inputs={ age.missing = drop }");
+        Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50), (NULL)) t(age)"),
+            Does.Contain("Rows without a value in 'age': 1."));
+    }
+
+    [Test]
     public void A_prediction_reads_yes_and_no_beside_other_words_and_names_points_that_separate_thousands()
     {
         WritePatients("patients.csv");

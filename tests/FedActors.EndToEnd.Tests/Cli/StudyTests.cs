@@ -43,6 +43,17 @@ public sealed class StudyTests
         Assert.That((double)auroc["interval"]![0]!, Is.EqualTo(mean - half).Within(1e-5));
     }
 
+    [Test]
+    public void A_patient_with_a_further_row_of_no_hospital_tests_once_and_each_report_names_its_part()
+    {
+        Rows("--folds", "3", "--set", $"job.data.query=SELECT range % {Patients} AS patient, patient % 41 AS age, "
+            + $"if(range < {Patients}, 'h' || range % 3, NULL) AS hospital, age + patient % 23 > 30 AS ill FROM range({Patients + 50})");
+        Assert.That(Enumerable.Range(1, 3).Sum(part => (int)Summary($"seed7-part{part}of3")["federated"]!["n"]!),
+            Is.EqualTo(Patients));
+        Assert.That(File.ReadAllText(Directory.GetFiles(_folder, "report.html", SearchOption.AllDirectories)
+            .Single(file => file.Contains("part2of3"))), Does.Contain("--folds 3  # part 2"));
+    }
+
     [TestCase("--repeat", "2", "seed7", "seed8")]
     [TestCase("--sweep", "job.seed=3,4", "seed=3-seed3", "seed=4-seed4")]
     public void Seeds_begin_with_the_seed_of_the_job_and_give_different_models(
