@@ -56,6 +56,25 @@ public sealed class WorkerTests
             Is.GreaterThan(predictions.Where((_, i) => outcomes[i] == 0).Max()));
     }
 
+    // The node removes files for another job. A hub could use this to take chosen patients out of a later sum.
+    [Test]
+    public void An_image_that_vanished_during_one_task_is_read_in_the_next()
+    {
+        var (data, known) = (_folder.PathOf("data"), new System.Collections.Concurrent.ConcurrentDictionary<string, byte[]?>());
+        var (second, away) = (_folder.PathOf("data/1.png"), _folder.PathOf("away.png"));
+        _folder.Write("data/0.png", "damaged");
+        // The note about the first image comes just before the second image is read.
+        using var first = new ImageTable(data, Plan.Network, "sick", known, torch.CPU, note =>
+        {
+            if (note.Contains("'0.png'"))
+                File.Move(second, away);
+        });
+        File.Move(away, second);
+        using var next = new ImageTable(data, Plan.Network, "sick", known, torch.CPU, _log.Add);
+
+        Assert.That((first.Has(1), next.Has(1)), Is.EqualTo((false, true)));
+    }
+
     [Test]
     public void The_running_means_of_batch_norms_are_part_of_the_result()
     {
