@@ -29,7 +29,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         var hasAllTypes = given.Overlaps(["columns", "all_varchar"]);
         var mayAddTypes = !hasAllTypes && !given.Overlaps(["types", "dtypes", "column_types"]);
         var asText = new List<string>();
-        foreach (var (name, type) in TypesOf(arguments))
+        foreach (var (name, type) in Sql.TryTypesOf(connection, $"FROM read_csv({arguments})"))
         {
             // Whole numbers keep their spelling anyway. Dates become ISO dates.
             var isText = mayAddTypes && type is "DOUBLE" or "BOOLEAN"
@@ -64,18 +64,6 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     }
 
     private static bool IsNumber(CsvColumn column) => column.Type is "DOUBLE" or "BIGINT";
-
-    private List<(string Name, string Type)> TypesOf(string arguments)
-    {
-        try
-        {
-            return Sql.TypesOf(connection, $"FROM read_csv({arguments})");
-        }
-        catch (DbException)
-        {
-            return [];                                  // The query fails too, and its error names the query's line.
-        }
-    }
 
     private void CheckWords(CsvColumn column)
     {

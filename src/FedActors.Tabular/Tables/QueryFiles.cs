@@ -57,11 +57,15 @@ internal static partial class QueryFiles
     /// <summary>One place where the query reads files.</summary>
     /// <param name="Function">Reads the files. Empty if the query names a function.</param>
     /// <param name="Arguments">The full paths, and the options that FedActors adds.</param>
-    /// <param name="Own">The query's further arguments of read_csv. Null if the call takes no options for CSV.</param>
+    /// <param name="Own">The query's further arguments of the call. Null if FedActors cannot add options.</param>
     private sealed record Reading(ImmutableArray<string> Paths, string Function, string Arguments, string? Own)
     {
         /// <summary>DuckDB calls the table of labs.csv "labs". The result of a function has no such name.</summary>
         public string Alias { get; init; } = "";
+
+        /// <summary>read_csv, read_json or read_parquet, also if the query writes a synonym. Else another name.
+        /// </summary>
+        public string Reader { get; init; } = "";
 
         /// <summary>Parquet has fixed types. A query can read a whole CSV file as text.</summary>
         public bool GuessesTypes => Paths.Any(path => FunctionFor(path) != "read_parquet")
@@ -120,11 +124,16 @@ internal static partial class QueryFiles
         if (tree["statements"] is JsonArray and [{ } first] && first["named_param_map"] is JsonArray { Count: > 0 })
             throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query has a parameter, such as $1 or ?.",
                 source.Where, "Write its value into the query."));
-        var codes = tree["statements"] is JsonArray and [{ } select]
-            ? new CodeColumns(connection, new ColumnUses(select), isCopied, source.Where)
-            : null;
-        var query = Rewrite(reading => codes is null || reading.Own is null ? ""
-            : codes.OptionFor(reading.Arguments + reading.Own, OptionsIn(reading.Own)));
+        var uses = tree["statements"] is JsonArray and [{ } select] ? new ColumnUses(select) : null;
+        var codes = uses is null ? null : new CodeColumns(connection, uses, isCopied, source.Where);
+        var query = Rewrite(reading => uses is null || reading.Own is not { } own ? "" : reading.Reader switch
+        {
+            "read_csv" => codes!.OptionFor(reading.Arguments + own, OptionsIn(own)),
+            "read_json" => FileTypes.OfJson(connection, $"read_json({reading.Arguments}{own}", OptionsIn(own),
+                name => isCopied?.Invoke(name) == true && uses.IsUntouched(name)),
+            "read_parquet" => FileTypes.OfParquet(connection, reading.Paths, OptionsIn(own), source.Where),
+            _ => "",
+        });
         codes?.Check();
         // One SELECT runs as it stands, so that errors name its lines. query() refuses everything else.
         // Text that is not SQL does nothing, so it can run too.
@@ -145,8 +154,11 @@ internal static partial class QueryFiles
             return null;
         ImmutableArray<string> found =
             [.. names.SelectMany(name => FilesOf(source, name.Value.Replace("''", "'", StringComparison.Ordinal)))];
-        var own = !found.All(IsCsv) ? null : isArgument ? CsvArgumentsAfter(match, query) : "";
-        (found, var options) = own is null ? (found, "") : new CsvOptions(source, OptionsIn(own), copies).For(found);
+        var reader = isArgument ? ReaderBefore(before) : FunctionFor(names[0].Value);
+        var own = reader == "read_csv" && !found.All(IsCsv) ? null : isArgument ? ArgumentsAfter(match, query) : "";
+        (found, var options) = reader == "read_csv" && own is not null
+            ? new CsvOptions(source, OptionsIn(own), copies).For(found)
+            : (found, "");
         var list = found.Length == 1 ? Sql.Text(found[0]) : $"[{string.Join(", ", found.Select(Sql.Text))}]";
         var table = Path.GetFileName(names[0].Value).Split('.')[0];
         var isNamed = NoAlias().IsMatch(query, match.Index + match.Length) && table.Length > 0
@@ -154,17 +166,25 @@ internal static partial class QueryFiles
         return new Reading(found, isArgument ? "" : FunctionFor(names[0].Value), list + options, own)
         {
             Alias = isNamed ? $" AS {Sql.Name(table)}" : "",
+            Reader = reader,
         };
     }
 
-    // Null unless the files are the whole first argument of a function for CSV.
-    private static string? CsvArgumentsAfter(Match files, string query)
+    private static string ReaderBefore(string before) =>
+        FunctionBefore().Match(before).Groups[1].Value.ToLowerInvariant() switch
+        {
+            "read_csv_auto" or "sniff_csv" => "read_csv",
+            "read_json_auto" or "read_ndjson" or "read_ndjson_auto" => "read_json",
+            "parquet_scan" => "read_parquet",
+            var name => name,
+        };
+
+    // Null unless the files are the whole first argument of a function.
+    private static string? ArgumentsAfter(Match files, string query)
     {
         var function = FunctionBefore().Match(query[..files.Index]).Value.TrimEnd();
         var rest = FurtherArguments().Match(WithoutTexts(query), files.Index + files.Length);
-        return function.Contains("csv", StringComparison.OrdinalIgnoreCase) && function.EndsWith('(') && rest.Success
-            ? query.Substring(rest.Index, rest.Length)
-            : null;
+        return function.EndsWith('(') && rest.Success ? query.Substring(rest.Index, rest.Length) : null;
     }
 
     private static HashSet<string> OptionsIn(string arguments) => OptionName().Matches(WithoutTexts(arguments))
@@ -246,7 +266,7 @@ internal static partial class QueryFiles
 
     private static string FunctionFor(string name) => Path.GetExtension(Unpacked(name)).ToLowerInvariant() switch
     {
-        ".parquet" => "read_parquet",
+        ".parquet" or ".pq" => "read_parquet",
         ".json" or ".ndjson" or ".jsonl" => "read_json",
         _ => "read_csv",
     };

@@ -32,7 +32,7 @@ internal static class QueryReader
             return table;
         using var rows = query.ExecuteReader();
         var columns = ReadersOf(
-            [.. Enumerable.Range(0, rows.FieldCount).Select(i => (rows.GetName(i), TypeAt(rows, i)))],
+            [.. Enumerable.Range(0, rows.FieldCount).Select(i => (rows.GetName(i), TypeAt(rows, i, isName)))],
             isName, source.Where);
         var count = 0;
         while (rows.Read())
@@ -47,8 +47,8 @@ internal static class QueryReader
                 {
                     throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                         $"The database's driver cannot read '{columns[i].Name}' in row {count + 1:#,0}.", source.Where,
-                        "Look for an impossible value, such as a date in the year 20200. Or let the query convert the "
-                            + "column to a number or to text."));
+                        "Look for an impossible value, such as an infinite date. Or let the query convert the column "
+                            + "to a number or to text."));
                 }
             }
             if ((++count & 0xFFF) != 0)
@@ -59,11 +59,15 @@ internal static class QueryReader
         return TableOf(columns, count);
     }
 
-    private static Type TypeAt(DbDataReader rows, int field)
+    private static Type TypeAt(DbDataReader rows, int field, Func<string, bool> isName)
     {
         try
         {
-            return rows.GetFieldType(field);
+            // Some databases export whole ids as DECIMAL(10, 0).
+            return rows.GetFieldType(field) is var type && type == typeof(decimal) && isName(rows.GetName(field))
+                && $"{rows.GetSchemaTable()?.Rows[field][SchemaTableColumn.NumericScale]}" == "0"
+                ? typeof(BigInteger)
+                : type;
         }
         catch (Exception e) when (IsUnreadable(e))
         {
@@ -71,8 +75,8 @@ internal static class QueryReader
         }
     }
 
-    private static bool IsUnreadable(Exception e) =>
-        e is InvalidCastException or NotSupportedException or OverflowException or ArgumentOutOfRangeException;
+    private static bool IsUnreadable(Exception e) => e is InvalidCastException or InvalidOperationException
+        or NotSupportedException or OverflowException or ArgumentOutOfRangeException;
 
     // The database limits only its own memory. The result is in the memory of this program.
     private static void CheckSize(Reader[] columns, int rows, PatientSource source)

@@ -33,6 +33,20 @@ public static class Sql
         return [.. rows.Cast<DbDataRecord>().Select(row => (row.GetString(0), row.GetString(1)))];
     }
 
+    /// <summary>As <see cref="TypesOf"/>, but empty if a file cannot be read. The user's query then fails too, and its
+    /// error names the query's line.</summary>
+    internal static List<(string Name, string Type)> TryTypesOf(DbConnection connection, string query)
+    {
+        try
+        {
+            return TypesOf(connection, query);
+        }
+        catch (DbException)
+        {
+            return [];
+        }
+    }
+
     /// <summary>Runs a statement and returns its first value.</summary>
     public static object? Run(DbConnection connection, string statement)
     {

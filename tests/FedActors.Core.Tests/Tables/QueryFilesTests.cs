@@ -502,6 +502,67 @@ public sealed class QueryFilesTests
         Assert.That(_files.Read("FROM 't.csv'").Columns[1].Number(1), Is.EqualTo(62));
     }
 
+    [TestCase("FROM 'late.ndjson'")]
+    [TestCase("SELECT late.age, late.crp FROM 'late.ndjson'")]
+    [TestCase("FROM read_ndjson_auto('late.ndjson', filename = true)")]
+    public void Decimals_and_fields_that_appear_late_in_JSON_are_read(string query)
+    {
+        _files.Write("late.ndjson", string.Concat(Enumerable.Repeat("{\"age\":1}\n", 30_000)) + """{"age":0.25,"crp":7}""");
+        Assert.That(SumOf(query), Is.EqualTo(30_000.25));
+        Assert.That(_files.Read(query).Find("crp"), Is.Not.Null);
+    }
+
+    [Test]
+    public void Decimals_in_the_last_of_many_JSON_files_are_read()
+    {
+        for (var k = 10; k <= 60; k++)
+            _files.Write($"many/{k}.json", k < 60 ? """{"age":1}""" : """{"age":0.25}""");
+        Assert.That(SumOf("FROM 'many/*.json'"), Is.EqualTo(50.25));
+    }
+
+    [Test]
+    public void A_JSON_field_with_numbers_and_texts_has_no_quotes()
+    {
+        _files.Write("mixed.json", """[{"id":7,"of":{"sex":"F","JSON":1}}, {"id":"7","of":{"sex":9}}]""");
+        Assert.That(_files.Read("SELECT 'p' || id AS patient, m.of.sex FROM 'mixed.json' m").Columns.Select(one => one.Words),
+            Is.EqualTo(new[] { ["p7"], new[] { "F", "9" } }));
+    }
+
+    [Test]
+    public void JSON_values_that_a_prediction_only_copies_keep_their_spelling()
+    {
+        _files.Write("new.json", """[{"id":123456789012345678901,"code":"12-03-04","age":50.5}]""");
+        var table = PatientQuery.ReadAny(_files.Query("SELECT * FROM 'new.json'"), name => name != "age").Table;
+        Assert.That(table.Columns.Select(one => one.Text(0)), Is.EqualTo(new[] { "123456789012345678901", "12-03-04", "50.5" }));
+    }
+
+    [Test]
+    public void The_first_Parquet_file_decides_neither_the_types_nor_the_columns()
+    {
+        WriteParquet("a.parquet", "SELECT 7 AS patient, 1 AS age");
+        WriteParquet("b.parquet", "SELECT 0.25::DOUBLE AS age, '007' AS patient");
+        Assert.That((SumOf("FROM '*.parquet'"), _files.Read("FROM '*.parquet'").Find("patient")!.Words.Length), Is.EqualTo((1.25, 2)));
+
+        WriteParquet("c.parquet", "SELECT 8 AS patient, 1 AS age, 3 AS crp");
+        Assert.That(FaultOf("FROM '*.parquet'").What, Does.StartWith("a.parquet has no column 'crp'"));
+        Assert.That(SumOf("FROM read_parquet('*.parquet', union_by_name = true)"), Is.EqualTo(2.25));
+    }
+
+    [Test]
+    public void A_whole_decimal_is_an_id_and_an_infinite_date_is_refused()
+    {
+        Assert.That(_files.Read("SELECT 1234567890123456789::DECIMAL(20, 0) AS patient").Columns[0].Text(0),
+            Is.EqualTo("1234567890123456789"));
+        Assert.That(FaultOf("SELECT 'infinity'::DATE AS seen").What, Does.Contain("cannot read 'seen'"));
+    }
+
+    private void WriteParquet(string name, string query)
+    {
+        using var database = new DuckDBConnection("DataSource=:memory:");
+        database.Open();
+        Sql.Run(database, $"COPY ({query}) TO {Sql.Text(Path.Combine(_files.Query("").Folders[0], name))}");
+    }
+
     [Test]
     public void A_query_without_rows_is_named() =>
         Assert.That(FaultOf("SELECT * FROM 'p.csv' WHERE age > 100").Number, Is.EqualTo(FaultNumber.EmptyHospital));
