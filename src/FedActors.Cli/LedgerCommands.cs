@@ -198,6 +198,12 @@ internal static class LedgerCommands
         string path, string who, string why, LedgerHead? known, long? shared, PrivacyBudget charge, DateTimeOffset now)
     {
         var reading = LedgerReading.Of(path);
+        if (reading.Ledger is { Contradiction: null } before && known?.Sequence <= before.ReconciledAt
+            && charge == default)
+            throw new FaultException(new Fault(FaultNumber.Usage,
+                $"The reconciliation in record {before.ReconciledAt} covers all earlier heads, so this head would add "
+                    + "nothing.", "--witness",
+                "If the head has spent more than was charged then, give the rest as --epsilon and --delta."));
         if (reading is { Damage: PrivacyRefusal.LedgerDamaged damage, Ledger: not null })
         {
             // Nobody here knows what the damaged part held. Only a person may decide to charge nothing for it.
@@ -206,7 +212,13 @@ internal static class LedgerCommands
                     $"{damage.What} The amount that is missing is unknown.", path,
                     "Give --witness with the newest head that the hub or another hospital knows. Or give --epsilon and "
                         + "--delta with the largest amount that may be missing."));
-            return Try(path, () => PrivacyLedgerFile.Mend(path, who, why, known, charge, now, out _));
+            var last = Try(path, () => reading.LastRecordIn(path));
+            if (known?.Sequence < last && charge == default)
+                throw new FaultException(new Fault(FaultNumber.LedgerDamaged,
+                    $"The damaged file reaches record {last}, but the head is of record {known.Value.Sequence}. "
+                        + "The amount that the later records spent is unknown.", path,
+                    "Give a newer head. Or add --epsilon and --delta with the largest amount that may be missing."));
+            return Try(path, () => PrivacyLedgerFile.Mend(path, who, why, known, charge, now, out _, shared));
         }
         if (reading.Ledger is not { } ledger)
             throw new FaultException(ExitOf(reading.Damage!), reading.Damage!.ToFault(path));
@@ -221,11 +233,11 @@ internal static class LedgerCommands
             : file.Ledger;
     }
 
-    private static PrivacyLedger Try(string path, Func<PrivacyLedger> mend)
+    private static T Try<T>(string path, Func<T> use)
     {
         try
         {
-            return mend();
+            return use();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

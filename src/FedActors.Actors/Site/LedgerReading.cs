@@ -26,6 +26,25 @@ public sealed record LedgerReading(PrivacyLedger? Ledger, PrivacyRefusal? Damage
         }
     }
 
+    /// <summary>The number of the last record that is still whole, also after the damage. -1 if there is none.
+    /// </summary>
+    /// <param name="path">The file of this reading.</param>
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    public long LastRecordIn(string path)
+    {
+        using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+        var (rest, last) = (new byte[Math.Max(0, file.Length - WholeBytes)], Ledger?.Head.Sequence ?? -1);
+        file.Position = WholeBytes;
+        file.ReadExactly(rest);
+        for (var at = 0; at < rest.Length;)
+        {
+            (last, at) = LedgerCodec.Read(rest.AsSpan(at), out var record, out var length) == LedgerCodec.Reading.Whole
+                ? (Math.Max(last, record!.Sequence), at + length)
+                : (last, at + 1);
+        }
+        return last;
+    }
+
     /// <summary>Reads from the beginning and checks the hash and position of every record.</summary>
     /// <param name="until">Stops after this record.</param>
     internal static LedgerReading Of(Stream stream, long until = long.MaxValue)

@@ -173,18 +173,21 @@ public sealed class PrivacyLedgerFile : IDisposable
     /// one.
     /// </summary>
     /// <param name="kept">The path of the copy of the damaged file.</param>
+    /// <param name="sharedUpTo">The last record that the known head's ledger shares with this one. Null: all records
+    /// before the damage.</param>
     /// <exception cref="IOException">The file cannot be read or written, or another process uses it.</exception>
     /// <exception cref="InvalidDataException">Not even the first record is valid.</exception>
     public static PrivacyLedger Mend(
         string path, string @operator, string reason, LedgerHead? known, PrivacyBudget charge, DateTimeOffset now,
-        out string kept)
+        out string kept, long? sharedUpTo = null)
     {
         path = Target(path);
         using var file = OpenLocked(path);
         var reading = LedgerReading.Of(file);
         if (reading.Ledger is not { } ledger)
             throw new InvalidDataException("Not even the first record of the ledger is valid.");
-        var mended = (LedgerDecision.Accepted)ledger.Reconcile(@operator, reason, known, ledger.Head, charge, now);
+        var shared = sharedUpTo is { } record ? LedgerReading.Of(file, record).Ledger!.Head : ledger.Head;
+        var mended = (LedgerDecision.Accepted)ledger.Reconcile(@operator, reason, known, shared, charge, now);
         kept = Enumerable.Range(1, int.MaxValue)
             .Select(number => $"{path}.damaged-{number}").First(name => !File.Exists(name));
         File.Copy(path, kept);

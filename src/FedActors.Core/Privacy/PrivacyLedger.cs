@@ -170,7 +170,7 @@ public sealed class PrivacyLedger
     /// This method charges the part of that amount after the last shared record, plus <paramref name="charge"/>. Each
     /// lost record may have charged one round. So each open grant loses one round for each lost record.
     /// </summary>
-    /// <param name="known">The newest known head. Without it, the contradicting head is used.</param>
+    /// <param name="known">The newest head that the operator knows. The contradicting head counts too.</param>
     /// <param name="shared">The last head that both ledgers share, or the default if it is not known.</param>
     /// <exception cref="ArgumentException">The operator or the reason is missing, or the charge is negative or
     /// infinite. </exception>
@@ -182,23 +182,23 @@ public sealed class PrivacyLedger
             throw new ArgumentException("A reconciliation needs an operator and a reason.");
         if (!(charge.Epsilon >= 0 && charge.Delta is >= 0 and < 1) || double.IsInfinity(charge.Epsilon))
             throw new ArgumentException("Epsilon must be finite and at least 0, delta in [0, 1).", nameof(charge));
-        LedgerHead? other = known is { } told && told.Sequence >= (Contradiction?.Sequence ?? -1)
-            ? told
-            : Contradiction;
-        var missing = other is { } head && head.Sequence > ReconciledAt
-            ? new PrivacyBudget(
-                Beyond(head.Spent.Epsilon, shared.Spent.Epsilon), Beyond(head.Spent.Delta, shared.Spent.Delta))
-            : default;
+        // Nobody has signed the operator's head. So it can only add to the head that contradicts the ledger.
+        LedgerHead[] heads = [.. new[] { known, Contradiction }.OfType<LedgerHead>()];
+        var missing = heads.Where(head => head.Sequence > ReconciledAt).Aggregate(default(PrivacyBudget),
+            (most, head) => new PrivacyBudget(
+                Math.Max(most.Epsilon, Beyond(head.Spent.Epsilon, shared.Spent.Epsilon)),
+                Math.Max(most.Delta, Beyond(head.Spent.Delta, shared.Spent.Delta))));
+        var newest = heads.Max(head => (long?)head.Sequence);
         var charged = new PrivacyBudget(missing.Epsilon + charge.Epsilon, missing.Delta + charge.Delta);
         // Without a head, any number of records may be missing.
-        var lost = other is not { Sequence: var newest } ? long.MaxValue
-            : newest > ReconciledAt ? Math.Max(0, newest - shared.Sequence)
+        var lost = newest is null ? long.MaxValue
+            : newest > ReconciledAt ? Math.Max(0, newest.Value - shared.Sequence)
             : 0;
         var used = Grants.SelectMany(grant => Enumerable.Repeat(
             new LedgerEvent.Charged(now, grant.Sequence, grant.Round, grant.Attempt), (int)Math.Min(lost, grant.Left)));
         // The reconciliation comes first, because it covers all heads up to its own number.
         return AcceptAt(
-            Math.Max(Head.Sequence, other?.Sequence ?? 0) + 1,
+            Math.Max(Head.Sequence, newest ?? 0) + 1,
             [new LedgerEvent.Reconciled(now, @operator, reason, charged), .. used]);
     }
 

@@ -175,6 +175,16 @@ public sealed class PrivacyLedgerTests
     }
 
     [Test]
+    public void A_typed_head_cannot_lower_what_a_signed_head_has_spent()
+    {
+        var backup = New().Charged("a", 1);
+        var lost = backup.Charged("b", 1);
+        var reconciled = backup.Witness(lost.Head, null, Now).Next()
+            .Reconcile("Dr. Ode", "restored", new LedgerHead(1000, default, default), backup.Head, default, Now).Next();
+        Assert.That(reconciled.Spent.Epsilon, Is.GreaterThanOrEqualTo(lost.Spent.Epsilon));
+    }
+
+    [Test]
     public void Its_own_earlier_head_is_no_contradiction()
     {
         var ledger = New().Charged("a", 1);

@@ -160,6 +160,22 @@ public sealed class LedgerCommandsTests
     }
 
     [Test]
+    public async Task A_head_that_is_older_than_the_records_after_the_damage_does_not_free_the_budget()
+    {
+        Charged(2);
+        var (newest, bytes) = (LedgerReading.Of(Ledger).Ledger!.Head, File.ReadAllBytes(Ledger));
+        bytes[bytes.Length / 3] ^= 1;
+        File.WriteAllBytes(Ledger, bytes);
+        Assert.That(await Reconcile("--witness", $"2:{newest.Hash}:0:0"), Is.EqualTo((int)ExitCode.BadInput));
+        Assert.That(_progress.ToString(), Does.Contain("reaches record 3"));
+
+        var head = string.Create(CultureInfo.InvariantCulture, $"3:{newest.Hash}:{newest.Spent.Epsilon:R}:{newest.Spent.Delta:R}");
+        Assert.That(await Reconcile("--witness", head), Is.Zero);
+        Assert.That(LedgerReading.Of(Ledger).Ledger!.Spent.Epsilon, Is.GreaterThanOrEqualTo(newest.Spent.Epsilon));
+        Assert.That(await Reconcile("--witness", head), Is.EqualTo((int)ExitCode.BadInput), "it would add nothing");
+    }
+
+    [Test]
     public async Task A_restored_ledger_is_charged_what_the_witnessed_head_had_spent()
     {
         Charged(1);
