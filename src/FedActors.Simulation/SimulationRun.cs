@@ -134,6 +134,8 @@ public static class SimulationRun
         if (answers is not null && double.IsNaN(summary.Federated.Main ?? double.NaN))
             remarks.Add($"The {MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name} cannot be computed, "
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.");
+        if (file is { Baseline: not null, Caveat: { } caveat })
+            remarks.Add(caveat);
         if (plan.Evaluation.Keep == KeptModel.Best)
             remarks.Add($"The job keeps the model of round {model!.Round:#,0} of {records.Length:#,0}. The hospitals "
                 + "chose it on their test patients, so its figures are somewhat too good.");
@@ -255,6 +257,8 @@ public static class SimulationRun
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         double[] settings = [threshold, plan.Evaluation.Specificity, .. data.Hospitals.Select(one => one.Test.Rows)];
         hash.AppendData(MemoryMarshal.AsBytes(settings.AsSpan()));
+        if (plan.Evaluation.Horizon is { } horizon)
+            hash.AppendData(BitConverter.GetBytes(horizon));
         Append(hash, data.Test);
         return $"{new Digest(hash.GetHashAndReset())}";
     }
@@ -303,6 +307,7 @@ public static class SimulationRun
             Threshold = plan.Model.Outcome != OutcomeKind.Binary ? null
                 : isPrivate ? plan.Evaluation.Threshold
                 : threshold,
+            WantedHorizon = plan.Evaluation.Horizon,
             Baseline = BaselineQuestion.After(plan, model.Parameters) is { } after
                 ? BaselineQuestion.Read(SimulatedJob.SumsOf(after, job.Cohort), plan.Evaluation.Horizon)
                 : null,

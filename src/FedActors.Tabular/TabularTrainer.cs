@@ -132,6 +132,12 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             return new Fault(FaultNumber.HospitalUnfit,
                 "The answers to the job's questions have another length than its sums.", "job",
                 "Use the same version of FedActors at the hub and at the hospital.");
+        // A table of many columns would hold the rows of single patients.
+        if (questions.Any(question => question is GroupsQuestion { Axes.Length: > 2 }
+            || question is PseudonymsQuestion && !job.FindSharedPatients))
+            return new Fault(FaultNumber.HospitalUnfit,
+                "The job asks for a table of more than two columns, or for pseudonyms without find-shared-patients.",
+                "job", "No job file asks this, so the hub may be dishonest. Tell the federation's office.");
         if (job.Privacy.Mode != PrivacyMode.Off)
             _counts = [.. questions.Cast<GroupsQuestion>()];
         // The first sum has shown which columns hold numbers at most hospitals, and which hold words.
@@ -143,8 +149,15 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         return null;
     }
 
+    /// <summary>The refusal of a job whose program this hospital does not have.</summary>
+    internal static Fault NoProgram(ModelPlan plan) => new(FaultNumber.HospitalUnfit,
+        $"This hospital has no trainer '{plan.Trainer}'.", "job.model.trainer",
+        "Add it to node.hospital.trainers in the hospital's node file.");
+
     private Fault? Misfit(ModelPlan plan, bool isPrivate)
     {
+        if (plan.Kind == ModelKind.External)
+            return NoProgram(plan);
         if (_records is null)
             return _table.Misfit(plan);
         if (_preparedFor?.SequenceEqual(plan.Meaning) == true && _preparedWithNoise == isPrivate)

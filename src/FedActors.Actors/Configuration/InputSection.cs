@@ -59,20 +59,20 @@ internal static class InputSection
             if (kind == ModelKind.Cox && job.Has("target"))
                 job.Report(FaultNumber.WrongType, "A survival model needs a time and an event.",
                     "target", "Write target { time = days, event = died }.");
-            return target with { Column = job.Text("target") };
+            return target with { Column = ColumnOf(job, "target") };
         }
         var section = job.Section("target");
         if (section.Has("time") || section.Has("event") || kind == ModelKind.Cox)
             target = target with
             {
-                Time = section.Text("time"),
-                Event = section.Text("event"),
+                Time = ColumnOf(section, "time"),
+                Event = ColumnOf(section, "event"),
                 Kind = OutcomeKind.Survival,
             };
         else
             target = target with
             {
-                Column = section.Text("column"),
+                Column = ColumnOf(section, "column"),
                 Classes = [.. section.Texts("classes")],
                 Centre = section.Has("centre") ? section.Number("centre", double.MinValue, double.MaxValue) : null,
                 Scale = section.Has("scale") ? section.Number("scale", 1e-300, double.MaxValue) : null,
@@ -83,5 +83,14 @@ internal static class InputSection
         else if (target.Scale is not null)
             target = target with { Kind = OutcomeKind.Real, Centre = target.Centre ?? 0 };
         return target;
+    }
+
+    private static string ColumnOf(HoconReader reader, string key)
+    {
+        var column = reader.Text(key);
+        if (column.Length == 0 && reader.Has(key) && !reader.IsFaulty(key))
+            reader.Report(FaultNumber.MissingKey, "The name of the column is empty.",
+                key, "Name a column of the query.");
+        return column;
     }
 }

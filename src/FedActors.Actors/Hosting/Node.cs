@@ -273,6 +273,7 @@ public sealed class Node : IAsyncDisposable
         {
             Privacy = policy is null ? null : OpenLedger(edge, hospital, policy, loaded.Loaded.PatientId, clock),
             ClearMark = HospitalSite.ClearMarkIn(plan.Data),
+            DeclinedPlan = Path.Combine(plan.Data, "declined-plan.txt"),
             Starts = [.. policy?.AllowedStarts ?? [], .. loaded.Loaded.Starts],
             Updates = PolicyFile.DefaultUpdates,
         };

@@ -136,7 +136,7 @@ public sealed partial class JobScheduler
         if (plan.Evaluation.Threshold is { } threshold)
             result["threshold"] = threshold;
         if (plan.Evaluation.Horizon is { } horizon)
-            result["horizon"] = horizon;
+            result["wantedHorizon"] = horizon;
         return result;
     }
 

@@ -33,6 +33,10 @@ public sealed record HospitalSite(
     /// <param name="data">The node's data folder.</param>
     public static string ClearMarkIn(string data) => Path.Combine(data, "clear-hospitals");
 
+    /// <summary>The file for the last plan that <c>allowed-jobs</c> did not list. The data officer reads the plan there
+    /// before approving its hash. Null in a simulation.</summary>
+    public string? DeclinedPlan { get; init; }
+
     /// <summary>SHA-256 of the initial weights that the site's policy allows.</summary>
     public ImmutableArray<Digest> Starts { get; init; } = [];
 

@@ -7,8 +7,8 @@ namespace FedActors.Core.Jobs;
 
 /// <summary>
 /// Identifies a plan by its content. Two parties compare it to check that they have the same plan, and a run continues
-/// only a run with the same hash. The hash leaves out the number of rounds and all evaluation settings that do not
-/// change a round's sum. So a finished run can continue with more rounds or choose its result in another way. Under
+/// only a run with the same hash. The hash leaves out the number of rounds, the horizon, and the settings that choose
+/// the best model. So a finished run can continue with more rounds or choose its result in another way. Under
 /// differential privacy the hash contains the number of rounds, because the noise depends on it.
 /// </summary>
 public static class PlanHash
@@ -118,7 +118,8 @@ public static class PlanHash
             Line("assumed-colluders", privacy.AssumedColluders);
             Line("patient-id", privacy.PatientId);
         }
-        foreach (var part in (plan with { DistinctPatients = 0 }).Parts())
+        var hashed = plan with { DistinctPatients = 0, Evaluation = plan.Evaluation with { Horizon = null } };
+        foreach (var part in hashed.Parts())
         {
             foreach (var (name, value) in PlanFields.ValuesAfter(Named[part.GetType()], part))
                 Line(name, value);

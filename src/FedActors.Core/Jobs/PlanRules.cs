@@ -20,9 +20,9 @@ public static class PlanRules
         : null;
 
     /// <summary>The settings that do not fit together. Each fault names its key below <c>job</c>.</summary>
-    /// <exception cref="JsonException">The model's network cannot be read.</exception>
+    /// <exception cref="JsonException">The model's network or preparation cannot be read.</exception>
     public static IEnumerable<Fault> Conflicts(JobPlan plan) =>
-        OfTraining(plan.Training, plan.Model.Kind).Concat(OfSums(plan))
+        OfTraining(plan.Training, plan.Model.Kind).Concat(OfSums(plan)).Concat(OfColumns(plan.Model))
             .Concat(NetworkOf(plan).SelectMany(network => OfNetwork(network, plan.Start is not null)));
 
     private static string? Objection(JobPlan plan)
@@ -138,6 +138,18 @@ public static class PlanRules
             yield return new Fault(FaultNumber.NotAllowedTogether,
                 "The search for shared patients identifies single patients, so it cannot run with noise.",
                 "find-shared-patients", "Remove the key, or search in another job with privacy.mode = off.");
+    }
+
+    // A hospital reads each column in one way. With two ways, one patient's word could change how others are read.
+    private static IEnumerable<Fault> OfColumns(ModelPlan model)
+    {
+        if (model.Kind == ModelKind.Statistics)
+            return [];
+        var (inputs, target) = Preparation.Of(model);
+        return inputs.Select(input => input.Column).Concat(target.Columns).Where(column => column.Length > 0)
+            .CountBy(column => column, StringComparer.OrdinalIgnoreCase).Where(column => column.Value > 1)
+            .Select(column => new Fault(FaultNumber.DuplicateName, $"The job uses the column '{column.Key}' twice.",
+                "inputs", "Name each input once. The target cannot be an input too."));
     }
 
     private static IEnumerable<Fault> OfNetwork(NetworkPlan network, bool hasStartWeights)

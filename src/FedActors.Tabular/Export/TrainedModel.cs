@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Statistics;
 using FedActors.Tabular.Tables;
@@ -36,11 +37,17 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     /// probability.</summary>
     public double? Threshold { get; init; }
 
+    /// <summary>The horizon that the job asked for; null if it left the choice open.</summary>
+    public double? WantedHorizon { get; init; }
+
     /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
     public string? Caveat => Model.Outcome == OutcomeKind.Survival && Baseline is null
         ? "This model has no baseline hazard, so it predicts relative hazards instead of risks. "
             + $"Without noise, a hub adds the baseline when the job {Job}.baseline is done. If that job has failed, "
             + "submit the job file again."
+        : WantedHorizon > Baseline?.Horizon
+        ? $"The job asks for the risk until time {NumberText.Of(WantedHorizon.Value)}, but no patient was observed for "
+            + $"so long. The model predicts the risk until time {NumberText.Of(Baseline.Horizon)} instead."
         : null;
 
     public Preparation Preparation => Preparation.Of(Model);
@@ -88,6 +95,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         }
         if (Threshold is { } threshold)
             file["threshold"] = threshold;
+        if (WantedHorizon is { } wanted)
+            file["wantedHorizon"] = wanted;
         if (Baseline is { } baseline)
             file["baseline"] = baseline.ToJson();
         return JsonSerializer.SerializeToUtf8Bytes(file, Json);
@@ -147,6 +156,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             var trained = new TrainedModel((string)json["job"]!, model, [.. parameters], (string)json["modelSha256"]!)
             {
                 Threshold = (double?)json["threshold"],
+                WantedHorizon = (double?)json["wantedHorizon"],
                 Baseline = json["baseline"] is { } baseline
                     ? new Baseline([.. Numbers<double>(baseline["times"])],
                         [.. Numbers<double>(baseline["cumulativeHazard"])], (double)baseline["horizon"]!)

@@ -48,9 +48,7 @@ public sealed class HospitalTrainers(
             : programs.TryGetValue(job.Model.Trainer, out var program) ? (ITrainer)program
             : null;
         if (next is null)
-            return new Readiness(new Fault(FaultNumber.HospitalUnfit,
-                $"This hospital has no trainer '{job.Model.Trainer}'.", "job.model.trainer",
-                "Add it to node.hospital.trainers in the hospital's node file."), 0);
+            return new Readiness(TabularTrainer.NoProgram(job.Model), 0);
         // The node takes a network's result for a sum of clipped gradients. So the hub may not choose any program.
         if (job.Model.Network.Length > 0 && next is ProgramTrainer { TrainsNetworks: false })
             return new Readiness(new Fault(FaultNumber.HospitalUnfit,

@@ -76,7 +76,7 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     public static void AddTo(JsonNode result, ImmutableArray<double> sums)
     {
         if ((string?)result["kind"] == "cox")
-            result["baseline"] = Read(sums.AsSpan(), (double?)result["horizon"]).ToJson();
+            result["baseline"] = Read(sums.AsSpan(), (double?)result["wantedHorizon"]).ToJson();
     }
 
     public override void Count(Records records, Span<double> into) =>

@@ -234,7 +234,7 @@ public static class PreparationStatistics
         if (words.IsEmpty)
             return LeftOut($"has no value that {WordSums.SmallestGroup} patients of one hospital and {EnoughPatients} "
                 + "in all share, as in a column of names",
-                " If these are not names, list them: "
+                $" Values of more than {WordSums.LongestValue} bytes do not count. If these are not names, list them: "
                 + $"inputs {{ \"*\" {{}}, \"{input.Column}\" {{ values = [...] }} }}.");
         if (words.Length == 1 && others < EnoughPatients)
             return gaps >= EnoughPatients ? Ticks() : LeftOut("has the same value for nearly all patients");

@@ -25,12 +25,15 @@ internal sealed class WordSums(int cellsInPart, int longestWord)
     /// <summary>The largest number of words that a hospital adds.</summary>
     public const int MostWords = 64;
 
+    /// <summary>The most bytes of a column's word in UTF-8. A hospital does not add a longer word.</summary>
+    public const int LongestValue = 64;
+
     private const int Parts = 4;
     private const int MostInCell = 15;                                          // keeps each number below the limit
     private const int HospitalsAt = 0, PatientsAt = 1, CheckAt = 3, LettersAt = 4;
 
     /// <summary>The table for the words of a column.</summary>
-    public static WordSums OfColumn { get; } = new(cellsInPart: 48, longestWord: 64);
+    public static WordSums OfColumn { get; } = new(cellsInPart: 48, LongestValue);
 
     /// <summary>Numbers in a table.</summary>
     public int Length => checked(Parts * cellsInPart * Cell);

@@ -272,7 +272,8 @@ public static class PreparedTable
                 where, "Choose another target, or another model."),
         OutcomeKind.Class => new Fault(FaultNumber.ValueNotAllowed,
             $"The target '{column.Name}' has a value that is not one of the job's classes.", where,
-            "List all classes: target { column = ..., classes = [...] }."),
+            "List all classes: target { column = ..., classes = [...] }. Without this list, rare values and very long "
+                + "ones do not become classes."),
         _ => new Fault(FaultNumber.ValueNotAllowed,
             $"The target '{column.Name}' has other values than true and false, or 1 and 0.", where,
             $"Write a condition in the query: {Sql.Replacing(column.Name, $"{Sql.Name(column.Name)} = VALUE")}."),

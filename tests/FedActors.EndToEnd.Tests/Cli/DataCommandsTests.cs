@@ -69,6 +69,20 @@ public sealed class DataCommandsTests
     }
 
     [Test]
+    public void Another_horizon_needs_no_new_training_and_one_beyond_all_patients_gets_a_note()
+    {
+        File.WriteAllText(In("job.conf"), """
+            job { name = days, target { time = days, event = died }, model.kind = cox, training.rounds = 2
+              data.query = "SELECT 'h' || range % 3 AS hospital, range % 7 AS x, range / 4 AS days, range % 2 AS died FROM range(400)" }
+            """);
+        string Simulate(int horizon) =>
+            Run("simulate", In("job.conf"), "--out", In("out"), "--no-comparison", "--set", $"job.evaluation.horizon={horizon}");
+        Assert.That(Simulate(1825), Does.Contain("risk until time 100 instead"));
+        Assert.That(Simulate(28), Does.Not.Contain("instead"));
+        Assert.That(Run("predict", In("out"), "--query", "SELECT 1 AS x"), Does.Contain("until 'days' is 28."));
+    }
+
+    [Test]
     public void A_prediction_reads_yes_and_no_beside_other_words_and_names_points_that_separate_thousands()
     {
         WritePatients("patients.csv");
