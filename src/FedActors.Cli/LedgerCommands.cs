@@ -198,8 +198,8 @@ internal static class LedgerCommands
         string path, string who, string why, LedgerHead? known, long? shared, PrivacyBudget charge, DateTimeOffset now)
     {
         var reading = LedgerReading.Of(path);
-        if (reading.Ledger is { Contradiction: null } before && known?.Sequence <= before.ReconciledAt
-            && charge == default)
+        if (reading is { Damage: null, Ledger: { Contradiction: null } before }
+            && known?.Sequence <= before.ReconciledAt && charge == default)
             throw new FaultException(new Fault(FaultNumber.Usage,
                 $"The reconciliation in record {before.ReconciledAt} covers all earlier heads, so this head would add "
                     + "nothing.", "--witness",

@@ -51,7 +51,7 @@ public static class FigureText
         ? "< 0.001"
         : p.ToString(p < 0.0995 ? "0.000" : "0.00", CultureInfo.InvariantCulture);
 
-    /// <summary>A chosen share in percent, with up to three digits.</summary>
+    /// <summary>A chosen share in percent, with all its digits.</summary>
     public static string Choice(double share) => $"{NumberText.Of(100 * share, 12)} %";
 
     /// <summary>Both ends of an interval: <c>0.990 to 0.998</c>. Empty if there is none.</summary>

@@ -40,7 +40,7 @@ internal static partial class QueryFiles
 
     // No alias follows a table.
     [GeneratedRegex(@"(?i)\G\s*($|[,;)]|(JOIN|LEFT|RIGHT|FULL|INNER|CROSS|NATURAL|SEMI|ANTI|ASOF|ON|USING|SELECT|WHERE"
-        + @"|GROUP|HAVING|QUALIFY|ORDER|LIMIT|UNION|EXCEPT|INTERSECT)\b)")]
+        + @"|POSITIONAL|GROUP|HAVING|QUALIFY|ORDER|LIMIT|UNION|EXCEPT|INTERSECT)\b)")]
     private static partial Regex NoAlias();
 
     // The files are the first argument: one name, or a list of names.
@@ -124,17 +124,21 @@ internal static partial class QueryFiles
         if (tree["statements"] is JsonArray and [{ } first] && first["named_param_map"] is JsonArray { Count: > 0 })
             throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query has a parameter, such as $1 or ?.",
                 source.Where, "Write its value into the query."));
-        var uses = tree["statements"] is JsonArray and [{ } select] ? new ColumnUses(select) : null;
-        var codes = uses is null ? null : new CodeColumns(connection, uses, isCopied, source.Where);
-        var query = Rewrite(reading => uses is null || reading.Own is not { } own ? "" : reading.Reader switch
+        var codes = tree["statements"] is JsonArray and [{ } select]
+            ? new CodeColumns(connection, new ColumnUses(select), isCopied, source.Where)
+            : null;
+        var mayBeMixed = false;
+        var query = Rewrite(reading => codes is null || reading.Own is not { } own ? "" : reading.Reader switch
         {
-            "read_csv" => codes!.OptionFor(reading.Arguments + own, OptionsIn(own)),
-            "read_json" => FileTypes.OfJson(connection, $"read_json({reading.Arguments}{own}", OptionsIn(own),
-                name => isCopied?.Invoke(name) == true && uses.IsUntouched(name)),
+            "read_csv" => codes.OptionFor(reading.Arguments + own, OptionsIn(own)),
+            "read_json" =>
+                FileTypes.OfJson(connection, $"read_json({reading.Arguments}{own}", OptionsIn(own), ref mayBeMixed),
             "read_parquet" => FileTypes.OfParquet(connection, reading.Paths, OptionsIn(own), source.Where),
             _ => "",
         });
         codes?.Check();
+        if (mayBeMixed)
+            query = FileTypes.WithoutQuotes(connection, query);
         // One SELECT runs as it stands, so that errors name its lines. query() refuses everything else.
         // Text that is not SQL does nothing, so it can run too.
         if (codes is null && $"{tree["error_type"]}" != "parser")

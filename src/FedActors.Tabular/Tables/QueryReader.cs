@@ -184,7 +184,7 @@ internal static class QueryReader
     {
         var code = Type.GetTypeCode(type);
         // All lists would have the same text, and so would all blobs.
-        if (isName(name) && code == TypeCode.Object && type != typeof(Guid) && type != typeof(BigInteger))
+        if (isName(name) && (IsBlob(type) || IsNested(type)))
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                 $"'{name}' is neither a number nor a word, but a {TypeName(type)}.", where,
                 $"Convert it to text in the query: (...)::text AS {name}."));
@@ -212,11 +212,13 @@ internal static class QueryReader
     private static bool IsDate(Type type) => type == typeof(DateTime) || type == typeof(DateOnly)
         || type == typeof(DateTimeOffset) || type == typeof(TimeOnly);
 
+    private static bool IsBlob(Type type) => type == typeof(byte[]) || type == typeof(Stream);
+
+    private static bool IsNested(Type type) => type == typeof(object) || type.IsGenericType
+        || type != typeof(string) && type.IsAssignableTo(typeof(System.Collections.IEnumerable));
+
     private static string TypeName(Type type) =>
-        type == typeof(byte[]) || type == typeof(Stream) ? "blob"
-        : type.IsGenericType || type.IsAssignableTo(typeof(System.Array)) || type == typeof(object)
-            ? "list or a structure"
-        : type.Name;
+        IsBlob(type) ? "blob" : IsNested(type) ? "list or a structure" : type.Name;
 
     private abstract class Reader(string name)
     {

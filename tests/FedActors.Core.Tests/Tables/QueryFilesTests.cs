@@ -524,28 +524,31 @@ public sealed class QueryFilesTests
     public void A_JSON_field_with_numbers_and_texts_has_no_quotes()
     {
         _files.Write("mixed.json", """[{"id":7,"of":{"sex":"F","JSON":1}}, {"id":"7","of":{"sex":9}}]""");
-        Assert.That(_files.Read("SELECT 'p' || id AS patient, m.of.sex FROM 'mixed.json' m").Columns.Select(one => one.Words),
-            Is.EqualTo(new[] { ["p7"], new[] { "F", "9" } }));
+        Assert.That(_files.Read("SELECT id AS patient, m.of.sex FROM 'mixed.json' m").Columns.Select(one => one.Words),
+            Is.EqualTo(new[] { ["7"], new[] { "F", "9" } }));
     }
 
     [Test]
-    public void JSON_values_that_a_prediction_only_copies_keep_their_spelling()
+    public void Empty_fields_varying_shapes_and_other_forms_of_dates_in_JSON_still_work()
     {
-        _files.Write("new.json", """[{"id":123456789012345678901,"code":"12-03-04","age":50.5}]""");
-        var table = PatientQuery.ReadAny(_files.Query("SELECT * FROM 'new.json'"), name => name != "age").Table;
-        Assert.That(table.Columns.Select(one => one.Text(0)), Is.EqualTo(new[] { "123456789012345678901", "12-03-04", "50.5" }));
+        _files.Write("odd.json", """[{"crp":null,"born":"13-12-1970","v":[5]}, {"crp":null,"born":"14-12-1971","v":{"a":1}}]""");
+        Assert.That(SumOf("SELECT coalesce(crp, 0)::INT + year(born) + coalesce(v[0]::INT, 0) AS age, crp FROM 'odd.json'"),
+            Is.EqualTo(1970 + 1971 + 5));
     }
 
     [Test]
     public void The_first_Parquet_file_decides_neither_the_types_nor_the_columns()
     {
-        WriteParquet("a.parquet", "SELECT 7 AS patient, 1 AS age");
+        WriteParquet("a.parquet", "SELECT '7' AS patient, 1 AS age");
         WriteParquet("b.parquet", "SELECT 0.25::DOUBLE AS age, '007' AS patient");
         Assert.That((SumOf("FROM '*.parquet'"), _files.Read("FROM '*.parquet'").Find("patient")!.Words.Length), Is.EqualTo((1.25, 2)));
 
-        WriteParquet("c.parquet", "SELECT 8 AS patient, 1 AS age, 3 AS crp");
+        WriteParquet("c.parquet", "SELECT '8' AS patient, 1 AS age, 3 AS crp");
         Assert.That(FaultOf("FROM '*.parquet'").What, Does.StartWith("a.parquet has no column 'crp'"));
         Assert.That(SumOf("FROM read_parquet('*.parquet', union_by_name = true)"), Is.EqualTo(2.25));
+
+        WriteParquet("c.parquet", "SELECT 8 AS patient, 1 AS age");
+        Assert.That(FaultOf("FROM '*.parquet'").What, Does.StartWith("'patient' is text in a.parquet"));
     }
 
     [Test]
