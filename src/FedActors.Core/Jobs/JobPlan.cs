@@ -265,7 +265,7 @@ public sealed record TrainingPlan(
         Default = "5", Minimum = 1, Maximum = 1_000_000)]
     int LocalSteps,
     [Setting("Length of a gradient step, above 0. auto: 0.5, or less with many inputs, because inputs that repeat "
-        + "each other need short steps: 16 divided by the number of inputs. If the target is a number: 4 divided "
+        + "each other need short steps: 16 divided by the number of inputs. If the target is a number: 2 divided "
         + "by the number of inputs.", Default = "auto", Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
     double LearningRate,
     [Setting("Patients in a gradient step: a number, or full for all.", Default = "full", Minimum = 1, Word = "full")]
@@ -279,12 +279,12 @@ public sealed record TrainingPlan(
 
     /// <summary>The plan with a learning rate that suits the model, unless the job gives one.</summary>
     // A step longer than 2/c diverges, where c is the largest curvature of the loss. With n scaled inputs, c is at most
-    // n for a squared loss and n/4 for a log loss, and only if all inputs are equal. In the tables that were tried,
-    // steps twice as long converged.
+    // n for a squared loss and n/4 for a log loss, and only if all inputs are equal. A log loss has this curvature
+    // only near the start, so it gets steps twice as long.
     public TrainingPlan For(ModelPlan model) => LearningRate > 0 ? this : this with
     {
         LearningRate =
-            Math.Min(0.5, (model.Outcome == OutcomeKind.Real ? 4.0 : 16.0) / Math.Max(1, model.Features.Length)),
+            Math.Min(0.5, (model.Outcome == OutcomeKind.Real ? 2.0 : 16.0) / Math.Max(1, model.Features.Length)),
     };
 
     [Setting("fedprox: weight of (mu/2)|w - w0|^2, added to a hospital's loss. w0 is the round's model.",

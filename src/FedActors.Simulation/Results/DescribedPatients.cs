@@ -80,9 +80,17 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
                 : "")
             + " A dash also stands for a mean or a deviation that the noise makes unreliable.";
 
-    /// <summary>A sentence about patients that no number covers; empty if there are none.</summary>
+    /// <summary>Sentences about patients and values that no number covers; empty if there are none.</summary>
     /// <param name="cases">What the patients are called, in the plural.</param>
-    public string LeftOut(string cases) =>
-        Shown.LeftOut == 0 ? "" : $"{(Shown.LeftOut < 0 ? "A few" : $"{Shown.LeftOut:#,0}")} {cases} are not counted, "
-            + $"because they have no usable value in '{string.Join("' or '", Shown.Needed)}'.";
+    public string LeftOut(string cases)
+    {
+        var sentences = Shown.Columns.Where(column => column.Words is [{ Word: "other" }]).Select(column =>
+            $"All values of '{column.Column}' count as other, because they are too rare, too long or too many. "
+            + ColumnSummary.TooManyAdvice(column.Column));
+        if (Shown.LeftOut != 0)
+            sentences = sentences.Prepend(
+                $"{(Shown.LeftOut < 0 ? "A few" : $"{Shown.LeftOut:#,0}")} {cases} are not counted, "
+                + $"because they have no usable value in '{string.Join("' or '", Shown.Needed)}'.");
+        return string.Join(' ', sentences);
+    }
 }

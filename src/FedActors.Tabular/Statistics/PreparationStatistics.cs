@@ -18,6 +18,9 @@ public static class PreparationStatistics
     /// to the input that marks missing values.</summary>
     public const int EnoughPatients = 10;
 
+    // Numbers that differ by less than this share of their size are the same number with rounding errors.
+    private const double Rounding = 1e-13;
+
     // With fewer records, chance can make any hospital differ.
     private const int EnoughToDiffer = 20;
 
@@ -149,14 +152,15 @@ public static class PreparationStatistics
             // The job's mean and deviation include this hospital. A large one would hide its own difference.
             if ((double)records.Rows.Length / all is > 0 and < 0.95 and var share)
             {
-                others = (others - share * own.Mean) / (1 - share);
-                var squares = spread * spread + input.Centre.Value * input.Centre.Value
-                    - share * (own.Deviation * own.Deviation + own.Mean * own.Mean);
-                spread = Math.Sqrt(Math.Max(squares / (1 - share) - others * others, 1e-6 * spread * spread));
+                // Both are distances from the job's mean, because the squares of large numbers would cancel.
+                var (ownShift, shift) = (own.Mean - others, (others - own.Mean) * share / (1 - share));
+                var squares = spread * spread - share * (own.Deviation * own.Deviation + ownShift * ownShift);
+                spread = Math.Sqrt(Math.Max(squares / (1 - share) - shift * shift, 1e-6 * spread * spread));
+                others += shift;
             }
             // Columns of 0 and 1 are not scaled.
             var isScaled = input is not { Centre: 0, Scale: 1 };
-            if (own.Deviation <= 1e-9 * Math.Abs(own.Mean))
+            if (own.Deviation <= Rounding * Math.Abs(own.Mean))
                 yield return $"'{input.Column}' has the same value for all patients of this hospital.";
             else if (isScaled && (Math.Abs(own.Mean - others) > Far * spread || own.Deviation > Far * spread
                 || IsOtherUnit(own.Mean / others, own.Deviation / spread)
@@ -216,7 +220,7 @@ public static class PreparationStatistics
             return input with { MarksMissing = marksMissing };
         if (input.Kind == ColumnKind.Number || input.Kind == ColumnKind.Auto && summary.Numbers >= summary.Texts)
         {
-            if (summary.Deviation <= 1e-9 * Math.Abs(summary.Mean))
+            if (summary.Deviation <= Rounding * Math.Abs(summary.Mean))
                 return gaps >= EnoughPatients ? Ticks() : LeftOut("has the same value for all patients");
             var (centre, scale) = summary.IsBinary ? (0, 1) : (summary.Mean, summary.Deviation);
             return input with
@@ -231,13 +235,21 @@ public static class PreparationStatistics
         }
         var words = summary.Words.Where(one => one.Patients >= EnoughPatients).ToImmutableArray();
         var others = summary.PatientsOfWords - words.Sum(one => one.Patients);
+        if (summary.HasTooManyWords)
+            return LeftOut("has more different values than the secure sum can count",
+                $" {ColumnSummary.TooManyAdvice(input.Column)}");
         if (words.IsEmpty)
             return LeftOut($"has no value that {WordSums.SmallestGroup} patients of one hospital and {EnoughPatients} "
                 + "in all share, as in a column of names",
                 $" Values of more than {WordSums.LongestValue} bytes do not count. If these are not names, list them: "
-                + $"inputs {{ \"*\" {{}}, \"{input.Column}\" {{ values = [...] }} }}.");
+                + ColumnSummary.ListAdvice(input.Column));
         if (words.Length == 1 && others < EnoughPatients)
             return gaps >= EnoughPatients ? Ticks() : LeftOut("has the same value for nearly all patients");
+        if (others >= Math.Max(EnoughPatients, summary.PatientsOfWords / 20))
+            notes?.Add($"In '{input.Column}', up to {100.0 * others / summary.PatientsOfWords:0} % of the patients "
+                + "share one input for other values. These values are rare at each hospital, or longer than "
+                + $"{WordSums.LongestValue} bytes. To keep them apart, list all values: "
+                + ColumnSummary.ListAdvice(input.Column));
         words = [.. words.OrderBy(one => one.Word, StringComparer.Ordinal)];
         return input with
         {
@@ -275,6 +287,10 @@ public static class PreparationStatistics
         var isText = summary.Texts > summary.Numbers;
         var kind = target.Kind
             ?? (isText ? OutcomeKind.Class : summary.IsBinary ? OutcomeKind.Binary : OutcomeKind.Real);
+        if (summary.HasTooManyWords && target.Classes.IsEmpty)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"The target '{target.Column}' has more different values than the secure sum can count.", "job.target",
+                "Group the values in the query, or list them: target { column = ..., classes = [...] }."));
         if (kind != OutcomeKind.Class && (summary.Known == 0 || summary.Deviation == 0 && !isText))
             throw new FaultException(new Fault(FaultNumber.OneClassOnly,
                 $"The target '{target.Column}' has the same value for all patients.", "job.target",

@@ -177,12 +177,14 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         var mean = known == 0 ? 0 : Digits.Real(sums[SumAt..]) / known;
         var variance = known == 0 ? 0 : Digits.Variance(known, sums[SumAt..], sums[SquaresAt..]);
         var others = Digits.Count(sums[OthersAt..]);
+        var isFull = sums.Length > WordsAt && WordSums.OfColumn.IsFull(sums[WordsAt..]);
         return new ColumnSummary(
             Input.Column, (int)sums[TextsAt], (int)sums[NumbersAt], known, others == 0, mean,
             Math.Sqrt(Math.Max(0, variance)),
-            sums.Length > WordsAt ? [.. WordSums.OfColumn.Read(sums[WordsAt..])] : [])
+            sums.Length > WordsAt && !isFull ? [.. WordSums.OfColumn.Read(sums[WordsAt..])] : [])
         {
             PatientsOfWords = others,
+            HasTooManyWords = isFull,
         };
     }
 
@@ -225,4 +227,15 @@ public sealed record ColumnSummary(
     /// <summary>For words: the patients of all words together, also of those that are not listed. A patient with
     /// several words counts once for each.</summary>
     public long PatientsOfWords { get; init; }
+
+    /// <summary>Whether the hospitals have more frequent words than the sum has room for. No word is listed then.
+    /// </summary>
+    public bool HasTooManyWords { get; init; }
+
+    /// <summary>What to do about a column with too many words.</summary>
+    public static string TooManyAdvice(string column) =>
+        $"Group the values in the query, for example left({Sql.Name(column)}, 3). Or list the important ones: "
+        + ListAdvice(column);
+
+    internal static string ListAdvice(string column) => $"inputs {{ \"*\" {{}}, \"{column}\" {{ values = [...] }} }}.";
 }

@@ -50,6 +50,34 @@ public class PreparationStatisticsTests
         Assert.That(Complete([new InputPlan("x")], RecordsOf(gaps[30..])).Inputs.Single().MarksMissing, Is.False);
     }
 
+    [TestCase(2, 120)]
+    [TestCase(5, 0)]
+    public void A_column_with_more_words_than_the_sum_can_hold_is_left_out_for_this_reason(int hospitals, int values)
+    {
+        var notes = new List<string>();
+        var inputs = Complete([new InputPlan("x"), new InputPlan("ill")], notes, [.. Enumerable.Range(0, hospitals)
+            .Select(h => WordsOf([.. Enumerable.Range(60 * h, 60).Select(code => ((string?)$"C{code}", 10))]))]).Inputs;
+        Assert.That(inputs.Sum(input => input.Values.Length), Is.EqualTo(values));
+        Assert.That(notes, values > 0 ? Is.Empty : Has.One.Contains("more different values than the secure sum"));
+    }
+
+    [Test]
+    public void Many_patients_whose_words_no_hospital_sends_get_a_note()
+    {
+        var notes = new List<string>();
+        Complete([new InputPlan("x")], notes, WordsOf(("a", 50), ("b", 30), (new string('c', 65), 20)));
+        Assert.That(notes, Has.One.Contains("up to 20 % of the patients"));
+    }
+
+    [Test]
+    public void Large_numbers_with_a_small_spread_are_an_input_and_look_alike_at_all_hospitals()
+    {
+        var hospital = RecordsOf([.. Enumerable.Range(0, 100).Select(k => 1e12 + k)]);
+        var preparation = Complete([new InputPlan("x")], hospital, hospital, hospital);
+        Assert.That(preparation.Inputs.Single().Scale, Is.EqualTo(28.87).Within(0.01));
+        Assert.That(PreparationStatistics.Differences(preparation, hospital, 300), Is.Empty);
+    }
+
     [TestCase(2, 15, false)]
     [TestCase(9, 3, false)]
     [TestCase(10, 3, true)]
