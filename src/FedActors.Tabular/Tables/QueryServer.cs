@@ -67,9 +67,9 @@ internal static partial class QueryServer
         if (source.Database != PostgreSql)
             return query;
         // The driver splits a text into statements, unless the command has a parameter without a name. The server
-        // refuses a text with several statements.
+        // refuses a text with several statements. If the query uses $1 by mistake, a blob fits no comparison.
         var unused = command.CreateParameter();
-        unused.Value = 0;
+        unused.Value = Array.Empty<byte>();
         command.Parameters.Add(unused);
         command.CommandText = query;
         List<(string Name, bool IsDecimal)> columns;

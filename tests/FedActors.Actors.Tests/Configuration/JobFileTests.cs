@@ -36,7 +36,7 @@ public sealed class JobFileTests
     [TestCase(ModelKind.LogisticRegression, 30, 0.5)]
     [TestCase(ModelKind.LogisticRegression, 512, 0.03125)]
     [TestCase(ModelKind.LinearRegression, 4, 0.5)]
-    [TestCase(ModelKind.LinearRegression, 40, 0.1)]
+    [TestCase(ModelKind.LinearRegression, 40, 0.05)]
     public void The_usual_steps_are_shorter_with_many_inputs(ModelKind kind, int inputs, double rate)
     {
         var model = new ModelPlan(kind, [.. Enumerable.Range(0, inputs).Select(k => $"x{k}")])

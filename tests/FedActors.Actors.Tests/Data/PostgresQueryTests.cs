@@ -79,6 +79,19 @@ public sealed class PostgresQueryTests
         () => Read($"SELECT person_id AS patient, x::text FROM person, {others}", hasLedger: true),
         Throws.TypeOf<FaultException>().With.Message.Contain(says));
 
+    // docs/data.md recommends both forms.
+    [Test]
+    public void With_a_ledger_the_latest_value_and_a_list_of_codes_are_allowed()
+    {
+        _server.Execute("omop", "CREATE TABLE concept_ancestor AS SELECT 5 AS ancestor, 3020460 AS descendant");
+        Assert.That(Read("""
+            SELECT person_id AS patient, (array_agg(value_as_number ORDER BY value_as_number DESC))[1] AS crp
+            FROM measurement JOIN (SELECT DISTINCT descendant FROM concept_ancestor WHERE ancestor = 5) codes
+              ON descendant = measurement_concept_id
+            GROUP BY person_id ORDER BY crp
+            """, hasLedger: true).Find("crp")!.Number(1), Is.EqualTo(7.25));
+    }
+
     [Test]
     public void With_a_ledger_a_typing_error_is_named_with_its_line() => Assert.That(
         () => Read("SELECT person_id\nFROM person\nWHER person_id > 1", hasLedger: true),
@@ -92,6 +105,7 @@ public sealed class PostgresQueryTests
     [TestCase("SELEKT 1", "syntax error")]
     [TestCase("SET TRANSACTION READ WRITE; DELETE FROM person; SELECT 1", "one SELECT")]
     [TestCase("SELECT 1 AS x; SELECT 2 AS x", "one SELECT")]
+    [TestCase("SELECT * FROM person WHERE year_of_birth > $1", "operator does not exist")]
     [TestCase("COPY person TO STDOUT", "one SELECT")]
     [TestCase("SELECT strict_parse('Ann' || 400 + 71)", "error P0001")]
     [TestCase("WITH gone AS (DELETE FROM person RETURNING *) SELECT * FROM gone", "read-only transaction")]
