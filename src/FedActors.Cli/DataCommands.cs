@@ -246,7 +246,7 @@ internal static class DataCommands
             var records = new Records(table, rows, rows);
             foreach (var note in notes.Concat(ColumnChecks.WordsAmongNumbers(preparation, records))
                 .Concat(ColumnChecks.OutOfRange(preparation, table))
-                .Concat(ColumnChecks.NeverMissing(preparation, table))
+                .Concat(ColumnChecks.RowsThatTrainingDrops(preparation, table))
                 .Concat(ColumnChecks.UnknownWords(preparation, records)))
                 terminal.ProgressText.WriteLine($"note: {note}");
             // As text, no value changes.

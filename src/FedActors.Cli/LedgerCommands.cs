@@ -203,7 +203,7 @@ internal static class LedgerCommands
             throw new FaultException(new Fault(FaultNumber.Usage,
                 $"The reconciliation in record {before.ReconciledAt} covers all earlier heads, so this head would add "
                     + "nothing.", "--witness",
-                "If the head has spent more than was charged then, give the rest as --epsilon and --delta."));
+                "If that reconciliation charged too little, give the missing amount as --epsilon and --delta."));
         if (reading is { Damage: PrivacyRefusal.LedgerDamaged damage, Ledger: not null })
         {
             // Nobody here knows what the damaged part held. Only a person may decide to charge nothing for it.

@@ -182,7 +182,7 @@ public sealed class PrivacyLedger
             throw new ArgumentException("A reconciliation needs an operator and a reason.");
         if (!(charge.Epsilon >= 0 && charge.Delta is >= 0 and < 1) || double.IsInfinity(charge.Epsilon))
             throw new ArgumentException("Epsilon must be finite and at least 0, delta in [0, 1).", nameof(charge));
-        // Nobody has signed the operator's head. So it can only add to the head that contradicts the ledger.
+        // The operator's head has no signature. So it may raise the charge, but never lower it.
         LedgerHead[] heads = [.. new[] { known, Contradiction }.OfType<LedgerHead>()];
         var missing = heads.Where(head => head.Sequence > ReconciledAt).Aggregate(default(PrivacyBudget),
             (most, head) => new PrivacyBudget(

@@ -8,8 +8,8 @@ namespace FedActors.Core.Rounds;
 
 /// <summary>
 /// Trains a model on one hospital's patients. The rest of the federation never reads their records. If training throws
-/// or returns numbers that are not finite, the hospital uses zeros as its update. If training hangs, the hospital
-/// misses the round.
+/// or returns numbers that are not finite, the hospital still sends an update, for example zeros. If training hangs,
+/// the hospital misses the round.
 /// </summary>
 public interface ITrainer : IAsyncDisposable
 {

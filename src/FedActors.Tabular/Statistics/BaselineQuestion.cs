@@ -113,8 +113,8 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     }
 
     /// <summary>The baseline over all hospitals.</summary>
-    /// <param name="wanted">The job's horizon. A later one than the last interval with patients becomes the end of this
-    /// interval. Null: a round number near the median time, until which patients were observed.</param>
+    /// <param name="wanted">The horizon that the job asks for. The horizon is at most the end of the last interval with
+    /// patients. If the job asks for none, the horizon is a round number near the median time.</param>
     public static Baseline Read(ReadOnlySpan<double> sums, double? wanted = null)
     {
         var (times, hazards, left) = (new List<double>(), new List<double>(), new List<long>());

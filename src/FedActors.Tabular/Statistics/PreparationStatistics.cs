@@ -152,7 +152,7 @@ public static class PreparationStatistics
             // The job's mean and deviation include this hospital. A large one would hide its own difference.
             if ((double)records.Rows.Length / all is > 0 and < 0.95 and var share)
             {
-                // Both are distances from the job's mean, because the squares of large numbers would cancel.
+                // Squares of large means would lose their digits. So compute with distances from the job's mean.
                 var (ownShift, shift) = (own.Mean - others, (others - own.Mean) * share / (1 - share));
                 var squares = spread * spread - share * (own.Deviation * own.Deviation + ownShift * ownShift);
                 spread = Math.Sqrt(Math.Max(squares / (1 - share) - shift * shift, 1e-6 * spread * spread));

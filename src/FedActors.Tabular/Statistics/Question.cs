@@ -177,11 +177,11 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         var mean = known == 0 ? 0 : Digits.Real(sums[SumAt..]) / known;
         var variance = known == 0 ? 0 : Digits.Variance(known, sums[SumAt..], sums[SquaresAt..]);
         var others = Digits.Count(sums[OthersAt..]);
-        var isFull = sums.Length > WordsAt && WordSums.OfColumn.IsFull(sums[WordsAt..]);
+        var words = sums.Length > WordsAt ? WordSums.OfColumn.Read(sums[WordsAt..]) : [];
+        var isFull = sums.Length > WordsAt && WordSums.OfColumn.IsFull(sums[WordsAt..], words);
         return new ColumnSummary(
             Input.Column, (int)sums[TextsAt], (int)sums[NumbersAt], known, others == 0, mean,
-            Math.Sqrt(Math.Max(0, variance)),
-            sums.Length > WordsAt && !isFull ? [.. WordSums.OfColumn.Read(sums[WordsAt..])] : [])
+            Math.Sqrt(Math.Max(0, variance)), isFull ? [] : [.. words])
         {
             PatientsOfWords = others,
             HasTooManyWords = isFull,

@@ -83,14 +83,15 @@ internal sealed class WordSums(int cellsInPart, int longestWord)
         return [.. found.OrderByDescending(one => one.Patients).ThenBy(one => one.Word, StringComparer.Ordinal)];
     }
 
-    /// <summary>Whether <see cref="Read"/> misses more than a tenth of the sum's words. A full table gives only a
+    /// <summary>Whether <see cref="Read"/> missed more than a tenth of the sum's words. A full table gives only a
     /// few words, and not the most frequent ones.</summary>
-    public bool IsFull(ReadOnlySpan<double> sums)
+    /// <param name="found">The result of <see cref="Read"/> for these sums.</param>
+    public bool IsFull(ReadOnlySpan<double> sums, IEnumerable<(string Word, int Hospitals, long Patients)> found)
     {
         var entries = 0.0;
         for (var cell = 0; cell < Parts * cellsInPart; cell++)
             entries += sums[cell * Cell + HospitalsAt];
-        return 0.9 * entries > Parts * Read(sums).Sum(one => (long)one.Hospitals);
+        return 0.9 * entries > Parts * found.Sum(one => (long)one.Hospitals);
     }
 
     // The only word of a cell; null if the cell is empty or holds several words.

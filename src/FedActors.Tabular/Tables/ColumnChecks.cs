@@ -207,14 +207,14 @@ public static partial class ColumnChecks
         }
     }
 
-    /// <summary>Which columns lack values that the training needed, one sentence each.</summary>
-    public static IEnumerable<string> NeverMissing(Preparation preparation, Table table)
+    /// <summary>One sentence for each input with missing = drop that some rows lack.</summary>
+    public static IEnumerable<string> RowsThatTrainingDrops(Preparation preparation, Table table)
     {
         foreach (var input in preparation.Inputs.Where(input => input.Missing == MissingRule.Drop))
         {
             var column = table.Find(input.Column)!;
-            if (Enumerable.Range(0, table.Rows).Count(row => column.IsMissing(row) || input.Kind == ColumnKind.Number
-                && double.IsNaN(PreparedTable.NumberOf(input, column, row))) is > 0 and var rows)
+            var rows = Enumerable.Range(0, table.Rows).Count(row => PreparedTable.IsMissing(input, column, row));
+            if (rows > 0)
                 yield return $"Rows without a value in '{input.Column}': {rows:#,0}. The training left such rows out, "
                     + "so nobody has tested the answers for them.";
         }

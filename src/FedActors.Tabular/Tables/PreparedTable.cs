@@ -128,6 +128,10 @@ public static class PreparedTable
         return number[0];
     }
 
+    /// <summary>Whether a row has no value that this input can use.</summary>
+    internal static bool IsMissing(InputPlan input, Column column, int row) =>
+        column.IsMissing(row) || input.Kind == ColumnKind.Number && double.IsNaN(NumberOf(input, column, row));
+
     /// <summary>The numbers of some rows, as <see cref="NumberOf"/> gives them.</summary>
     /// <param name="into">As long as <paramref name="rows"/>; overwritten.</param>
     internal static void NumbersOf(InputPlan input, Column column, ReadOnlySpan<int> rows, Span<double> into)

@@ -21,7 +21,7 @@ internal static partial class QueryFaults
     public static FaultException Of(DbException failure, PatientSource source)
     {
         var (message, state) = (failure.Message.ReplaceLineEndings("\n").Trim(), failure.SqlState ?? "");
-        // The first two letters of a state of standard SQL name a class. 08: connection. 57P: an operator stopped it.
+        // The start of an SQLSTATE names the kind of error. 08: the connection failed. 57P: the server ended it.
         if (state is ['0', '8', ..] or ['5', '7', 'P', ..] || state.Length == 0 && failure.IsTransient)
             return new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.DatabaseUnreachable,
                 "The connection to the database with the patients ended during the query.", source.Where,

@@ -67,7 +67,7 @@ internal static partial class QueryServer
         if (source.Database != PostgreSql)
             return query;
         // The driver splits a text into statements, unless the command has a parameter without a name. The server
-        // refuses a text with several statements. If the query uses $1 by mistake, a blob fits no comparison.
+        // refuses a text with several statements. The parameter is a blob, so that a stray $1 usually fails.
         var unused = command.CreateParameter();
         unused.Value = Array.Empty<byte>();
         command.Parameters.Add(unused);

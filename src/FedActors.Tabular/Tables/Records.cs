@@ -123,8 +123,7 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
                 return $"another value in the target '{target[^1].Name}'";
             foreach (var (input, column) in needed)
             {
-                if (column.IsMissing(row)
-                    || input.Kind == ColumnKind.Number && double.IsNaN(PreparedTable.NumberOf(input, column, row)))
+                if (PreparedTable.IsMissing(input, column, row))
                     return $"no value in '{column.Name}'";
             }
             return time is not null && !(time.Number(row) >= 0) ? $"'{time.Name}' is below 0" : "";
