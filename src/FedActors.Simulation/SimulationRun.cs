@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using FedActors.Actors.Configuration;
@@ -8,12 +7,10 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Simulation.Results;
 using FedActors.Tabular.Export;
 using FedActors.Tabular.Models;
-using FedActors.Tabular.Programs;
 using FedActors.Tabular.Statistics;
 using FedActors.Tabular.Tables;
 
@@ -53,10 +50,6 @@ public sealed record SimulationOptions(
 /// </summary>
 public static class SimulationRun
 {
-    private const string Untested =
-        "The program sent no predictions, so nobody knows how good the model is. "
-            + "docs/trainers.md shows how to send them.";
-
     /// <exception cref="FaultException">The job, its data or the folder do not allow the run. Most of
     /// these faults are found before round 1.</exception>
     public static async Task<RunOutcome> RunAsync(
@@ -95,7 +88,7 @@ public static class SimulationRun
             records = await await Task.WhenAny(failure.Task, federation.RunAsync(
                 unhurriedPlan, IdentityOf(plan, data), roster, Watch, cancel, initial));
         }
-        var lines = LinesOf(plan, data.Hospitals.Length, records);
+        var lines = RunFigures.LinesOf(plan, data.Hospitals.Length, records);
         var finishedBefore = committedBefore == records.Length;
         var words = WordsOf(story, plan.Model);
         if (records.Length > plan.LastRound)
@@ -125,7 +118,7 @@ public static class SimulationRun
             : Baselines.LeftOut(data);
         // Noise keeps a model away from the best fit on purpose.
         var warnings = plan.Privacy.Mode == PrivacyMode.Off ? new List<string>() : null;
-        var summary = Summary(job, file, answers, threshold, records, model!, others, privacy) with
+        var summary = RunFigures.SummaryOf(job, file, answers, threshold, records, model!, others, privacy) with
         {
             Coefficients = Coefficient.Of(file, data, job.Cohort.Table, plan.Training.L2, warnings),
         };
@@ -169,7 +162,7 @@ public static class SimulationRun
             {
                 case JobProtocol.JobStarted started:
                     committedBefore = started.Committed.Length;
-                    linesBefore = LinesOf(plan, data.Hospitals.Length, started.Committed);
+                    linesBefore = RunFigures.LinesOf(plan, data.Hospitals.Length, started.Committed);
                     observer.Started(new RunHeader(
                         plan.Name, Names.Of(plan.Training.Algorithm), data.Hospitals.Length, plan.LastRound,
                         committedBefore, folder.Path, MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name));
@@ -190,7 +183,7 @@ public static class SimulationRun
                     break;
                 case JobProtocol.RoundReported reported:
                     releases += reported.Record.Id.Attempt;
-                    var line = ToLine(reported.Record, EpsilonAfter(plan, data.Hospitals.Length, releases));
+                    var line = RunFigures.LineOf(plan, data.Hospitals.Length, reported.Record, releases);
                     var isFirst = reported.Record.Id.Round == committedBefore + 1;
                     results.AppendRounds(isFirst ? [.. linesBefore, line] : [line], isFirst);
                     observer.RoundClosed(line, plan.LastRound);
@@ -270,21 +263,7 @@ public static class SimulationRun
         hash.AppendData(MemoryMarshal.AsBytes(patients.Outcomes.Times));
     }
 
-    private static IEnumerable<string> CaveatsOf(SimulatedJob job)
-    {
-        var (privacy, earlier) = (job.Plan.Privacy, job.Plan.StartFrom);
-        if (privacy.Declared)
-            yield return $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}.";
-        else if (privacy.Groups is not null && ProgramTrainer.WhatIsNotEnforced(job.Program!).Count > 0)
-            yield return "Trainer trusted: this machine did not isolate the training program. "
-                + "Epsilon holds only if the program keeps the groups of patients apart.";
-        if (privacy.Mode != PrivacyMode.Off && earlier is not null)
-            yield return $"Epsilon does not cover the model of '{earlier}', from which this job started. For patients "
-                + "of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.";
-    }
-
-    // The share of positive patients, to two digits: a number that people can remember. A job with noise may not reveal
-    // the share of its training patients.
+    // A job with noise may not reveal the share of positives among its training patients.
     private static double ThresholdOf(JobPlan plan, FederatedData data)
     {
         if (plan.Evaluation.Threshold is { } given)
@@ -292,9 +271,7 @@ public static class SimulationRun
         List<PatientTable> tables =
             plan.Privacy.Mode == PrivacyMode.Off ? [.. data.Hospitals.Select(one => one.Train)] : [data.Test];
         var share = tables.Sum(one => (double)one.Positives) / tables.Sum(one => (double)one.Rows);
-        return plan.Model.Outcome == OutcomeKind.Binary && share is > 0 and < 1
-            ? double.Parse(share.ToString("G2", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture)
-            : 0.5;
+        return plan.Model.Outcome == OutcomeKind.Binary ? BinaryEvaluation.ThresholdFor(share) : 0.5;
     }
 
     // Whatever is computed from patients without noise is left out of a model that promises privacy.
@@ -313,173 +290,6 @@ public static class SimulationRun
                 : null,
         };
     }
-
-    private static RunSummary Summary(
-        SimulatedJob job, TrainedModel file, Predictions? answers, double threshold,
-        ImmutableArray<RoundRecord> records,
-        JobProtocol.JobFinished model, Baselines baselines, SimulatedPrivacy privacy)
-    {
-        var (plan, data) = (job.Plan, job.Data);
-        var federated = answers is null
-            ? new FederatedMetrics(ComparedMetrics.Of(null, data.Test.Rows, Untested))
-            : MetricsOf(data, answers, baselines, threshold);
-        var difference = baselines.Pooled is null
-            ? double.NaN
-            : model.Parameters.Zip(baselines.PooledParameters, (a, b) => Math.Abs(a - b)).Max();
-        var hospitals = data.Hospitals.Select(hospital => hospital.Hospital).ToArray();
-        var alone = baselines.Alone.Select(one => new AloneMetrics(
-            $"{one.Hospital}", one.TrainedOn, ComparedMetrics.Of(one.Metrics, federated.N, one.Failed)));
-        // The record of a round holds the hospitals' evaluation of the previous model.
-        var evaluated = records.LastOrDefault(record =>
-            record.ByHospitals is not null && record.Id.Round <= model.Round + 1);
-        return new RunSummary(
-            plan.Name, plan.Seed, Names.Of(plan.Training.Algorithm), hospitals.Length, records.Length,
-            model.Parameters.Length,
-            records.Sum(record => record.Duration.TotalSeconds),
-            federated,
-            ComparedMetrics.Of(baselines.Pooled, federated.N, baselines.PooledFailed) with
-            {
-                MaxWeightDifference = difference,
-            },
-            AloneSummary.Of([.. alone]),
-            ComparedMetrics.Of(baselines.Ensemble, federated.N, baselines.EnsembleFailed),
-            SecurityOf(plan, hospitals.Length),
-            PrivacyOf(plan, hospitals, privacy) with { Caveat = string.Join(' ', CaveatsOf(job)) },
-            new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
-            ParticipationOf(hospitals, records),
-            model.Model.ToString(),
-            new TestSummary(data.Test.Rows, data.Test.Positives),
-            PeakMemoryMb(),
-            model.Round,
-            StoppedEarly: records.Length < plan.LastRound,
-            evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.ByHospitals!))
-        {
-            Patients = PatientsOf(job, file.Preparation),
-            Threshold = plan.Model.Outcome == OutcomeKind.Binary ? threshold : null,
-            AtSpecificity = answers is not null && ReportPlots.HasBoth(answers)
-                ? AtSpecificity(answers, plan.Evaluation.Specificity)
-                : null,
-        };
-    }
-
-    private static FederatedMetrics MetricsOf(
-        FederatedData data, Predictions answers, Baselines baselines, double threshold)
-    {
-        // The hospitals' tests come first among all tests, in the order of the hospitals.
-        var (byHospital, tested) = (ImmutableArray.CreateBuilder<HospitalMetrics>(), 0);
-        foreach (var (one, alone) in data.Hospitals.Zip(baselines.Alone))
-        {
-            if (one.Test.Rows == 0)
-                continue;
-            var own = (tested * answers.Outputs)..((tested + one.Test.Rows) * answers.Outputs);
-            var federated = ComparedMetrics.Of(one.Test, answers.Answers[own], threshold);
-            byHospital.Add(new HospitalMetrics($"{one.Hospital}", federated)
-            {
-                OwnModel = alone.Answers.IsEmpty ? null : ComparedMetrics.Of(one.Test, alone.Answers[own], threshold),
-            });
-            tested += one.Test.Rows;
-        }
-        return new FederatedMetrics(ComparedMetrics.Of(data.Test, answers.Answers, threshold))
-        {
-            ByHospital = byHospital.ToImmutable(),
-        };
-    }
-
-    private static PatientsSummary PatientsOf(SimulatedJob job, Preparation preparation)
-    {
-        var cohort = job.Cohort;
-        return new PatientsSummary(
-            cohort.Patients, cohort.Table.Rows,
-            cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Train.Usable(preparation))]),
-            cohort.PatientsOf([cohort.OfNoHospital.Usable(preparation),
-                .. cohort.Hospitals.Select(one => one.Test.Usable(preparation))]),
-            [.. job.Data.LeftOut.GroupBy(one => (one.Hospital, one.Reason)).Select(group =>
-                new PatientsLeftOut(group.Key.Hospital, group.Sum(one => one.Patients), group.Key.Reason))]);
-    }
-
-    private static SensitivityAt AtSpecificity(Predictions answers, double specificity)
-    {
-        var point = RocCurve.Of(answers.Answers.Span, answers.Truth.Labels).At(specificity);
-        return new SensitivityAt(point.Specificity, point.Sensitivity, point.Threshold);
-    }
-
-    private static double PeakMemoryMb()
-    {
-        using var process = System.Diagnostics.Process.GetCurrentProcess();
-        return Math.Round(process.PeakWorkingSet64 / 1e6, 1);
-    }
-
-    private static ParticipationSummary ParticipationOf(HospitalId[] hospitals, ImmutableArray<RoundRecord> records)
-    {
-        return new ParticipationSummary(
-            hospitals.Count(hospital => records.Any(record => IsIn(record, hospital) || IsOut(record, hospital))),
-            hospitals.Count(hospital => records.All(record => IsIn(record, hospital))),
-            records.Sum(record => record.Dropped.Length));
-
-        static bool IsIn(RoundRecord record, HospitalId hospital) => record.Included.Contains(hospital);
-
-        static bool IsOut(RoundRecord record, HospitalId hospital) =>
-            record.Dropped.Any(drop => drop.Hospital == hospital);
-    }
-
-    private static SecureAggregationSummary SecurityOf(JobPlan plan, int hospitals)
-    {
-        if (!plan.SecureAggregation.Enabled)
-            return new SecureAggregationSummary(false, 0, plan.SecureAggregation.RingBits, 0, 0);
-        var thresholds = RoundCode.ThresholdsOf(plan, FederationState.CohortSize(hospitals, plan.CohortRules));
-        return new SecureAggregationSummary(
-            true, thresholds.Quorum, plan.SecureAggregation.RingBits, thresholds.ToleratedDropouts, thresholds.Corrupt);
-    }
-
-    private static PrivacySummary PrivacyOf(JobPlan plan, HospitalId[] hospitals, SimulatedPrivacy privacy)
-    {
-        if (plan.Privacy.Mode == PrivacyMode.Off)
-            return PrivacySummary.None(hospitals.Select(hospital => hospital.ToString()));
-        var cohort = FederationState.CohortSize(hospitals.Length, plan.CohortRules);
-        var terms = JobPrivacy.Terms(plan, cohort);
-        return new PrivacySummary(
-            Names.Of(plan.Privacy.Mode), terms.Cost.Epsilon, terms.Cost.Delta, JobPrivacy.NoiseMultiplier(plan),
-            [.. privacy.Spent.Select(one =>
-                new HospitalPrivacy(one.Hospital.ToString(), one.Spent.Epsilon, one.Spent.Delta, one.Limit.Epsilon))])
-        {
-            Unit = plan.Privacy.Mode == PrivacyMode.Hospital ? "hospital" : "patient",
-            EpsilonPld = JobPrivacy.EpsilonShown(plan),
-            Releases = terms.Releases,
-            Shares = JobPrivacy.GridOf(plan, cohort).Shares,
-        };
-    }
-
-    private static ImmutableArray<RoundLine> LinesOf(JobPlan plan, int hospitals, ImmutableArray<RoundRecord> records)
-    {
-        var (lines, releases) = (ImmutableArray.CreateBuilder<RoundLine>(records.Length), 0L);
-        foreach (var record in records)
-            lines.Add(ToLine(record, EpsilonAfter(plan, hospitals, releases += record.Id.Attempt)));
-        return lines.MoveToImmutable();
-    }
-
-    // Counts every attempt. For a hospital that missed some attempts, this is an upper bound.
-    private static double EpsilonAfter(JobPlan plan, int hospitals, long releases) =>
-        plan.Privacy.Mode == PrivacyMode.Off
-            ? 0
-            : JobPrivacy.EpsilonAfter(plan, FederationState.CohortSize(hospitals, plan.CohortRules), releases);
-
-    private static RoundLine ToLine(RoundRecord record, double epsilon) => new(
-        record.Id.Round, record.Id.Attempt,
-        [.. record.Included.Select(hospital => hospital.ToString())],
-        [.. record.Dropped.Select(drop =>
-            new DroppedHospital(drop.Hospital.ToString(), Names.Of(drop.Phase), $"{drop.Reason}: {drop.Detail}"))],
-        record.Loss, record.Metrics?.Auroc ?? double.NaN, record.BytesUp, record.BytesDown,
-        record.Duration.TotalMilliseconds, record.Model.ToString(), epsilon, record.Saturated,
-        record.Metrics?.LogLoss ?? double.NaN,
-        record.ByHospitals)
-    {
-        MacroAuroc = record.Metrics?.MacroAuroc,
-        Rmse = record.Metrics?.Rmse,
-        RSquared = record.Metrics?.RSquared,
-        CIndex = record.Metrics?.CIndex,
-        Shortened = record.Shortened,
-        Failed = record.Failed,
-    };
 
     private static HospitalCounts CountsOf(HospitalData hospital) =>
         new(hospital.Hospital.ToString(), hospital.Train.Units, Enumerable.Range(0, hospital.Train.Rows)

@@ -4,6 +4,7 @@
 //  Source:   Hanley, McNeil, Radiology 1982;143:29 (area = Mann-Whitney statistic, ties half).
 //  Error:    none from the ranks. Twice a rank is a whole number, and their sum is exact below 2^53.
 
+using System.Globalization;
 using System.Numerics.Tensors;
 
 namespace FedActors.Core.Evaluation;
@@ -16,6 +17,12 @@ public static class BinaryEvaluation
     /// infinity.
     /// </summary>
     public const double SmallestProbability = 1e-15;
+
+    /// <summary>The threshold that suits a share of positive patients: the share itself, to two digits, so that people
+    /// can remember it. One half if no patient or every patient is positive.</summary>
+    public static double ThresholdFor(double share) => share is > 0 and < 1
+        ? double.Parse(share.ToString("G2", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture)
+        : 0.5;
 
     /// <summary>The metrics of one model on one set of patients.</summary>
     /// <param name="scores">Probability of label 1 for each patient, in [0, 1].</param>

@@ -1,0 +1,236 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Actors.Operations.Palette;
+
+// The commands about jobs.
+public static partial class OperatorPalette
+{
+    private static readonly TimeSpan Rhythm = TimeSpan.FromMilliseconds(250);
+
+    private static async Task<OperatorReply> SubmitAsync(OperatorRequest request, CancellationToken cancel)
+    {
+        var where = request.Get(OperatorRequest.PathOf("file")) ?? "job file";
+        var accepted = await request.Hub.AskAsync<JobScheduler.Accepted>(
+            new JobScheduler.Submit(request.Get("file")!, where, false), cancel);
+        if (accepted is { WasNew: true, Notice: null })
+            await ThrowIfFailedAsync(request.Hub, accepted.Job, cancel);
+        return new OperatorReply(
+            new JsonObject
+            {
+                ["job"] = accepted.Job,
+                ["accepted"] = true,
+                ["new"] = accepted.WasNew,
+                ["notice"] = accepted.Notice,
+            },
+            accepted.WasNew ? $"Job '{accepted.Job}' is accepted.{(accepted.Notice is { } notice ? $" {notice}" : "")}"
+                : $"Job '{accepted.Job}' was already accepted. Nothing was changed.");
+    }
+
+    // A job that cannot be trained fails within a moment. Wait that long, so that the submitter sees the reason.
+    private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancel)
+    {
+        for (var look = 0; look < 4; look++)
+        {
+            var job = await hub.JobAsync(name, cancel);
+            if (job.Stage == JobStage.Failed)
+                throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JobFailed,
+                    $"Job '{name}' was accepted and failed at once: {job.Job.Reason}", name,
+                    "Correct the cause, then submit the job again."));
+            if (job.Stage != JobStage.Waiting)
+                return;
+            await Task.Delay(Rhythm, hub.Clock, cancel);
+        }
+    }
+
+    // The document names the changed job or hospital.
+    private static async Task<OperatorReply> ChangeAsync(
+        OperatorRequest request, object asked, Func<string, string> done, Func<string, string> known,
+        CancellationToken cancel)
+    {
+        var accepted = await request.Hub.AskAsync<JobScheduler.Accepted>(asked, cancel);
+        return new OperatorReply(
+            new JsonObject
+            {
+                [asked is JobScheduler.Suspend ? "hospital" : "job"] = accepted.Job,
+                ["new"] = accepted.WasNew,
+            },
+            accepted.WasNew ? done(accepted.Job) : known(accepted.Job));
+    }
+
+    private static string ReasonOf(OperatorRequest request) =>
+        request.Get("reason") is { Length: > 0 } text ? text : "No reason given.";
+
+    private static async Task<OperatorReply> ListAsync(OperatorRequest request, CancellationToken cancel)
+    {
+        var view = await request.Hub.ViewAsync(cancel);
+        var (jobs, storage, now) = (view.Jobs, request.Hub.Storage(), request.Hub.Clock.GetUtcNow());
+        var table = TextTable.Of(["JOB", "STAGE", "PROGRESS", "SUBMITTED", "REASON"], jobs.Select(job => (string[])
+            [job.Job.Name, Word(job.Stage), RoundReport.Progress(job, now), Time(job.Job.SubmittedAt), ReasonOf(job)]));
+        return new OperatorReply(
+            new JsonObject
+            {
+                ["jobs"] = new JsonArray([.. jobs.Select(job =>
+                {
+                    var document = Document(job);
+                    document["reason"] = ReasonOf(job);
+                    return document;
+                })]),
+            },
+            jobs.IsEmpty ? "There is no job." : table);
+
+        string ReasonOf(JobScheduler.JobView job) => RoundReport.Reason(view, job, storage);
+    }
+
+    private static async Task<OperatorReply> ShowAsync(OperatorRequest request, CancellationToken cancel)
+    {
+        var job = await request.Hub.JobAsync(request.Get("name"), cancel);
+        var records = await request.Hub.RecordsAsync(job.Job.Name, cancel);
+        var reason = RoundReport.Reason(await request.Hub.ViewAsync(cancel), job, request.Hub.Storage());
+        var document = Document(job);
+        document["reason"] = reason;
+        document["committedRounds"] = records.Committed.Length;
+        document["failedAttempts"] = records.Failures.Length;
+        document["modelSha256"] = records.Committed.IsEmpty ? null : records.Committed[^1].Model.ToString();
+        var lines = new List<string>
+        {
+            $"Job {job.Job.Name}: {Word(job.Stage)}",
+            $"Submitted {Time(job.Job.SubmittedAt)}",
+        };
+        if (reason.Length > 0)
+            lines.Insert(1, reason);
+        if (job.Plan is { } plan)
+            lines.AddRange(
+            [
+                $"{plan.LastRound} rounds of {Names.Of(plan.Training.Algorithm)}, at least {plan.Cohort.Minimum} "
+                    + "hospitals in each",
+                $"Secure sums: {(plan.SecureAggregation.Enabled ? "on" : "off: the hub can read every update")}",
+                $"Privacy: {Names.Of(plan.Privacy.Mode)}",
+                $"Plan hash {PlanHash.Of(plan)}",
+            ]);
+        lines.Add(
+            $"Committed: {records.Committed.Length} rounds. Failed attempts: {records.Failures.Length}");
+        if (!records.Committed.IsEmpty)
+            lines.Add($"Newest model: {records.Committed[^1].Model}");
+        return new OperatorReply(document, string.Join('\n', lines));
+    }
+
+    private static async Task<OperatorReply> ExportAsync(OperatorRequest request, CancellationToken cancel)
+    {
+        var job = await request.Hub.JobAsync(request.Get("name"), cancel);
+        var committed = (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed;
+        var round = job.ResultIn(committed);
+        if (round == 0 && !committed.IsEmpty)
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.NothingCommitted,
+                $"No trained model of job '{job.Job.Name}' was better than the model that it started from.",
+                job.Job.Name, "Train with a smaller learning-rate under another name, or leave out keep = best."));
+        if (round == 0 || job.Plan is not { } plan)
+            throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.NothingCommitted,
+                $"Job '{job.Job.Name}' has no model yet.", job.Job.Name, "Wait until the job has committed a round."));
+        int? kept = job.Stage == JobStage.Done ? round : null;
+        var model = await request.Hub.ModelAsync(job, kept, cancel);
+        // While the job runs, the newest model may belong to a later round than the records above.
+        round = kept ?? (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed
+            .Last(record => record.Model == model.Hash).Id.Round;
+        var document = JobScheduler.ResultOf(plan, round, model.Hash, [.. model.Parameters]);
+        if (request.Hub.Trainers is { } trainers && trainers.After(plan, [.. model.Parameters]) is { } after
+            && (await request.Hub.ViewAsync(cancel)).Jobs.FirstOrDefault(one => one.Job.Name == after.Name
+                && one.Job.Text == job.Job.Text) is { Stage: JobStage.Done } done)
+            trainers.AddTo(document, [.. (await request.Hub.ModelAsync(done, 1, cancel)).Parameters]);
+        return new OperatorReply(document, document.ToJsonString());
+    }
+
+    private static async Task<OperatorReply> AuditAsync(OperatorRequest request, CancellationToken cancel)
+    {
+        var job = (await request.Hub.JobAsync(request.Get("job"), cancel)).Job.Name;
+        var link = request.Get("link");
+        if (link is not null && !Digest.TryParse(link, out _))
+            throw new FaultException(new Fault(FaultNumber.Usage, $"'{link}' is not a link.", "--link",
+                "Write the 64 hex digits that 'audit verify' printed."));
+        var links = (await request.Hub.AskAsync<JournalAudit.Audited>(new JobScheduler.AuditWanted(job), cancel)).Links;
+        var noted = link is null
+            ? links.Length - 1
+            : links.ToList().FindIndex(one => link.Equals($"{one}", StringComparison.OrdinalIgnoreCase));
+        if (noted < 0)
+            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.JournalAltered,
+                $"The journal of job '{job}' does not contain this link.", link!,
+                "Either the journal was altered after the link was printed, or the link belongs to another job. "
+                    + "Compare the journal with a backup."));
+        if (links.Length > 1)
+            await request.Hub.AskAsync<BlobStore.Found>(
+                new JobScheduler.Ask(job, new JobProtocol.ModelWanted(null)), cancel);
+        return new OperatorReply(
+            new JsonObject
+            {
+                ["job"] = job,
+                ["verified"] = true,
+                ["rounds"] = links.Length - 1,
+                ["link"] = links[^1].ToString(),
+                ["noted"] = link is null ? null : noted,
+            },
+            string.Join('\n', (string[])
+            [
+                $"Job {job}: all {links.Length - 1} committed rounds and the newest model are unaltered.",
+                .. link is null ? (string[])[] : ["The given link matches: the journal is unchanged "
+                    + $"up to round {noted}."],
+                $"Link {links[^1]}",
+                "Save this link where the hub's operators cannot change it. Compare it later with "
+                    + "'audit verify --link'.",
+            ]));
+    }
+
+    private static async Task<OperatorReply> PrivacyAsync(OperatorRequest request, CancellationToken cancel)
+    {
+        var jobs = (await request.Hub.ViewAsync(cancel)).Jobs.Where(job => job.Plan is not null).ToArray();
+        return new OperatorReply(
+            new JsonObject
+            {
+                ["jobs"] = new JsonArray([.. jobs.Select(job => new JsonObject
+                {
+                    ["job"] = job.Job.Name,
+                    ["mode"] = Names.Of(job.Plan!.Privacy.Mode),
+                    ["promise"] = Promise(job.Plan),
+                    ["secureSums"] = job.Plan.SecureAggregation.Enabled,
+                })]),
+            },
+            jobs.Length == 0
+                ? "There is no job."
+                : TextTable.Of(["JOB", "MODE",
+                    "GUARANTEE OF THE WHOLE JOB", "SECURE SUMS"], jobs.Select(job => (string[])
+                    [job.Job.Name, Names.Of(job.Plan!.Privacy.Mode), Promise(job.Plan),
+                        job.Plan.SecureAggregation.Enabled ? "on" : "off"])));
+    }
+
+    // The cost is rounded up, so the shown guarantee is never too strong.
+    private static string Promise(JobPlan plan) => plan.Privacy.Mode == PrivacyMode.Off
+        ? "none"
+        : $"{JobPrivacy.Terms(plan).Cost}"
+            // The hub does not know what each hospital's machine can enforce.
+            + (plan.Privacy.Declared ? $", {DpEvent.DeclaredGaussian.Caveat}"
+                : plan.Privacy.Groups is not null ? ", trainer trusted where a node cannot isolate it"
+                : "")
+            + (plan.StartFrom is { } earlier ? $", plus all that the model of '{earlier}' reveals" : "");
+
+    private static JsonObject Document(JobScheduler.JobView job) => new()
+    {
+        ["job"] = job.Job.Name,
+        ["stage"] = Word(job.Stage),
+        ["reason"] = job.Job.Reason,
+        ["submittedAt"] = job.Job.SubmittedAt.ToString("O", CultureInfo.InvariantCulture),
+        ["rounds"] = job.Plan?.LastRound,
+        ["committed"] = job.Progress?.Committed,
+        ["since"] = job.Progress?.Since.ToString("O", CultureInfo.InvariantCulture),
+        ["secondsPerRound"] = job.Progress is { PerRound: var each } && each > TimeSpan.Zero
+            ? Math.Round(each.TotalSeconds, 3) : null,
+        ["planHash"] = job.Plan is { } plan ? PlanHash.Of(plan).ToString() : null,
+    };
+
+    private static string Word(JobStage stage) => stage.ToString().ToLowerInvariant();
+}

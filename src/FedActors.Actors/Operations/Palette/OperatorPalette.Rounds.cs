@@ -1,0 +1,95 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text.Json.Nodes;
+using FedActors.Core.Faults;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Actors.Operations.Palette;
+
+// The commands about rounds.
+public static partial class OperatorPalette
+{
+    private static async Task<OperatorReply> RoundsAsync(OperatorRequest request, CancellationToken cancel)
+    {
+        var job = await request.Hub.JobAsync(request.Get("job"), cancel);
+        var records = await request.Hub.RecordsAsync(job.Job.Name, cancel);
+        var rows = records.Committed.Select(record => (record.Id, Row: RoundReport.Row(record)))
+            .Concat(records.Failures.Select(failure => (failure.Id, Row: RoundReport.Row(failure))))
+            .OrderBy(row => row.Id.Round).ThenBy(row => row.Id.Attempt);
+        return new OperatorReply(
+            new JsonObject
+            {
+                ["job"] = job.Job.Name,
+                ["rounds"] = new JsonArray([.. records.Committed.Select(RoundReport.Document)]),
+                ["failedAttempts"] = new JsonArray([.. records.Failures.Select(RoundReport.Document)]),
+            },
+            TextTable.Of(["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"], rows.Select(row => row.Row)));
+    }
+
+    private static async Task<OperatorReply> RoundAsync(OperatorRequest request, CancellationToken cancel)
+    {
+        var job = await request.Hub.JobAsync(request.Get("job"), cancel);
+        var committed = (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed;
+        if (!int.TryParse(request.Get("round"), NumberStyles.None, CultureInfo.InvariantCulture, out var round)
+            || round < 1 || round > committed.Length)
+            throw new FaultException(new Fault(FaultNumber.RoundUnknown,
+                $"Job '{job.Job.Name}' has committed no round '{request.Get("round")}'.",
+                job.Job.Name,
+                    $"The job has committed {committed.Length} rounds. 'rounds explain' shows the open round."));
+        return RoundReport.Show(committed[round - 1]);
+    }
+
+    private static async Task<OperatorReply> ExplainAsync(OperatorRequest request, CancellationToken cancel)
+    {
+        var view = await request.Hub.ViewAsync(cancel);
+        var job = await request.Hub.JobAsync(request.Get("job"), cancel);
+        var asked = request.Get("round");
+        // The rounds are in the database that has failed.
+        if (asked is null && !job.Stage.IsOver() && request.Hub.Storage() is { } storage)
+            return RoundReport.Blocked(view, job, storage);
+        var records = await request.Hub.RecordsAsync(job.Job.Name, cancel);
+        var open = await request.Hub.RoundAsync(job, cancel);
+        var round = asked is null ? open?.Id.Round ?? records.Committed.Length + (job.Stage == JobStage.Done ? 0 : 1)
+            : int.TryParse(asked, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        if (asked is not null && (round < 1 || round > records.Committed.Length + 1))
+            throw new FaultException(new Fault(FaultNumber.RoundUnknown,
+                $"Job '{job.Job.Name}' has no round '{asked}'.", job.Job.Name,
+                $"The job has committed {records.Committed.Length} rounds. The next round is "
+                    + $"{records.Committed.Length + 1}."));
+        return RoundReport.Explain(
+            view, job, round, records, open, request.Hub.Clock.GetUtcNow(), isLast: request.Get("last") is not null);
+    }
+
+    private static async IAsyncEnumerable<OperatorReply> WatchAsync(
+        OperatorHub hub, string? name, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var (committed, failures, told) = (0, 0, "");
+        var job = await hub.JobAsync(name, cancel);
+        while (true)
+        {
+            job = await hub.JobAsync(job.Job.Name, cancel);
+            var records = await hub.RecordsAsync(job.Job.Name, cancel);
+            for (; failures < records.Failures.Length; failures++)
+                yield return RoundReport.Line(records.Failures[failures]);
+            for (; committed < records.Committed.Length; committed++)
+                yield return RoundReport.Line(records.Committed[committed]);
+            if (job.Stage.IsOver())
+            {
+                yield return new OperatorReply(Document(job),
+                    $"Job {job.Job.Name}: {Word(job.Stage)}, {job.Job.Reason}");
+                // After the statistics that a job needed comes the job. Both have the same text.
+                if (name is not null || (await hub.ViewAsync(cancel)).Jobs.FirstOrDefault(other =>
+                    !other.Stage.IsOver() && other.Job.Text == job.Job.Text) is not { } next)
+                    yield break;
+                (job, committed, failures) = (next, 0, 0);
+                continue;
+            }
+            var now = RoundReport.Now(await hub.ViewAsync(cancel), job, await hub.RoundAsync(job, cancel),
+                hub.Storage());
+            if (now.Text != told)
+                yield return now;
+            told = now.Text;
+            await Task.Delay(Rhythm, hub.Clock, cancel);
+        }
+    }
+}

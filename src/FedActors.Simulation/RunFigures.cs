@@ -1,0 +1,204 @@
+using System.Collections.Immutable;
+using FedActors.Actors.Configuration;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Simulation.Results;
+using FedActors.Tabular.Export;
+using FedActors.Tabular.Programs;
+using FedActors.Tabular.Tables;
+
+namespace FedActors.Simulation;
+
+/// <summary>Turns the records and models of a simulation into the figures of its result files.</summary>
+internal static class RunFigures
+{
+    private const string Untested =
+        "The program sent no predictions, so nobody knows how good the model is. "
+            + "docs/trainers.md shows how to send them.";
+
+    /// <summary>The content of <c>summary.json</c>, without coefficients and warnings.</summary>
+    /// <param name="answers">The federated model's predictions for the test patients; null if there are none.</param>
+    public static RunSummary SummaryOf(
+        SimulatedJob job, TrainedModel file, Predictions? answers, double threshold,
+        ImmutableArray<RoundRecord> records,
+        JobProtocol.JobFinished model, Baselines baselines, SimulatedPrivacy privacy)
+    {
+        var (plan, data) = (job.Plan, job.Data);
+        var federated = answers is null
+            ? new FederatedMetrics(ComparedMetrics.Of(null, data.Test.Rows, Untested))
+            : MetricsOf(data, answers, baselines, threshold);
+        var difference = baselines.Pooled is null
+            ? double.NaN
+            : model.Parameters.Zip(baselines.PooledParameters, (a, b) => Math.Abs(a - b)).Max();
+        var hospitals = data.Hospitals.Select(hospital => hospital.Hospital).ToArray();
+        var alone = baselines.Alone.Select(one => new AloneMetrics(
+            $"{one.Hospital}", one.TrainedOn, ComparedMetrics.Of(one.Metrics, federated.N, one.Failed)));
+        // The record of a round holds the hospitals' evaluation of the previous model.
+        var evaluated = records.LastOrDefault(record =>
+            record.ByHospitals is not null && record.Id.Round <= model.Round + 1);
+        return new RunSummary(
+            plan.Name, plan.Seed, Names.Of(plan.Training.Algorithm), hospitals.Length, records.Length,
+            model.Parameters.Length,
+            records.Sum(record => record.Duration.TotalSeconds),
+            federated,
+            ComparedMetrics.Of(baselines.Pooled, federated.N, baselines.PooledFailed) with
+            {
+                MaxWeightDifference = difference,
+            },
+            AloneSummary.Of([.. alone]),
+            ComparedMetrics.Of(baselines.Ensemble, federated.N, baselines.EnsembleFailed),
+            SecurityOf(plan, hospitals.Length),
+            PrivacyOf(plan, hospitals, privacy) with { Caveat = string.Join(' ', CaveatsOf(job)) },
+            new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
+            ParticipationOf(hospitals, records),
+            model.Model.ToString(),
+            new TestSummary(data.Test.Rows, data.Test.Positives),
+            PeakMemoryMb(),
+            model.Round,
+            StoppedEarly: records.Length < plan.LastRound,
+            evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.ByHospitals!))
+        {
+            Patients = PatientsOf(job, file.Preparation),
+            Threshold = plan.Model.Outcome == OutcomeKind.Binary ? threshold : null,
+            AtSpecificity = answers is not null && ReportPlots.HasBoth(answers)
+                ? AtSpecificity(answers, plan.Evaluation.Specificity)
+                : null,
+        };
+    }
+
+    /// <summary>One line for each committed round.</summary>
+    public static ImmutableArray<RoundLine> LinesOf(JobPlan plan, int hospitals, ImmutableArray<RoundRecord> records)
+    {
+        var (lines, releases) = (ImmutableArray.CreateBuilder<RoundLine>(records.Length), 0L);
+        foreach (var record in records)
+            lines.Add(LineOf(plan, hospitals, record, releases += record.Id.Attempt));
+        return lines.MoveToImmutable();
+    }
+
+    /// <param name="releases">All attempts up to this round. For a hospital that missed some, the line's epsilon is an
+    /// upper bound.</param>
+    public static RoundLine LineOf(JobPlan plan, int hospitals, RoundRecord record, long releases) => new(
+        record.Id.Round, record.Id.Attempt,
+        [.. record.Included.Select(hospital => hospital.ToString())],
+        [.. record.Dropped.Select(drop =>
+            new DroppedHospital(drop.Hospital.ToString(), Names.Of(drop.Phase), $"{drop.Reason}: {drop.Detail}"))],
+        record.Loss, record.Metrics?.Auroc ?? double.NaN, record.BytesUp, record.BytesDown,
+        record.Duration.TotalMilliseconds, record.Model.ToString(),
+        plan.Privacy.Mode == PrivacyMode.Off
+            ? 0
+            : JobPrivacy.EpsilonAfter(plan, FederationState.CohortSize(hospitals, plan.CohortRules), releases),
+        record.Saturated,
+        record.Metrics?.LogLoss ?? double.NaN,
+        record.ByHospitals)
+    {
+        MacroAuroc = record.Metrics?.MacroAuroc,
+        Rmse = record.Metrics?.Rmse,
+        RSquared = record.Metrics?.RSquared,
+        CIndex = record.Metrics?.CIndex,
+        Shortened = record.Shortened,
+        Failed = record.Failed,
+    };
+
+    private static IEnumerable<string> CaveatsOf(SimulatedJob job)
+    {
+        var (privacy, earlier) = (job.Plan.Privacy, job.Plan.StartFrom);
+        if (privacy.Declared)
+            yield return $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}.";
+        else if (privacy.Groups is not null && ProgramTrainer.WhatIsNotEnforced(job.Program!).Count > 0)
+            yield return "Trainer trusted: this machine did not isolate the training program. "
+                + "Epsilon holds only if the program keeps the groups of patients apart.";
+        if (privacy.Mode != PrivacyMode.Off && earlier is not null)
+            yield return $"Epsilon does not cover the model of '{earlier}', from which this job started. For patients "
+                + "of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.";
+    }
+
+    private static FederatedMetrics MetricsOf(
+        FederatedData data, Predictions answers, Baselines baselines, double threshold)
+    {
+        // The hospitals' tests come first among all tests, in the order of the hospitals.
+        var (byHospital, tested) = (ImmutableArray.CreateBuilder<HospitalMetrics>(), 0);
+        foreach (var (one, alone) in data.Hospitals.Zip(baselines.Alone))
+        {
+            if (one.Test.Rows == 0)
+                continue;
+            var own = (tested * answers.Outputs)..((tested + one.Test.Rows) * answers.Outputs);
+            var federated = ComparedMetrics.Of(one.Test, answers.Answers[own], threshold);
+            byHospital.Add(new HospitalMetrics($"{one.Hospital}", federated)
+            {
+                OwnModel = alone.Answers.IsEmpty ? null : ComparedMetrics.Of(one.Test, alone.Answers[own], threshold),
+            });
+            tested += one.Test.Rows;
+        }
+        return new FederatedMetrics(ComparedMetrics.Of(data.Test, answers.Answers, threshold))
+        {
+            ByHospital = byHospital.ToImmutable(),
+        };
+    }
+
+    private static PatientsSummary PatientsOf(SimulatedJob job, Preparation preparation)
+    {
+        var cohort = job.Cohort;
+        return new PatientsSummary(
+            cohort.Patients, cohort.Table.Rows,
+            cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Train.Usable(preparation))]),
+            cohort.PatientsOf([cohort.OfNoHospital.Usable(preparation),
+                .. cohort.Hospitals.Select(one => one.Test.Usable(preparation))]),
+            [.. job.Data.LeftOut.GroupBy(one => (one.Hospital, one.Reason)).Select(group =>
+                new PatientsLeftOut(group.Key.Hospital, group.Sum(one => one.Patients), group.Key.Reason))]);
+    }
+
+    private static SensitivityAt AtSpecificity(Predictions answers, double specificity)
+    {
+        var point = RocCurve.Of(answers.Answers.Span, answers.Truth.Labels).At(specificity);
+        return new SensitivityAt(point.Specificity, point.Sensitivity, point.Threshold);
+    }
+
+    private static double PeakMemoryMb()
+    {
+        using var process = System.Diagnostics.Process.GetCurrentProcess();
+        return Math.Round(process.PeakWorkingSet64 / 1e6, 1);
+    }
+
+    private static ParticipationSummary ParticipationOf(HospitalId[] hospitals, ImmutableArray<RoundRecord> records)
+    {
+        return new ParticipationSummary(
+            hospitals.Count(hospital => records.Any(record => IsIn(record, hospital) || IsOut(record, hospital))),
+            hospitals.Count(hospital => records.All(record => IsIn(record, hospital))),
+            records.Sum(record => record.Dropped.Length));
+
+        static bool IsIn(RoundRecord record, HospitalId hospital) => record.Included.Contains(hospital);
+
+        static bool IsOut(RoundRecord record, HospitalId hospital) =>
+            record.Dropped.Any(drop => drop.Hospital == hospital);
+    }
+
+    private static SecureAggregationSummary SecurityOf(JobPlan plan, int hospitals)
+    {
+        if (!plan.SecureAggregation.Enabled)
+            return new SecureAggregationSummary(false, 0, plan.SecureAggregation.RingBits, 0, 0);
+        var thresholds = RoundCode.ThresholdsOf(plan, FederationState.CohortSize(hospitals, plan.CohortRules));
+        return new SecureAggregationSummary(
+            true, thresholds.Quorum, plan.SecureAggregation.RingBits, thresholds.ToleratedDropouts, thresholds.Corrupt);
+    }
+
+    private static PrivacySummary PrivacyOf(JobPlan plan, HospitalId[] hospitals, SimulatedPrivacy privacy)
+    {
+        if (plan.Privacy.Mode == PrivacyMode.Off)
+            return PrivacySummary.None(hospitals.Select(hospital => hospital.ToString()));
+        var cohort = FederationState.CohortSize(hospitals.Length, plan.CohortRules);
+        var terms = JobPrivacy.Terms(plan, cohort);
+        return new PrivacySummary(
+            Names.Of(plan.Privacy.Mode), terms.Cost.Epsilon, terms.Cost.Delta, JobPrivacy.NoiseMultiplier(plan),
+            [.. privacy.Spent.Select(one =>
+                new HospitalPrivacy(one.Hospital.ToString(), one.Spent.Epsilon, one.Spent.Delta, one.Limit.Epsilon))])
+        {
+            Unit = plan.Privacy.Mode == PrivacyMode.Hospital ? "hospital" : "patient",
+            EpsilonPld = JobPrivacy.EpsilonShown(plan),
+            Releases = terms.Releases,
+            Shares = JobPrivacy.GridOf(plan, cohort).Shares,
+        };
+    }
+}
