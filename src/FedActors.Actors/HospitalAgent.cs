@@ -143,7 +143,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
                 break;
             case OfferAnswer.Decline decline:
                 if (PrivacyRefusal.NumberIn(decline.Detail) == FaultNumber.JobNotAllowed)
-                    KeepForApproval(offer);
+                    _trainer.Tell(new TrainingWorker.KeepForApproval(offer));
                 Decline(offer.Id, decline.Reason, decline.Detail);
                 break;
             case OfferAnswer.Known { Phase: ParticipationPhase.Declined } when _declined is not null:
@@ -354,23 +354,6 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
                 EnumText.Of(offer.Plan.Privacy.Mode));
         if (answer is OfferAnswer.Train && IsNews(offer.Id.Job, "accepted"))
             _log.Info("{Hospital} takes part in job {Job}", _site.Hospital, offer.Id.Job);
-    }
-
-    // The hub completes some plans, so the data officer cannot get their hashes from a job file.
-    private void KeepForApproval(RoundProtocol.RoundOffered offer)
-    {
-        if (_site.DeclinedPlan is not { } file)
-            return;
-        try
-        {
-            File.WriteAllLines(file, PlanFields.Lines(offer.Plan).Prepend($"plan hash {offer.PlanHash}"));
-            if (IsNews(offer.Id.Job, "kept"))
-                _log.Info("The data officer can read the plan of job {Job} in {File}", offer.Id.Job, file);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            _log.Warning("The declined plan cannot be written: {Reason}", e.Message);
-        }
     }
 
     private bool IsNews(string job, string what)

@@ -29,6 +29,10 @@ public sealed class TrainingWorker : ReceiveActor
     public sealed record Train(RoundProtocol.RoundOffered Offer, GlobalModel Model, CancellationToken Stop)
         : INoSerializationVerificationNeeded;
 
+    /// <summary>Agent → worker. Write the declined plan into a file. The hub completes some plans, so the data officer
+    /// cannot get their hashes from a job file. Not answered.</summary>
+    public sealed record KeepForApproval(RoundProtocol.RoundOffered Offer) : INoSerializationVerificationNeeded;
+
     /// <summary>Worker → agent. How training for a round ended.</summary>
     public abstract record Result(RoundProtocol.RoundOffered Offer) : INoSerializationVerificationNeeded;
 
@@ -57,6 +61,7 @@ public sealed class TrainingWorker : ReceiveActor
     private readonly HospitalSite _site;
     private long _patients = 1;
     private Digest? _prepared;                                                  // the plan that the trainer is ready for
+    private Digest? _declined;                                                  // the plan in the data officer's file
     private (JobPlan Plan, FixedPointCode Code)? _code;
 
     public TrainingWorker(HospitalSite site)
@@ -64,6 +69,7 @@ public sealed class TrainingWorker : ReceiveActor
         _site = site;
         Receive<Prepare>(task => Answer(PrepareAsync(task)));
         Receive<Train>(task => Answer(TrainAsync(task)));
+        Receive<KeepForApproval>(task => WriteDeclined(task.Offer));
     }
 
     public static Props Props(HospitalSite site) =>
@@ -72,8 +78,8 @@ public sealed class TrainingWorker : ReceiveActor
     // Reply, or the agent waits forever.
     protected override void PreRestart(Exception reason, object message)
     {
-        var offer = (message as Train)?.Offer ?? ((Prepare)message).Offer;
-        Sender.Tell(new Failed(offer, Unforeseen.PlaceOf(reason)));
+        if (((message as Train)?.Offer ?? (message as Prepare)?.Offer) is { } offer)
+            Sender.Tell(new Failed(offer, Unforeseen.PlaceOf(reason)));
         base.PreRestart(reason, message);
     }
 
@@ -216,6 +222,22 @@ public sealed class TrainingWorker : ReceiveActor
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return e.Message;
+        }
+    }
+
+    private void WriteDeclined(RoundProtocol.RoundOffered offer)
+    {
+        if (_site.DeclinedPlan is not { } file || _declined == offer.PlanHash && File.Exists(file))
+            return;
+        try
+        {
+            File.WriteAllLines(file, PlanFields.Lines(offer.Plan).Prepend($"plan hash {offer.PlanHash}"));
+            _declined = offer.PlanHash;
+            _log.Info("The data officer can read the plan of job {Job} in {File}", offer.Id.Job, file);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log.Warning("The declined plan cannot be written: {Reason}", e.Message);
         }
     }
 

@@ -283,7 +283,7 @@ public sealed class HospitalAgentTests : ActorTest
     [Test]
     public void The_data_officer_can_read_a_plan_that_needs_approval()
     {
-        var file = Path.GetTempFileName();
+        var (file, log) = (Path.GetTempFileName(), Listen());
         var plan = Plan with { Model = Plan.Model with { Meaning = ["{\"column\":\n\"age\"}", "{}"] } };
         var policy = SimulatedPrivacy.PolicyOf(Sites[0].Hospital, 12) with
         {
@@ -298,6 +298,7 @@ public sealed class HospitalAgentTests : ActorTest
         }).Tell(Offer with { Plan = plan, PlanHash = PlanHash.Of(plan) }, TestActor);
 
         Assert.That(ExpectMsg<RoundProtocol.Declined>().Detail, Does.StartWith("FA-6019"));
+        log.FishForMessage<Info>(info => $"{info.Message}".Contains(file, StringComparison.Ordinal));
         Assert.That(File.ReadAllLines(file), Is.SupersetOf(new[]
         {
             $"plan hash {PlanHash.Of(plan)}", "training.algorithm = fedavg", "model.meaning = {\"column\": \"age\"}",
