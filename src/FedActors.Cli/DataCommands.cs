@@ -23,7 +23,7 @@ internal static class DataCommands
     {
         var files = new Argument<string[]>("FILE")
         {
-            Description = "CSV, Parquet or JSON files, or a folder of CSV files. All must have the same columns.",
+            Description = "CSV, Parquet or JSON files, or a folder of them. All must have the same columns.",
             Arity = ArgumentArity.ZeroOrMore,
         };
         var query = Query();
@@ -45,7 +45,7 @@ internal static class DataCommands
                 .Distinct().ToList();
             if (marks.Count > 0 && names.Length > 0 && names.All(PatientQuery.IsCsv))
             {
-                source = source with { Query = $"SELECT * FROM {Csv(names.Select(Path.GetFullPath), marks)}" };
+                source = source with { Query = $"SELECT * FROM {Reading(names.Select(Path.GetFullPath), marks)}" };
                 (table, others) = PatientQuery.ReadAny(source, stop: cancel);
                 terminal.ProgressText.WriteLine($"Counts as missing: {string.Join(", ", marks)}. In a query, write: "
                     + $"read_csv('FILE', nullstr = {Marks(marks)}).");
@@ -88,7 +88,7 @@ internal static class DataCommands
     private static string TableOf(IEnumerable<string> files) => files.Select(Sql.Text).ToList() switch
     {
         [var one] => one,
-        _ when files.All(PatientQuery.IsCsv) => Csv(files, []),
+        _ when files.All(PatientQuery.IsCsv) => Reading(files, []),
         var names => $"[{string.Join(", ", names)}]",
     };
 
@@ -117,14 +117,12 @@ internal static class DataCommands
         var folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
         var relative = files.Select(file => Path.GetRelativePath(folder, file)).ToList();
         var isCsv = files.Length > 0 && files.All(PatientQuery.IsCsv);
-        var hasFileNames = isCsv && files.Length > 1;
+        var hasFileNames = files.Length > 1 && files.Select(PatientQuery.ReaderOf).Distinct().Count() == 1;
         // Patient ids with a decimal point: another program wrote 7 as 7.0. Read as text, different ids stay different.
         var points = NamesWithPoints(source);
         var from = files.Length == 0 ? $"({source.Query})"
-            : isCsv && (hasFileNames || marks.Count > 0 || points.Count > 0) ? Csv(relative, marks,
-                [.. points.Count == 0
-                    ? (string[])[]
-                    : [$"types = {{{string.Join(", ", points.Select(one => $"{Sql.Text(one)}: 'VARCHAR'"))}}}"],
+            : hasFileNames || isCsv && (marks.Count > 0 || points.Count > 0) ? Reading(relative, marks,
+                [.. isCsv && points.Count > 0 ? (string[])[$"types = {AsText(points)}"] : [],
                     .. hasFileNames ? (string[])["filename = true"] : []])
             : TableOf(relative);
         // Each hospital has a folder, or a file.
@@ -134,7 +132,8 @@ internal static class DataCommands
                 : "parse_filename(filename, true)";
         (Column, string)? fileNames = !hasFileNames ? null : (PatientQuery.ReadAny(source with
         {
-            Query = $"SELECT {placeOfFile} AS f FROM {Csv(files.Select(Path.GetFullPath), marks, "filename = true")}",
+            Query = $"SELECT {placeOfFile} AS f FROM "
+                + Reading(files.Select(Path.GetFullPath), marks, "filename = true"),
         }).Table.Columns[0], placeOfFile);
         var name = new string(
             [.. Path.GetFileNameWithoutExtension(path).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')]);
@@ -215,12 +214,8 @@ internal static class DataCommands
             string[] words = [.. preparation.Inputs.Where(input => input.Kind == ColumnKind.Category)
                 .Select(input => table.Find(input.Column)).OfType<Column>().Where(column => !column.IsText)
                 .Select(column => column.Name)];
-            if (words.Length > 0 && files.Length > 0 && files.All(PatientQuery.IsCsv))
-            {
-                var types = string.Join(", ", words.Select(name => $"{Sql.Text(name)}: 'VARCHAR'"));
-                table = Read(
-                    SourceOf([], $"SELECT * FROM {Csv(files.Select(Path.GetFullPath), [], $"types = {{{types}}}")}"));
-            }
+            if (words.Length > 0 && AreRead("read_csv"))
+                table = ReadWith($"types = {AsText(words)}");
             List<string> notes = model.Caveat is { } caveat ? [caveat] : [];
             if (model.Baseline is { } baseline)
                 notes.Add($"A prediction is the risk of the event until '{preparation.Target.Time}' is "
@@ -251,9 +246,9 @@ internal static class DataCommands
                 terminal.ProgressText.WriteLine($"note: {note}");
             // As text, no value changes.
             var (path, isJson) = (parsed.GetValue(output), parsed.GetValue(json));
-            var copy = (path is not null || !isJson) && files.Length > 0 && files.All(PatientQuery.IsCsv)
-                ? Read(SourceOf([],
-                    $"SELECT * FROM {Csv(files.Select(Path.GetFullPath), [], "all_varchar = true", "header = true")}"))
+            var copy = path is null && isJson ? table
+                : AreRead("read_csv") ? ReadWith("all_varchar = true, header = true")
+                : AreRead("read_json") ? ReadWith($"columns = {AsText(table.Columns.Select(column => column.Name))}")
                 : table;
             table = copy.Rows == table.Rows ? copy : table;
             if (path is not null)
@@ -267,6 +262,11 @@ internal static class DataCommands
             else if (path is null)
                 WriteCsv(terminal.OutputText, table, answers);
             return (int)ExitCode.Done;
+
+            bool AreRead(string reader) => files.Length > 0 && files.All(file => PatientQuery.ReaderOf(file) == reader);
+
+            Tabular.Tables.Table ReadWith(string options) =>
+                Read(SourceOf([], $"SELECT * FROM {Reading(files.Select(Path.GetFullPath), [], options)}"));
 
             Tabular.Tables.Table Read(PatientSource source) => PatientQuery.ReadAny(source,
                 name => !preparation.Inputs.Select(input => input.Column)
@@ -332,10 +332,15 @@ internal static class DataCommands
         ? $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
         : text;
 
-    private static string Csv(IEnumerable<string> files, List<string> marks, params string[] options)
+    private static string AsText(IEnumerable<string> columns) =>
+        $"{{{string.Join(", ", columns.Select(name => $"{Sql.Text(name)}: 'VARCHAR'"))}}}";
+
+    // The call that reads files of one format.
+    private static string Reading(IEnumerable<string> files, List<string> marks, params string[] options)
     {
         List<string> names = [.. files.Select(Sql.Text)];
-        return $"read_csv({(names.Count == 1 ? names[0] : $"[{string.Join(", ", names)}]")}"
+        return $"{PatientQuery.ReaderOf(files.First())}("
+            + (names.Count == 1 ? names[0] : $"[{string.Join(", ", names)}]")
             + (marks.Count == 0 ? "" : $", nullstr = {Marks(marks)}")
             + string.Concat(options.Select(option => $", {option}")) + ")";
     }

@@ -214,14 +214,15 @@ internal static partial class JobDraft
                   training { algorithm = newton, rounds = 15 }
 
                 """);
-        if (hospital is not null && values[hospital].Count == 2)
+        var hospitals = hospital is not null ? values[hospital].Count : files?.Names.Words.Length;
+        if (hospitals == 2)
             job.Append("""
                   # Two hospitals cannot hide from each other in a sum.
                   cohort.minimum = 2
                   secure-aggregation.enabled = off
 
                 """);
-        if (hospital is not null && values[hospital].Count > MostInSecureSum)
+        if (hospitals > MostInSecureSum)
             job.Append("""
                   # A secure sum over so many hospitals takes many seconds a round.
                   secure-aggregation.enabled = off

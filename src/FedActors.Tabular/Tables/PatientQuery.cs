@@ -82,6 +82,9 @@ public static class PatientQuery
     /// <summary>Whether a query reads this file with read_csv.</summary>
     public static bool IsCsv(string file) => QueryFiles.IsCsv(file);
 
+    /// <summary>The function with which a query reads this file: read_csv, read_json or read_parquet.</summary>
+    public static string ReaderOf(string file) => QueryFiles.FunctionFor(file);
+
     private static bool IsPlain(string type) => type is "VARCHAR" or "BOOLEAN" or "DOUBLE" or "FLOAT" or "UUID"
         || type.EndsWith("INT", StringComparison.Ordinal) || type.EndsWith("INTEGER", StringComparison.Ordinal)
         || type.StartsWith("DECIMAL", StringComparison.Ordinal) || type.StartsWith("ENUM", StringComparison.Ordinal);

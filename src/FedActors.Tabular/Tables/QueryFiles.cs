@@ -268,7 +268,7 @@ internal static partial class QueryFiles
     private static bool IsKnown(string name) => Path.GetExtension(Unpacked(name)).ToLowerInvariant()
         is ".csv" or ".tsv" or ".parquet" or ".json" or ".ndjson" or ".jsonl";
 
-    private static string FunctionFor(string name) => Path.GetExtension(Unpacked(name)).ToLowerInvariant() switch
+    internal static string FunctionFor(string name) => Path.GetExtension(Unpacked(name)).ToLowerInvariant() switch
     {
         ".parquet" or ".pq" => "read_parquet",
         ".json" or ".ndjson" or ".jsonl" => "read_json",

@@ -33,7 +33,7 @@ internal static class QueryReader
         using var rows = query.ExecuteReader();
         var columns = ReadersOf(
             [.. Enumerable.Range(0, rows.FieldCount).Select(i => (rows.GetName(i), TypeAt(rows, i, isName)))],
-            isName, source.Where);
+            isName, source);
         var count = 0;
         while (rows.Read())
         {
@@ -97,7 +97,7 @@ internal static class QueryReader
         var types = parts.Schema.FieldsList.Select(field => (field.Name, TypeOf(field.DataType))).ToList();
         if (types.Exists(column => column.Item2 is null || column.Item2 == typeof(decimal) && isName(column.Name)))
             return null;
-        var columns = ReadersOf([.. types.Select(column => (column.Name, column.Item2!))], isName, source.Where);
+        var columns = ReadersOf([.. types.Select(column => (column.Name, column.Item2!))], isName, source);
         var count = 0;
         // The database reads on while these rows are stored.
         using var ready = new BlockingCollection<RecordBatch>(PartsAhead);
@@ -159,8 +159,15 @@ internal static class QueryReader
     };
 
     private static Reader[] ReadersOf(
-        ImmutableArray<(string Name, Type Type)> columns, Func<string, bool> isName, string where)
+        ImmutableArray<(string Name, Type Type)> columns, Func<string, bool> isName, PatientSource source)
     {
+        var where = source.Where;
+        // The keys of a JSON object become columns. They can be the names of patients.
+        if (!source.MayQuote && columns.Any(column => IsNested(column.Type) && !isName(column.Name)
+            && !source.Query.Contains(column.Name, StringComparison.OrdinalIgnoreCase)))
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                "A column holds lists, records or bytes instead of numbers or words.", where,
+                "Convert the column in the query, or leave it out. 'fedactors doctor' shows its name on your screen."));
         // A header in one piece. Without a header, it would be a patient, so the message does not show it.
         if (columns.Any(column => ",;\t|".Any(mark => column.Name.Count(letter => letter == mark) > 1
             && !column.Name.Contains($"{mark} ", StringComparison.Ordinal))))

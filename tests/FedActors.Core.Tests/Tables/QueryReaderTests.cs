@@ -62,6 +62,18 @@ public sealed class QueryReaderTests
         Assert.That(FaultOf(query).Number, Is.EqualTo(FaultNumber.DuplicateName));
 
     [Test]
+    public void A_JSON_file_with_the_names_of_patients_as_keys_puts_no_name_into_the_log()
+    {
+        using var files = new PatientFiles();
+        files.Write("p.json", """{"Anna Berg": {"age": 70}, "Carl Dorn": {"age": 50}}""");
+        var source = files.Query("SELECT * FROM 'p.json'");
+        string Refusal(bool mayQuote) =>
+            $"{Assert.Throws<FaultException>(() => PatientFiles.Read(source with { MayQuote = mayQuote }))!.Faults[0]}";
+        Assert.That(Refusal(mayQuote: true), Does.Contain("Anna Berg"));
+        Assert.That(Refusal(mayQuote: false), Does.Contain("lists, records").And.Not.Contain("Berg"));
+    }
+
+    [Test]
     public void Every_kind_of_number_is_read()
     {
         var table = _files.Read("""

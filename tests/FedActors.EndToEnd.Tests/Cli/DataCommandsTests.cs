@@ -110,6 +110,29 @@ public sealed class DataCommandsTests
         Assert.That(Run(["data", "describe", .. files]), Does.Contain("60 rows, 2 columns"));
         Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf")), Does.Contain("60 rows, 2 columns"));
         Run("stats", In("job.conf"), "--out", In("out"));
+        Assert.That(File.ReadAllText(In("job.conf")), Does.Contain("true) AS hospital").And.Contain("cohort.minimum = 2"));
+    }
+
+    [Test]
+    public void A_prediction_repeats_the_ids_of_a_JSON_file_as_they_are()
+    {
+        WritePatients("patients.csv");
+        Run("data", "describe", "--write", In("job.conf"), "--query", $"SELECT age, died FROM '{In("patients.csv")}'");
+        Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison");
+        File.WriteAllText(In("new.ndjson"), """
+            {"id": "01-02-03", "case": 123456789012345678901234, "key": "AB000000-0000-0000-0000-000000000000", "age": 50}
+            """);
+        Assert.That(Run("predict", In("out"), "--data", In("new.ndjson")),
+            Does.Contain("01-02-03,123456789012345678901234,AB000000-0000-0000-0000-000000000000,50,0."));
+    }
+
+    [Test]
+    public void A_horizon_for_a_model_without_times_is_refused()
+    {
+        WritePatients("patients.csv");
+        Run("data", "describe", In("patients.csv"), "--write", In("job.conf"));
+        Assert.That(Fedactors.RunHere("simulate", In("job.conf"), "--out", In("out"), "--set", "job.evaluation.horizon=5").Error,
+            Does.Contain("Only cox predicts a risk until a time"));
     }
 
     private string In(string name) => Path.Combine(_folder, name);
