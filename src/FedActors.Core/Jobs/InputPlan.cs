@@ -147,6 +147,10 @@ public sealed record TargetPlan
     /// <summary>A number as target: the distance from <see cref="Centre"/> that becomes 1.</summary>
     public double? Scale { get; init; }
 
+    /// <summary>A target of yes and no: the share of positive training records, to two digits. Null if no statistics
+    /// ran, or if the job has noise.</summary>
+    public double? Share { get; init; }
+
     /// <summary>The target's name for readers.</summary>
     [JsonIgnore]
     public string Name => Column.Length > 0 ? Column : Event;

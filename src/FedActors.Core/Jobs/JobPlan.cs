@@ -443,8 +443,8 @@ public sealed record EvaluationPlan(
     int Patience = 0)
 {
     [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
-        + "simulation uses it for all models that it compares, and model.json contains it. At a hub, model.json "
-        + "contains it only if the job sets a number. The hospitals' own evaluation uses one half.",
+        + "simulation uses it for all models that it compares, and model.json contains it. A hub knows the share only "
+        + "from the statistics before round 1. The hospitals' own evaluation uses one half.",
         Maximum = 1, Word = "auto")]
     public double? Threshold { get; init; }
 

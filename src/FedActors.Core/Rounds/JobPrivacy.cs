@@ -232,11 +232,6 @@ public static class JobPrivacy
             yield return new Fault(FaultNumber.PrivacyNotTrained,
                 "Newton sends second derivatives, and nothing clips what one patient adds to them.",
                 "mode", "Set job.training.algorithm = fedavg, or mode = off.");
-        // The privacy proof needs one update per round that depends only on the round's model.
-        if (training.Robust is not null || training.KeepsOwnState)
-            yield return new Fault(FaultNumber.PrivacyNotTrained,
-                "Differential privacy does not support algorithms that keep state at the hospital, or robust rules.",
-                "mode", "Use another algorithm without local layers, such as fedavg, or set mode = off.");
         if (plan.Model.Network.Length > 0 && NetworkPlan.Parse(plan.Model.Network).Norm == NetworkNorm.Batch)
             yield return new Fault(FaultNumber.PrivacyNotTrained,
                 "A network with norm = batch mixes the images of a step, so nobody can limit what one patient adds.",

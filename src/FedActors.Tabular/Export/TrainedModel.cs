@@ -155,7 +155,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
                 : json["tensors"]!.AsArray().SelectMany(tensor => Numbers<double>(tensor!["values"])));
             var trained = new TrainedModel((string)json["job"]!, model, [.. parameters], (string)json["modelSha256"]!)
             {
-                Threshold = (double?)json["threshold"],
+                Threshold = (double?)json["threshold"] ?? Preparation.Of(model).Target.Share,
                 WantedHorizon = (double?)json["wantedHorizon"],
                 Baseline = json["baseline"] is { } baseline
                     ? new Baseline([.. Numbers<double>(baseline["times"])],

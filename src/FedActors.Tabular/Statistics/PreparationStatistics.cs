@@ -5,6 +5,7 @@
 //      missing:   the mean stands for the value. An input marks the gap if enough patients have one.
 
 using System.Collections.Immutable;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Tabular.Tables;
@@ -84,6 +85,8 @@ public static class PreparationStatistics
         var (_, patients, rows) = PatientsQuestion.Read(sums);
         var summaries = SummariesOf(preparation, sums);
         var target = TargetOf(preparation.Target, summaries);
+        if (target.Kind == OutcomeKind.Binary && job.Privacy.Mode == PrivacyMode.Off)
+            target = target with { Share = BinaryEvaluation.ThresholdFor(summaries[target.Column].Mean) };
         var length = PatientsQuestion.Everybody.Length;
         var counts = sums[(length + ColumnsOf(preparation).Sum(question => question.Length))..].ToArray()
             .Chunk(length).Select(answer => PatientsQuestion.Read(answer)).ToList();

@@ -1,7 +1,9 @@
+using System.Text.Json.Nodes;
 using CsCheck;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Tests.Tables;
+using FedActors.Tabular.Export;
 using FedActors.Tabular.Statistics;
 using FedActors.Tabular.Tables;
 using MathNet.Numerics.Distributions;
@@ -48,6 +50,25 @@ public class PreparationStatisticsTests
         Assert.That(input.Fill, Is.EqualTo(0.5).Within(1e-12));
         gaps[^1] = 1;
         Assert.That(Complete([new InputPlan("x")], RecordsOf(gaps[30..])).Inputs.Single().MarksMissing, Is.False);
+    }
+
+    [Test]
+    public void The_model_of_a_hub_gets_the_share_of_positive_patients_as_its_threshold()
+    {
+        using var files = new PatientFiles();
+        var table = files.Read("SELECT range AS x, range < 37 AS ill FROM range(300)");
+        int[] rows = [.. Enumerable.Range(0, table.Rows)];
+        var open = Plan.With(new Preparation([new InputPlan("x")], Ill));
+        var sums = new double[PreparationStatistics.Before(open).Model.Sums];
+        Question.Answer(Question.In(PreparationStatistics.Before(open).Model), new Records(table, rows, rows), sums);
+        var lines = string.Join(',', PreparationStatistics.Complete(open, sums).Model.Meaning);
+
+        Assert.That(TrainedModel.Of(JsonNode.Parse($$"""
+            {"schema": "fedactors.model/2", "job": "job", "kind": "logistic-regression", "modelSha256": "",
+             "meaning": [{{lines}}], "parameters": [1, 0]}
+            """)!).Threshold, Is.EqualTo(0.12));
+        var withNoise = open with { Privacy = new PrivacyPlan(PrivacyMode.PatientLocal) };
+        Assert.That(Preparation.Of(PreparationStatistics.Complete(withNoise, sums).Model).Target.Share, Is.Null);
     }
 
     [TestCase(2, 120)]
