@@ -44,6 +44,10 @@ internal sealed class PatientsPage(DescribedPatients patients)
             <p class="answer">{Answer()}</p>
             <p>This page describes the {Cases} of all hospitals together. No patient record left a hospital.</p>
             {(patients.Shared is { Length: > 0 } shared ? Html.Of($"<p>{shared}</p>") : Html.Empty)}
+            {(patients.Notes.Count == 0 ? Html.Empty : Html.Of($"""
+                <p class="note">The checks of the tables gave {(patients.Notes.Count == 1 ? "a warning" : $"{patients.Notes.Count} warnings")}.
+                Read the output of the command before you use these numbers. This page does not show warnings, because they can name a hospital.</p>
+                """))}
             </header>
             {(_shown.Columns.IsEmpty ? Html.Empty : Description())}
             {(_shown.Survival is { } curve ? Survival(curve)

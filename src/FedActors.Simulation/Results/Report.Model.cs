@@ -173,7 +173,7 @@ internal sealed partial class Report
             OutcomeKind.Binary => ("Odds ratio",
                 $"An odds ratio of 2 doubles the odds of “{_words.Positive}”, 0.5 halves them, and 1 changes nothing."),
             OutcomeKind.Survival => ("Hazard ratio",
-                $"A hazard ratio of 2 doubles the rate of “{_words.Positive}” at any time, 0.5 halves it, "
+                $"A hazard ratio of 2 doubles the rate of “{(_words.Positive == CaseWords.NeutralSurvival.Positive ? model.Preparation.Target.Name : _words.Positive)}” at any time, 0.5 halves it, "
                 + "and 1 changes nothing."),
             OutcomeKind.Real => ("Change", $"The change of “{Target}” that the model expects."),
             _ => throw new InvalidOperationException($"An outcome of kind {_outcome} has no coefficients."),
@@ -196,7 +196,7 @@ internal sealed partial class Report
             <p class="small">{(extras.L2 > 0
                 ? $"The penalty (l2 = {FigureText.Short(extras.L2, 1)}) pulls all "
                     + $"{(hasRatio ? "ratios towards 1" : "changes towards 0")}, so the intervals are approximate. With many more patients than inputs, exact ones are possible: "
-                    + "--set job.training.algorithm=newton --set job.training.l2=0. "
+                    + $"{(summary.Algorithm == "newton" ? "" : "--set job.training.algorithm=newton ")}--set job.training.l2=0. "
                 : "")}{(ranked.FindAll(one => one.LeansOnPenalty) is [_, ..] weak
                 ? $"The data say little about {HospitalChecks.Some([.. weak.Select(one => $"“{one.Input}”")], 3)}, "
                     + "so the penalty shapes these numbers. Other inputs may repeat them, or all patients with such an "

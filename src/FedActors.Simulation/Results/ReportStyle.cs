@@ -59,15 +59,21 @@ internal static class ReportStyle
         nav a:hover { text-decoration: underline; }
         .small, figcaption, caption { font-size: .92rem; line-height: 1.5; color: var(--quiet); }
         .note { background: var(--soft); border-left: 4px solid var(--alone); border-radius: .2rem; padding: .7rem 1rem; }
-        .wide { overflow-x: auto; margin: 1.2rem 0; }
+        /* A shadow at the right edge shows that a table goes on. */
+        .wide {
+          overflow-x: auto; margin: 1.2rem 0;
+          background: linear-gradient(var(--paper), var(--paper)) right / 1.2rem 100% no-repeat local,
+            linear-gradient(to left, color-mix(in srgb, var(--quiet) 35%, transparent), transparent) right / 1.2rem 100% no-repeat;
+        }
         table { border-collapse: collapse; font-size: .94rem; line-height: 1.4; font-variant-numeric: tabular-nums; }
         caption { text-align: left; padding-bottom: .6rem; }
-        th, td { padding: .5rem .8rem; text-align: right; vertical-align: middle; border-bottom: 1px solid var(--line); }
+        th, td { padding: .5rem .62rem; text-align: right; vertical-align: middle; border-bottom: 1px solid var(--line); }
         th:first-child, td:first-child { text-align: left; padding-left: .5rem; }
         .words, .facts td, .facts th { text-align: left; }
         .words { min-width: 13rem; }
         thead th { vertical-align: bottom; font-weight: 600; font-size: .86rem; line-height: 1.3; color: var(--quiet); border-bottom: 1px solid var(--quiet); }
-        tbody th { font-weight: 400; }
+        tbody th { font-weight: 400; min-width: 7rem; overflow-wrap: anywhere; }
+        .facts td { overflow-wrap: anywhere; }
         tbody + tbody tr:first-child > * { border-top: 1px solid var(--quiet); }
         td b { font-weight: 600; }
         .ends { display: block; font-size: .84rem; color: var(--quiet); white-space: nowrap; }
@@ -78,6 +84,7 @@ internal static class ReportStyle
         .patients { font-size: .86rem; }
         .patients th, .patients td { padding: .28rem .6rem; white-space: nowrap; }
         .patients tbody th { min-width: 9rem; white-space: normal; }
+        .patients thead th { white-space: normal; overflow-wrap: anywhere; }
         .patients td:nth-child(2) { font-weight: 600; }
         .described th.drawn { padding-bottom: .4rem; }
         .described td.drawn svg { background: linear-gradient(var(--line), var(--line)) 50% / 88% 1px no-repeat; }
@@ -102,6 +109,7 @@ internal static class ReportStyle
         svg { overflow: visible; }
         svg.plot { display: block; width: 100%; height: auto; }
         svg text { font-size: 13px; fill: var(--quiet); }
+        svg.plot text { paint-order: stroke; stroke: var(--paper); stroke-width: 3px; }
         svg .name { font-weight: 600; }
         svg .middle { text-anchor: middle; }
         svg .end { text-anchor: end; }
@@ -142,8 +150,11 @@ internal static class ReportStyle
           .minor, .picture, .drawn, .described .key { display: none; }
           .words { min-width: 8rem; }
           section { margin-top: 2.2rem; padding-top: 1.6rem; }
-          th, td { padding: .45rem .55rem; }
-          table:not(.patients) tbody th { min-width: 7rem; overflow-wrap: anywhere; }
+          table { font-size: .86rem; }
+          th, td { padding: .45rem .3rem; }
+          tbody th { min-width: 5.5rem; }
+          .ends { font-size: .74rem; }
+          th .ends, th.ends { white-space: normal; }
         }
         @media print {
           html { font-size: 11px; }
