@@ -243,8 +243,9 @@ public static class PreparationStatistics
                 $" {ColumnSummary.TooManyAdvice(input.Column)}");
         if (words.IsEmpty)
             return LeftOut($"has no value that {WordSums.SmallestGroup} patients of one hospital and {EnoughPatients} "
-                + "in all share, as in a column of names",
-                $" Values of more than {WordSums.LongestValue} bytes do not count. If these are not names, list them: "
+                + "in all share, as in a column of names, or of numbers that are written as words",
+                " 'fedactors data describe' shows how to convert numbers. "
+                + $"Values of more than {WordSums.LongestValue} bytes do not count. To use such values, list them: "
                 + ColumnSummary.ListAdvice(input.Column));
         if (words.Length == 1 && others < EnoughPatients)
             return gaps >= EnoughPatients ? Ticks() : LeftOut("has the same value for nearly all patients");

@@ -198,12 +198,15 @@ public static partial class ColumnChecks
             var column = records.Table.Find(input.Column)!;
             var words = !column.IsText ? 0 : records.Rows.Count(row =>
                 !column.IsMissing(row) && double.IsNaN(column.Number(row)));
+            var limit = $"ltrim({Sql.Name(column.Name)}, '<>= ')";
+            if (words > 0 && column.HasDecimalCommas)
+                limit = $"replace({limit}, ',', '.')";
             if (words > 0)
                 yield return $"Words in '{input.Column}': {words:#,0}. "
                     + "The job needs numbers, so they count as missing."
                     + (!column.Words.Any(word => word is ['<' or '>', ..]) ? ""
                         : " Some begin with < or >. To take the limit as the value, write: " + Sql.Replacing(
-                            column.Name, $"TRY_CAST(ltrim({Sql.Name(column.Name)}, '<>= ') AS DOUBLE)") + ".");
+                            column.Name, $"TRY_CAST({limit} AS DOUBLE)") + ".");
         }
     }
 

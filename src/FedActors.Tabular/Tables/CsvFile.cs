@@ -168,6 +168,13 @@ internal sealed partial class CsvFile(string path)
         }
     }
 
+    /// <summary>Whether one of the first two bytes is 0, as for a plain letter in UTF-16.</summary>
+    public bool IsUnmarkedUtf16()
+    {
+        using var file = File.OpenRead(path);
+        return file.ReadByte() == 0 != (file.ReadByte() == 0);
+    }
+
     /// <summary>Copies a file that is in UTF-16, Latin-1 or Windows-1252 into a folder, in UTF-8.</summary>
     /// <returns>The path of the copy. It ends with the file's whole path, because queries take names from it.</returns>
     public string CopyAsUtf8(string folder)
@@ -189,18 +196,38 @@ internal sealed partial class CsvFile(string path)
         try
         {
             using var file = Unpack(path);
-            return NumberForms.Of(file, (byte)MarkOf([.. _firstPart.Value.Split('\n').Take(LinesWithHeader)]));
+            return NumberForms.Of(file, (byte)UsualForm.Mark);
         }
         catch (InvalidDataException)
         {
             return null;                                                        // not packed: the database says so
         }
-
-        // Titles have no marks, and patients can have decimal commas. So only the true mark has the same count in the
-        // most lines.
-        static char MarkOf(List<string> lines) => "\t;|, ".MaxBy(mark => lines.Select(line => Cells(line, mark).Length)
-            .Where(cells => cells > 1).CountBy(cells => cells).Select(same => same.Value).DefaultIfEmpty().Max());
     }
+
+    /// <summary>Checks all lines. Null if the file has one column, has spaces between its cells, or is damaged.
+    /// </summary>
+    public CsvLines? Lines()
+    {
+        if (UsualForm is not (not ' ' and var mark, > 1 and var cells))
+            return null;
+        try
+        {
+            using var text = new StreamReader(Unpack(path), Encoding.Latin1, true, PartBytes);
+            return CsvLines.Of(text, mark, cells);
+        }
+        catch (InvalidDataException)
+        {
+            return null;                                                        // not packed: the database says so
+        }
+    }
+
+    // Titles have no marks, and patients can have decimal commas. So only the true mark has the same count in the most
+    // lines.
+    private (char Mark, int Cells) UsualForm => "\t;|, "
+        .SelectMany(mark => _firstPart.Value.Split('\n').Take(LinesWithHeader)
+            .Select(line => (Mark: mark, Cells: Cells(line, mark).Length)))
+        .Where(form => form.Cells > 1).DefaultIfEmpty((Mark: '\t', Cells: 1))
+        .CountBy(form => form).MaxBy(same => same.Value).Key;
 
     /// <summary>The character between the cells of the first line.</summary>
     public char Mark => MarkOf(_firstPart.Value.Split('\n')[0]);

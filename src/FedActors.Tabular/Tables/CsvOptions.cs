@@ -37,7 +37,7 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
         var (readable, encoding) = InOneEncoding(paths);
         ImmutableArray<CsvFile> files = [.. readable.Select(path => new CsvFile(path))];
         CheckLastLines(files);
-        return (readable, encoding + LineEndOf(files) + HeaderOf(files)
+        return (readable, encoding + LineEndOf(files) + HeaderOf(files) + QuoteOf(files)
             + (HaveOtherOrder(files) ? ", union_by_name = true" : "") + sample.GetAwaiter().GetResult());
     }
 
@@ -72,6 +72,32 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
                         ? " IS NOT NULL."
                         : $" IS DISTINCT FROM {(source.MayQuote ? Sql.Text(first) : "'ITS FIRST WORD'")}.")));
         }
+    }
+
+    private string QuoteOf(ImmutableArray<CsvFile> files)
+    {
+        if (Gives("quote", "escape"))
+            return "";
+        var all = files.AsParallel().AsOrdered().Select(file => (file.Name, Lines: file.Lines()!))
+            .Where(file => file.Lines is not null).ToList();
+        var stray = all.Find(file => file.Lines.StrayQuote > 0);
+        var ragged = all.Find(file => file.Lines.Ragged.Line > 0);
+        if (stray.Lines is not null && all.Exists(file => file.Lines.HasQuotedCells))
+            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                $"In line {stray.Lines.StrayQuote} of {stray.Name}, a cell begins with \" but does not end with one. "
+                    + "The cell would swallow the next patients.",
+                source.Where, "Remove this quote from the file."));
+        if (ragged.Lines is { Ragged: var (line, cells), Columns: var columns } && !Gives("ignore_errors",
+            "null_padding", "strict_mode", "store_rejects", "comment", "skip", "delim", "delimiter", "sep"))
+            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                $"Line {line} of {ragged.Name} has {cells} cell{(cells == 1 ? "" : "s")}, "
+                    + $"but the lines above it have {columns}.",
+                source.Where,
+                "Correct this line. A text with a comma needs double quotes. To leave out all such lines, write: "
+                    + "read_csv('FILE', delim = ',', header = true, ignore_errors = true)."));
+        return stray.Lines is not null ? ", quote = ''"
+            : all.Exists(file => file.Lines.HasLooseApostrophe) ? ", quote = '\"', escape = '\"'"
+            : "";
     }
 
     private string HeaderOf(ImmutableArray<CsvFile> files)
@@ -113,6 +139,10 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
     {
         if (Gives("encoding"))
             return (paths, "");
+        if (paths.FirstOrDefault(path => new CsvFile(path).IsUnmarkedUtf16()) is { } unmarked)
+            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                $"{Path.GetFileName(unmarked)} seems to be in UTF-16, but has no byte order mark.", source.Where,
+                "Save the file in UTF-8."));
         var encodings = paths.Select(path => new CsvFile(path).EncodingName()).ToList();
         if (encodings.IndexOf(CsvFile.Mixed) is >= 0 and var mixed)
             throw new FaultException(new Fault(FaultNumber.QueryFailed,

@@ -93,7 +93,9 @@ public static partial class HospitalChecks
             .Select(one => (one.Hospital, Codes: one.Rows.Select(column.Code).Where(code => code >= 0).ToHashSet()))
             .Where(one => one.Codes.Count > 0).ToList();
         var numbers = codes.FindAll(one => one.Codes.All(code => !double.IsNaN(column.NumbersOfWords[code])));
-        var words = codes.FindAll(one => one.Codes.All(code => double.IsNaN(column.NumbersOfWords[code])));
+        // A spreadsheet program turns 7.4 into 07. Apr, but leaves 45.2 alone.
+        var words = codes.FindAll(one => one.Codes.Count(code => double.IsNaN(column.NumbersOfWords[code])) is var count
+            && (count == one.Codes.Count || count > FewWords));
         if (numbers.Count > 0 && words.Count > 0)
             return $"'{column.Name}' has numbers at {Names(numbers)}, and words at {Names(words)}. {Advice(column)}";
         var alone = column.Words.Length > FewWords ? []

@@ -33,6 +33,9 @@ public static class PatientQuery
             using var cancelled = limit.Token.Register(command.Cancel);
             command.CommandText = wrap(connection, QueryServer.Checked(command, query.Text, source, isName));
             var table = QueryReader.Read(command, isName, source, limit.Token);
+            // With a ledger, only the query may say what such commas mean.
+            if (query.HasSemicolons && !source.KeepsPatientsApart)
+                table = table.WithDecimalCommas(column => column.HasOnlyDecimalCommas);
             if (source.KeepsPatientsApart)
                 QueryRules.Check(table, source, query.GuessesTypes);
             return table.Columns.IsEmpty || table.Rows == 0

@@ -273,11 +273,14 @@ public static class PreparedTable
     {
         OutcomeKind.Real =>
             new Fault(FaultNumber.NotANumber, $"The target '{column.Name}' is not a number in every row.",
-                where, "Choose another target, or another model."),
+                where, "'fedactors data describe' shows the words. To leave their rows out, write: "
+                    + $"{Sql.Replacing(column.Name, $"TRY_CAST({Sql.Name(column.Name)} AS DOUBLE)")}. "
+                    + "If the words are classes, choose the model softmax."),
         OutcomeKind.Class => new Fault(FaultNumber.ValueNotAllowed,
             $"The target '{column.Name}' has a value that is not one of the job's classes.", where,
-            "List all classes: target { column = ..., classes = [...] }. Without this list, rare values and very long "
-                + "ones do not become classes."),
+            "'fedactors data describe' shows the values. In the query, correct misspelt ones, and make NULL of those "
+                + "that mean unknown. If a rare or very long value is a class, list all classes: "
+                + "target { column = ..., classes = [...] }."),
         _ => new Fault(FaultNumber.ValueNotAllowed,
             $"The target '{column.Name}' has other values than true and false, or 1 and 0.", where,
             $"Write a condition in the query: {Sql.Replacing(column.Name, $"{Sql.Name(column.Name)} = VALUE")}."),

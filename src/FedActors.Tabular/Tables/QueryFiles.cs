@@ -20,7 +20,12 @@ namespace FedActors.Tabular.Tables;
 /// <summary>A query and the open database that answers it.</summary>
 /// <param name="Text">The query as the database gets it, with the full paths of its files.</param>
 /// <param name="GuessesTypes">Whether the database takes the type of a column from the column's values.</param>
-internal sealed record OpenQuery(DbConnection Connection, string Text, bool GuessesTypes);
+internal sealed record OpenQuery(DbConnection Connection, string Text, bool GuessesTypes)
+{
+    /// <summary>Whether all files have semicolons between their cells. Such files come from places with decimal commas.
+    /// </summary>
+    public bool HasSemicolons { get; init; }
+}
 
 /// <summary>Opens a database that can read the files of one query.</summary>
 internal static partial class QueryFiles
@@ -53,6 +58,10 @@ internal static partial class QueryFiles
 
     [GeneratedRegex(@"(?<name>\w+)""?\s*:?=")]
     private static partial Regex OptionName();
+
+    // What browsers and file managers add to the name of a copy.
+    [GeneratedRegex(@"(?i)( ?\(\d+\)| (- )?(copy|kopie|copie|copia)( \(?\d+\)?)?)(?=(\.\w+)+$)")]
+    private static partial Regex NameOfCopy();
 
     /// <summary>One place where the query reads files.</summary>
     /// <param name="Function">Reads the files. Empty if the query names a function.</param>
@@ -143,7 +152,10 @@ internal static partial class QueryFiles
         // Text that is not SQL does nothing, so it can run too.
         if (codes is null && $"{tree["error_type"]}" != "parser")
             query = $"FROM query({Sql.Text(query)})";
-        return new OpenQuery(connection, query, readings.Values.Any(reading => reading?.GuessesTypes == true));
+        return new OpenQuery(connection, query, readings.Values.Any(reading => reading?.GuessesTypes == true))
+        {
+            HasSemicolons = files.Any() && files.All(file => IsCsv(file) && new CsvFile(file).Mark == ';'),
+        };
 
         string Rewrite(Func<Reading, string> optionOf) => Texts().Replace(source.Query, match =>
             readings[match.Index] is { } reading ? reading.With(optionOf(reading)) : match.Value);
@@ -218,6 +230,15 @@ internal static partial class QueryFiles
             throw new FaultException(new Fault(
                 FaultNumber.EmptyHospital, $"The file {Path.GetFileName(empty)} is empty.",
                 source.Where, "Export the file again, or leave it out."));
+        foreach (var copy in found.Where(file => NameOfCopy().IsMatch(file)))
+        {
+            if (NameOfCopy().Replace(copy, "") is var original && found.Contains(original)
+                && DigestOf(copy) == DigestOf(original))
+                throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                    $"{Path.GetFileName(copy)} is a copy of {Path.GetFileName(original)}, so each of its records would "
+                        + "count twice.",
+                    source.Where, "Delete the copy."));
+        }
         return found;
     }
 
@@ -281,13 +302,18 @@ internal static partial class QueryFiles
             ? Path.GetFileNameWithoutExtension(name)
             : name;
 
+    private static Digest DigestOf(string file)
+    {
+        using var stream = File.OpenRead(file);
+        return new Digest(SHA256.HashData(stream));
+    }
+
     private static void Check(PatientSource source, string name, Digest expected)
     {
         var found = Find(source, name);
         if (found.IsEmpty)
             throw new FaultException(Missing(source, name));
-        using var stream = File.OpenRead(found[0]);
-        var actual = new Digest(SHA256.HashData(stream));
+        var actual = DigestOf(found[0]);
         if (actual != expected)
             throw new FaultException(new Fault(FaultNumber.ChecksumDiffers,
                 $"This is not the file that the job was made for: its SHA-256 is {actual}, not {expected}.", found[0],

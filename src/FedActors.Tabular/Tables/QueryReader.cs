@@ -141,9 +141,8 @@ internal static class QueryReader
     private static Table TableOf(Reader[] readers, int rows)
     {
         Column[] columns = [.. readers.Select(reader => reader.End())];
-        return new Table(columns.Any(column => !PatientRoles.IsRole(column.Name) && column.HasDecimalCommas)
-            ? [.. columns.Select(column => column.IsText ? column.WithDecimalCommas() : column)]
-            : [.. columns], rows);
+        var hasDecimalCommas = columns.Any(column => !PatientRoles.IsRole(column.Name) && column.HasDecimalCommas);
+        return new Table([.. columns], rows).WithDecimalCommas(_ => hasDecimalCommas);
     }
 
     private static Type? TypeOf(IArrowType type) => type.TypeId switch

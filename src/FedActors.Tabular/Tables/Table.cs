@@ -29,6 +29,12 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     public Column? Find(string name) =>
         Columns.FirstOrDefault(column => string.Equals(column.Name, name, StringComparison.OrdinalIgnoreCase));
 
+    /// <summary>The table in which some columns of text have decimal commas, also before three digits.</summary>
+    internal Table WithDecimalCommas(Func<Column, bool> which) => this with
+    {
+        Columns = [.. Columns.Select(column => column.IsText && which(column) ? column.WithDecimalCommas() : column)],
+    };
+
     /// <summary>The table with the job's spelling of numbers in its categories: 1 becomes 1.0 if the job lists 1.0. A
     /// column of numbers is read in this way too. So one patient's word in such a column moves no other patient.
     /// </summary>
@@ -97,6 +103,10 @@ public sealed partial class Column
     [GeneratedRegex(@"^[+-]?[1-9]\d{0,2}(\.\d{3})+,\d+$")]
     private static partial Regex GermanThousands();
 
+    // Swiss and French thousands: an apostrophe, or a space that does not break.
+    [GeneratedRegex(@"(?<=^[+-]?[1-9]\d{0,2}(['\u2019\u00A0\u202F\u2009]\d{3})*)['\u2019\u00A0\u202F\u2009](?=\d{3}(\D|$))")]
+    private static partial Regex OtherThousands();
+
     /// <param name="numbers">One for each row; NaN if it is missing.</param>
     public Column(string name, double[] numbers)
         : this([.. numbers.Chunk(RowsInBlock)], name)
@@ -145,7 +155,7 @@ public sealed partial class Column
             var words = NumbersOfWords.Count(double.IsNaN);
             return words > 0
                 ? words > Words.Length / 10 || Words.Length <= FewWords
-                : !Words.Any(word => word.Contains(',', StringComparison.Ordinal));
+                : !Words.Any(word => word.Contains(',', StringComparison.Ordinal) || HasOtherThousands(word));
         }
     }
 
@@ -161,6 +171,16 @@ public sealed partial class Column
     internal bool HasDecimalCommas => Words.Any(word =>
         word.Contains(',', StringComparison.Ordinal) && !EnglishThousands().IsMatch(word)
         && !double.IsNaN(NumberOf(word)));
+
+    /// <summary>Whether every number has one comma and no point, as in 3,090 and 2,680. Whole numbers below 100 may
+    /// lack the comma.</summary>
+    internal bool HasOnlyDecimalCommas => Words.Any(word => word.Contains(',', StringComparison.Ordinal))
+        && Words.All(word => word.AsSpan().Count(',') switch
+        {
+            0 => !(Math.Abs(NumberOf(word)) >= 100),
+            1 => !word.Contains('.', StringComparison.Ordinal),
+            _ => false,
+        });
 
     /// <summary>The same column in a table where commas are decimal.</summary>
     internal Column WithDecimalCommas() =>
@@ -247,6 +267,8 @@ public sealed partial class Column
             return double.IsFinite(number) ? number : double.NaN;
         if (word is ['\u2212', .. var rest])                                     // the minus sign of typesetters
             return -NumberOf(rest);
+        if (HasOtherThousands(word))
+            return NumberOf(OtherThousands().Replace(word, "").Replace(',', '.'));
         if (!word.Contains(',', StringComparison.Ordinal))
             return double.NaN;
         if (GermanThousands().IsMatch(word))
@@ -260,6 +282,9 @@ public sealed partial class Column
     internal static bool IsShortestNumber(string word) =>
         NumberOf(word) is var number && !double.IsNaN(number)
         && number.ToString("R", CultureInfo.InvariantCulture) == word;
+
+    private static bool HasOtherThousands(string word) =>
+        word is [>= '+' and <= '9', ..] && OtherThousands().IsMatch(word);
 
     // Commas mean the same in all words of a column: 2,125 beside 2,5 has a decimal comma.
     private static double[] NumbersOf(ImmutableArray<string> words, bool areDecimal)

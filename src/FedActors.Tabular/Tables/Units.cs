@@ -12,7 +12,7 @@ public static partial class Units
     // Only this many words of a column are checked.
     private const int Glance = 1000;
 
-    [GeneratedRegex(@"^[<>]?\s*(?<unit>\p{Sc})?\s*-?(?<number>\d+([.,]\d+)*)\s*(?<unit>%|\p{L}[\p{L}/^0-9]*)?$")]
+    [GeneratedRegex(@"^[<>]?\s*(?<unit>[\p{Sc}'])?\s*-?(?<number>\d+([.,]\d+)*)\s*(?<unit>%|\p{L}[\p{L}/^0-9]*)?$")]
     private static partial Regex NumberWithUnit();
 
     [GeneratedRegex(@"^\d+(\.\d+)?\s*/\s*\d+(\.\d+)?$")]

@@ -24,6 +24,72 @@ public sealed class QueryFilesTests
     [TearDown]
     public void RemoveFiles() => _files.Dispose();
 
+    [TestCase("'s-Hertogenbosch", "Forli'")]
+    [TestCase("\"", "\"")]
+    [TestCase("\"fell", "scar 2\"")]
+    [TestCase("\"fell", "none")]
+    public void A_stray_quote_swallows_no_patient(string first, string later)
+    {
+        WriteNotes((30, first), (70, later));
+        var table = _files.Read("FROM 'notes.csv'");
+        Assert.That((table.Rows, table.Find("note")!.Text(30)), Is.EqualTo((100, first)));
+    }
+
+    [TestCase("\"fell, hurt\nher arm, leg, head\"", "fell, hurt\nher arm, leg, head")]
+    [TestCase("\"fell\nand cried, sat, slept\"", "fell\nand cried, sat, slept")]
+    [TestCase("\"a \"\"scar\"\", old\"", "a \"scar\", old")]
+    [TestCase("5'10\"", "5'10\"")]
+    [TestCase("'fell, hurt'", "fell, hurt")]
+    public void A_note_in_proper_quotes_is_one_cell(string written, string read)
+    {
+        WriteNotes((30, written));
+        var table = _files.Read("FROM 'notes.csv'");
+        Assert.That((table.Rows, table.Find("note")!.Text(30)), Is.EqualTo((100, read)));
+    }
+
+    [TestCase("\"fell", "In line 32 of notes.csv, a cell begins with")]
+    [TestCase("fell, hurt", "Line 32 of notes.csv has 4 cells, but the lines above it have 3.")]
+    [TestCase("fell\n7,50", "Line 33 of notes.csv has 2 cells")]
+    public void A_faulty_line_among_quoted_cells_is_refused_with_its_number(string note, string refusal)
+    {
+        WriteNotes((10, "\"old, frail\""), (30, note), (70, "\"well\""));
+        Assert.That(Assert.Throws<FaultException>(() => _files.Read("FROM 'notes.csv'"))!.Faults[0].What,
+            Does.StartWith(refusal));
+    }
+
+    [TestCase(';', "{0},090", 3.09)]
+    [TestCase('\t', "{0},090", 3090)]
+    [TestCase(';', "{0}'090", 3090)]
+    [TestCase(';', "{0}\u202F090,125", 3090.125)]
+    public void The_mark_between_cells_tells_what_a_comma_before_three_digits_means(char mark, string form, double third)
+    {
+        _files.Write("crp.csv", $"id{mark}crp\n"
+            + string.Concat(Enumerable.Range(1, 40).Select(i => $"{i}{mark}{form.Replace("{0}", $"{i}")}\n")));
+        var column = _files.Read("FROM 'crp.csv'").Find("crp")!;
+        Assert.That((column.HoldsWords, column.Number(2)), Is.EqualTo((false, third)));
+    }
+
+    [TestCase("p (1).csv")]
+    [TestCase("p - Kopie.csv")]
+    public void A_copy_of_a_file_is_refused_but_another_file_with_such_a_name_is_read(string name)
+    {
+        _files.Write(name, "name,age\nAnn,51\nBob,62\n");
+        Assert.That(FaultOf("FROM '*.csv'").What, Does.Contain("is a copy of p.csv"));
+        _files.Write(name, "name,age\nEve,51\nBob,62\n");
+        Assert.That(_files.Read("FROM '*.csv'").Rows, Is.EqualTo(4));
+    }
+
+    [Test]
+    public void A_file_in_UTF_16_without_a_byte_order_mark_is_named()
+    {
+        _files.Write("p.csv", Encoding.Unicode.GetBytes("name,age\nAnn,51\n"));
+        Assert.That(FaultOf("FROM 'p.csv'").What, Does.Contain("UTF-16"));
+    }
+
+    private void WriteNotes(params (int Row, string Note)[] notes) => _files.Write("notes.csv", "id,age,note\n"
+        + string.Concat(Enumerable.Range(0, 100).Select(row =>
+            $"{row},{40 + row % 30},{notes.FirstOrDefault(one => one.Row == row).Note ?? "none"}\n")));
+
     [TestCase("sites/*/2024/a.csv", 2)]
     [TestCase("sites/b?rlin/*/*.csv", 2)]
     [TestCase("sites/**/*.csv", 3)]
@@ -405,7 +471,7 @@ public sealed class QueryFilesTests
     }
 
     [TestCase("a.xlsx", "a.xlsx is a workbook")]
-    [TestCase("a.csv", "Whole lines were read as one column.")]
+    [TestCase("a.csv", "Line 52 of a.csv has 5 cells")]
     public void A_file_that_is_no_plain_table_is_named(string file, string cause)
     {
         _files.Write(file, "age;sex;died\n" + string.Concat(Enumerable.Range(20, 50).Select(age => $"{age};F;{age % 2}\n")) + "1;2;3;4;5\n7;M;1\n");
