@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Site;
@@ -174,8 +175,11 @@ public sealed class TrainingWorker : ReceiveActor
         var correction = plan.Training.Algorithm == Algorithm.Scaffold ? new double[own.Length] : [];
         if (correction.Length > 0)
             System.Numerics.Tensors.TensorPrimitives.Subtract(task.Model.State, own, correction);
-        return new TrainingTask(
-            plan, id.Round, task.Model.ParameterBytes(), RoundSeed.Of(plan.Seed, _site.Hospital, id.Round))
+        var seed = RoundSeed.Of(plan.Seed, _site.Hospital, id.Round);
+        // The hub can compute that seed. A program that seeds its own noise with it would hide nothing.
+        if (plan.Privacy.Declared)
+            _site.Privacy!.Random.Fill(MemoryMarshal.AsBytes(new Span<ulong>(ref seed)));
+        return new TrainingTask(plan, id.Round, task.Model.ParameterBytes(), seed)
         {
             Correction = correction,
             ModelHash = task.Model.Hash,

@@ -281,6 +281,35 @@ public sealed class HospitalAgentTests : ActorTest
     }
 
     [Test]
+    public void A_program_that_adds_its_own_noise_gets_a_seed_that_the_hub_cannot_compute()
+    {
+        var small = Plans.Small();
+        var plan = small with
+        {
+            Model = new ModelPlan(ModelKind.External, []) { Trainer = "chest", Tensors = ["weight 5"] },
+            Privacy = new PrivacyPlan(PrivacyMode.PatientLocal, Delta: 1e-5) { NoiseMultiplier = 20, Declared = true },
+        };
+        var (model, seed) = (GlobalModel.Of([0, 0, 0, 0, 0], element: plan.Model.Element), (ulong?)null);
+        var site = Plans.Sites()[0].WithTrainer();
+        var worker = Sys.ActorOf(TrainingWorker.Props(site with
+        {
+            Trainer = new WatchedTrainer(site.Trainer, task => task with { Seed = (seed = task.Seed).Value }, small),
+            Privacy = new SitePrivacy(
+                SimulatedPrivacy.PolicyOf(Sites[0].Hospital, 12),
+                PrivacyLedgerFile.InMemory("ward", new CompositionRule(null, 0), DateTimeOffset.UnixEpoch), null,
+                SecureRandomSource.Instance, TimeProvider.System),
+        }));
+        var offer = Offer with { Plan = plan, PlanHash = PlanHash.Of(plan), Model = model.Hash };
+        worker.Tell(new TrainingWorker.Prepare(offer), TestActor);
+        Assert.That(ExpectMsg<TrainingWorker.Prepared>().Readiness.Fault, Is.Null);
+
+        worker.Tell(new TrainingWorker.Train(offer, model, CancellationToken.None), TestActor);
+
+        ExpectMsg<TrainingWorker.Trained>();
+        Assert.That(seed, Is.Not.Null.And.Not.EqualTo(RoundSeed.Of(plan.Seed, site.Hospital, 1)));
+    }
+
+    [Test]
     public void The_data_officer_can_read_a_plan_that_needs_approval()
     {
         var (file, log) = (Path.GetTempFileName(), Listen());
