@@ -239,10 +239,22 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
         }
         catch (FaultException e)
         {
-            Fail(e.Faults[0] with { What = $"Round {ended.Id.Round}: {e.Faults[0].What}" });
+            Discard(ended, e.Faults[0] with { What = $"Round {ended.Id.Round}: {e.Faults[0].What}" });
             return;
         }
         Keep(_commit.Model, [.. ModelSelection.Needed(_state.Rounds, _job!.Plan).Select(_state.ModelOf)]);
+    }
+
+    // The sum gives no model. If the job is submitted again, the hospitals must train again, in a new attempt.
+    private void Discard(SupervisionProtocol.RoundEnded ended, Fault fault)
+    {
+        _commit = null;
+        var failed = new SupervisionProtocol.RoundFailed(ended.Id, fault.Number, fault.What, ended.Dropped);
+        Record(_state.DecideFailure(failed with { Ledgers = ended.Ledgers }, Now), () =>
+        {
+            CloseRound(ended.Id, null);
+            Fail(fault);
+        });
     }
 
     private void Keep(GlobalModel model, ImmutableArray<Digest> needed) =>
@@ -262,8 +274,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
             CommitRound(evaluated.Metrics);
             return;
         }
-        _commit = null;
-        Fail(Divergence.Fault(
+        Discard(_commit.Ended, Divergence.Fault(
             $"Round {evaluated.Id.Round}: training diverged. The next model's predictions are not finite."));
     }
 

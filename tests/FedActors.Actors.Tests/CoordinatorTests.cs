@@ -45,6 +45,28 @@ public sealed class CoordinatorTests : ActorTest
     }
 
     [Test]
+    public void A_job_whose_training_failed_everywhere_goes_on_when_it_is_submitted_again()
+    {
+        var (consortium, isBroken) = (ThrowawayConsortium.Of(Roster), true);
+        AttachHospitals(site => site with
+        {
+            Security = consortium.SecurityOf(site.Hospital, new MemorySpool()),
+            Trainer = new WatchedTrainer(site.Trainer, task => isBroken ? throw new IOException() : task),
+        });
+        var plan = Plans.Small(rounds: 1, secure: true);
+        var coordinator = Start(Hub(_hospitals) with { Identity = consortium.Hub }, plan);
+        ExpectMsg<JobProtocol.JobStarted>();
+        Assert.That(ExpectMsg<JobProtocol.JobFailed>().Fault.Number, Is.EqualTo(FaultNumber.NotFinite));
+
+        isBroken = false;
+        coordinator.Tell(Order(plan), TestActor);
+
+        ExpectMsg<JobProtocol.JobStarted>();
+        Assert.That(ExpectMsg<JobProtocol.RoundReported>().Record.Id.Attempt, Is.EqualTo(2));
+        ExpectMsg<JobProtocol.JobFinished>();
+    }
+
+    [Test]
     public void Whoever_waits_for_a_job_hears_of_what_its_coordinator_did_not_foresee()
     {
         var coordinator = Start(Hub(new Silent()), Plans.Small());
