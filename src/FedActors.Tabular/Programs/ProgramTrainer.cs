@@ -4,6 +4,8 @@
 //            works on the task goes on, whether the node crashed or the hub repeats the round.
 //  Faults:   a program that ends early, hangs or returns nonsense is ended with all of its children. The task gets a
 //            second program. If this one fails too, TrainAsync throws. Only the hospital's log tells why.
+//  Patients: the folder holds a copy of them. It is deleted when another trainer gets a job, or a day after the last
+//            task.
 //  Protocol: docs/trainers.md
 
 using System.Runtime.InteropServices;
@@ -23,11 +25,16 @@ public sealed partial class ProgramTrainer : ITrainer
     // A program that is asked to end may still save its own files.
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
 
+    // Until then, a hub that waits for a slow hospital may repeat the round.
+    private static readonly TimeSpan Unused = TimeSpan.FromDays(1);
+
     private readonly TrainerProgram _program;
     private readonly PatientFolder _all;
     private readonly Action<string> _log;
     private readonly string _folder;
     private readonly Timer _idle;
+    private readonly Timer _unused;
+    private readonly SemaphoreSlim _turn = new(1);                              // for a task, or to delete or close
     private readonly CancellationTokenSource _closing = new();
     private PatientFolder _patients;                                            // those of the job
     private JobPlan? _job;
@@ -49,6 +56,7 @@ public sealed partial class ProgramTrainer : ITrainer
         (_program, _all, _patients, _log) = (program, patients, patients, log);
         _folder = Path.GetFullPath(IsAttached ? program.Meets : folder);
         _idle = new Timer(_ => End("There is no further task."));
+        _unused = new Timer(_ => _ = RestAsync(), null, Unused, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>What this machine does not enforce for the program, one sentence each. Empty if the program is fully
@@ -69,11 +77,31 @@ public sealed partial class ProgramTrainer : ITrainer
     /// <summary>Called when a task has finally failed. The federation only sees an update of zeros.</summary>
     public Action<FaultException>? Failed { get; init; }
 
-    /// <summary>Ends the program until there is a task again.</summary>
-    public Task RestAsync()
+    /// <summary>Ends the program until there is a task again. Deletes its patients, tasks and results.</summary>
+    public async Task RestAsync()
     {
-        End("Another job begins.");
-        return _ending;
+        await _turn.WaitAsync();
+        try
+        {
+            _process ??= IsAttached ? null : ProgramProcess.Find(_folder);
+            End("The job has no further task.");
+            await _ending;
+            (_table, _last) = (null, null);
+            foreach (var name in (string[])[ProgramProcess.Data, ProgramProcess.Tasks, ProgramProcess.Scratch])
+                await Leftovers.DeleteAsync(Path.Combine(_folder, name));
+            // A program that the hospital started expects this folder.
+            if (Path.Combine(_folder, ProgramProcess.Results) is var results && Directory.Exists(results)
+                && Directory.EnumerateFileSystemEntries(results).Any())
+                await Leftovers.RenewAsync(results);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log($"{FolderFault(e)}");
+        }
+        finally
+        {
+            _turn.Release();
+        }
     }
 
     /// <summary>For tests: the GPUs to use instead of this machine's, and the folder of their locks.</summary>
@@ -83,6 +111,7 @@ public sealed partial class ProgramTrainer : ITrainer
     internal void Crash()
     {
         _idle.Dispose();
+        _unused.Dispose();
         _line?.Dispose();
     }
 
@@ -155,8 +184,12 @@ public sealed partial class ProgramTrainer : ITrainer
     {
         await _closing.CancelAsync();
         await _group.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // A running task could start another program.
+        await _turn.WaitAsync();
         await _idle.DisposeAsync();
+        await _unused.DisposeAsync();
         End("The node stops.");
+        _turn.Release();
         await _ending;
         await _cleaning;
         _line?.Dispose();
@@ -219,14 +252,17 @@ public sealed partial class ProgramTrainer : ITrainer
     private async Task<T> RunAsync<T>(TrainingTask task, PatientTask? only, Func<TaskFiles, T> read,
         CancellationToken stop)
     {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
+        await _turn.WaitAsync(either.Token);
         _idle.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _unused.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         try
         {
             for (var isFirst = true; ; isFirst = false)
             {
                 try
                 {
-                    return await TryAsync(task, only, read, stop);
+                    return await TryAsync(task, only, read, either.Token);
                 }
                 catch (FaultException e)
                 {
@@ -248,6 +284,8 @@ public sealed partial class ProgramTrainer : ITrainer
         {
             // The hub may repeat the round, or begin the next one. Else the program would hold its memory for nothing.
             _idle.Change(_program.Patience, Timeout.InfiniteTimeSpan);
+            _unused.Change(Unused, Timeout.InfiniteTimeSpan);
+            _turn.Release();
         }
     }
 

@@ -50,6 +50,30 @@ public sealed class ProgramTrainerTests
         Assert.That(Starts(), Is.EqualTo(1), "the program stays between rounds");
     }
 
+    [Test]
+    public async Task A_trainer_that_rests_keeps_no_patient_and_can_train_again(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf("trains");
+        string[] Files() => Directory.GetFiles(Path.Combine(_disk.Folder, "trainer"), "*", SearchOption.AllDirectories);
+        await TrainAsync(trainer, 1, stop);
+        Assert.That(Files(), Has.Some.EndsWith("patients.csv"));
+
+        await trainer.RestAsync();
+
+        Assert.That(Files(), Has.None.EndsWith("patients.csv").And.None.EndsWith(".safetensors"));
+        Assert.That(await TrainAsync(trainer, 2, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+    }
+
+    [Test]
+    public async Task A_closed_trainer_starts_no_program(CancellationToken stop)
+    {
+        var trainer = await TrainerOf("trains");
+        await TrainAsync(trainer, 1, stop);
+        await trainer.DisposeAsync();
+        Assert.CatchAsync<OperationCanceledException>(() => TrainAsync(trainer, 2, stop));
+        Assert.That(Starts(), Is.EqualTo(1));
+    }
+
     // Otherwise a hub could let a hospital answer one plan with its result for another one.
     [Test]
     public async Task A_finished_task_counts_only_for_its_own_plan(CancellationToken stop)
