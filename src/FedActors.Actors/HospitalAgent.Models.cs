@@ -107,6 +107,10 @@ public sealed partial class HospitalAgent
             RoundCode.ThresholdsOf(offer.Plan, offer.Cohort.Length).Corrupt + 1);
         if (signers >= needed)
             TrainFromNowOn(offer, model);
+        else if (offer is { Id.Round: 1, Plan.Start: { } weights })
+            DeclineModel(offer, $"This hospital does not know the job's start weights, whose SHA-256 is {weights}. "
+                + "Name their file as start beside the trainer's command, or add the hash to the policy's "
+                + "allowed-starts.");
         else
             DeclineModel(offer, $"This hospital does not know the model of this round. {needed} hospitals that "
                 + $"computed the model must sign it, and {signers} did.");

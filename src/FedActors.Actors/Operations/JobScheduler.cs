@@ -301,6 +301,9 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
                 _progress[record.Id.Job] = progress.After(record, _hub.Clock.GetUtcNow());
             // The loss comes from patients, so only 'rounds list' shows it.
             _log.Info("Round {Round} is committed with {Hospitals} hospitals", record.Id.Round, record.Included.Length);
+            if (record.Failed > 0)
+                _log.Warning("{Number}: training failed at a hospital in round {Round}. Run 'rounds explain {Again}'",
+                    FaultNumber.NotFinite.Code(), record.Id.Round, record.Id.Round);
         });
         Command<JobProtocol.AttemptReported>(attempt =>
         {

@@ -75,7 +75,8 @@ public sealed record HospitalRound(
         {
             var (result, cause) = await TrainAsync(bytes[..^sizeof(double)], stop);
             var counts = Code.Counts == 0 ? [] : new long[Code.Counts];
-            var notCounted = Code.Counts == 0 ? null : await CountAsync(counts, stop);
+            // A program that has crashed or hung would do so again.
+            var notCounted = Code.Counts == 0 || cause is FaultException ? null : await CountAsync(counts, stop);
             var hasFailed = result.HasFailed || notCounted is not null;
             Encode(Numbers(bytes.Span), result, counts, hasFailed, encoded.Span);
             return new RoundOutcome(hasFailed, cause ?? notCounted);

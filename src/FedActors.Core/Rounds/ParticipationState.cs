@@ -105,7 +105,8 @@ public readonly record struct ParticipationState
             return new OfferAnswer.Decline(DropReason.PrivacyRefused, refusal.ToString());
         if (facts.RequiresSecureSums && !offer.Plan.SecureAggregation.Enabled)
             return Refuse(FaultNumber.SecureSumsRequired,
-                "The job asks for plain sums, and this hospital sends none (job.secure-aggregation.enabled).");
+                "The job asks for plain sums, and this hospital sends none (job.secure-aggregation.enabled, "
+                    + "node.hospital.secure-sums-only).");
         if (offer.Plan.SecureAggregation.Enabled && !facts.CanMask)
             return Refuse(FaultNumber.HospitalUnfit,
                 "The job asks for secure sums, and this hospital has no key for them "

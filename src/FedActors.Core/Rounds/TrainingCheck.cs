@@ -1,6 +1,7 @@
 //  Runaway training
 //      Detected from the losses of the committed rounds. This works with any job.secure-aggregation.range, which only
 //      limits the reported loss and the length of updates.
+//  FA-4004:  the program of a hospital failed.
 //  FA-4030:  the training of a hospital diverged, or the median loss of the last rounds is 5 % above the first loss, or
 //            more than half of the gain is lost.
 //  FA-4031:  in more than half of the rounds, a hospital's update was longer than the range.
@@ -21,12 +22,19 @@ public static class TrainingCheck
     /// <param name="Failed">The number of hospitals whose training failed: weights or loss were not finite.</param>
     public readonly record struct Course(double Loss, int Shortened, int Failed);
 
-    /// <summary>FA-4030 or FA-4031. Null if training goes well, or if noise hides the losses.</summary>
+    /// <summary>FA-4004, FA-4030 or FA-4031. Null if training goes well, or if noise hides the losses.</summary>
     /// <param name="rounds">The committed rounds, from the first on.</param>
-    public static Fault? Of(IEnumerable<RoundRecord> rounds) =>
-        Of([.. rounds.Select(record => new Course(record.Loss, record.Shortened, record.Failed))]);
+    /// <param name="isOfPrograms">Whether programs of the hospitals train the model.</param>
+    public static Fault? Of(IReadOnlyList<RoundRecord> rounds, bool isOfPrograms = false) =>
+        isOfPrograms && rounds.Count(record => record.Failed > 0) is > 0 and var failures
+            ? Divergence.OfPrograms with
+            {
+                What = $"In {failures:#,0} of {rounds.Count:#,0} rounds, the training program failed at a hospital. "
+                    + "The model has learnt nothing from such a hospital.",
+            }
+            : Of([.. rounds.Select(record => new Course(record.Loss, record.Shortened, record.Failed))]);
 
-    /// <inheritdoc cref="Of(IEnumerable{RoundRecord})"/>
+    /// <summary>The same check for rounds that a result file describes.</summary>
     public static Fault? Of(IReadOnlyList<Course> rounds)
     {
         if (rounds.Sum(round => round.Failed) is > 0 and var failed)

@@ -119,6 +119,17 @@ public static partial class OperatorPalette
             $"Committed: {records.Committed.Length} rounds. Failed attempts: {records.Failures.Length}");
         if (!records.Committed.IsEmpty)
             lines.Add($"Newest model: {records.Committed[^1].Model}");
+        var result = job.ResultIn(records.Committed);
+        document["modelRound"] = result;
+        if (result != records.Committed.Length)
+            lines.Add($"The job keeps the model of round {result}.");
+        if (records.Committed.Take(result + 1).Select(RoundReport.Evaluation).LastOrDefault(text => text.Length > 0)
+            is { } evaluation)
+            lines.Add($"Tested by the hospitals: {evaluation}");
+        var warning = RoundReport.Warning(job, records)?.ToString();
+        document["warning"] = warning;
+        if (warning is not null)
+            lines.Add(warning);
         return new OperatorReply(document, string.Join('\n', lines));
     }
 

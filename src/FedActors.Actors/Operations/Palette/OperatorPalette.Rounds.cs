@@ -76,7 +76,8 @@ public static partial class OperatorPalette
             if (job.Stage.IsOver())
             {
                 yield return new OperatorReply(Document(job),
-                    $"Job {job.Job.Name}: {Word(job.Stage)}, {job.Job.Reason}");
+                    $"Job {job.Job.Name}: {Word(job.Stage)}, {job.Job.Reason}"
+                        + (RoundReport.Warning(job, records) is { } warning ? $"\n{warning}" : ""));
                 // After the statistics that a job needed comes the job. Both have the same text.
                 if (name is not null || (await hub.ViewAsync(cancel)).Jobs.FirstOrDefault(other =>
                     !other.Stage.IsOver() && other.Job.Text == job.Job.Text) is not { } next)

@@ -1,8 +1,12 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Operations.Palette;
@@ -14,7 +18,7 @@ internal static class RoundReport
     [
         Number(record.Id.Round), Number(record.Id.Attempt), Number(record.Included.Length),
             Number(record.Dropped.Length), Loss(record),
-        $"committed, model {record.Model.ToString()[..12]}",
+        $"committed, model {record.Model.ToString()[..12]}{Tail(", ", Failed(record))}",
     ];
 
     public static string[] Row(FederationEvent.AttemptFailed failure) =>
@@ -26,7 +30,7 @@ internal static class RoundReport
     public static OperatorReply Line(RoundRecord record) => new(
         Document(record),
         $"Round {record.Id.Round} is committed: {record.Included.Length} hospitals in, {record.Dropped.Length} out"
-            + $"{Tail(", loss ", Loss(record))}, "
+            + $"{Tail(", ", Failed(record))}{Tail(", loss ", Loss(record))}{Tail(", ", Evaluation(record))}, "
             + $"{record.Duration.TotalSeconds.ToString("F1", CultureInfo.InvariantCulture)} s");
 
     public static OperatorReply Line(FederationEvent.AttemptFailed failure) => new(
@@ -54,7 +58,7 @@ internal static class RoundReport
             JobProtocol.RoundStatus? open, DateTimeOffset now, bool isLast)
     {
         var lines = new List<string>();
-        var warning = TrainingCheck.Of(records.Committed);
+        var warning = Warning(job, records);
         if (warning is not null)
             lines.Add($"{warning}");
         var failures = records.Failures.Where(failure => failure.Id.Round == round).ToArray();
@@ -70,7 +74,7 @@ internal static class RoundReport
             if (record.Shortened > 0)
                 lines.Add($"{record.Shortened} hospitals scaled their update down to job.secure-aggregation.range.");
             if (record.Failed > 0)
-                lines.Add($"Training failed at {record.Failed} hospitals: weights or loss were not finite.");
+                lines.Add($"The {Failed(record)}. The log of such a hospital says why.");
             lines.Add($"Model {record.Model}");
         }
         else if (isOpen)
@@ -117,13 +121,27 @@ internal static class RoundReport
             string.Join('\n', lines));
     }
 
+    /// <summary>What is wrong with a job's training so far; null if nothing is.</summary>
+    public static Fault? Warning(JobScheduler.JobView job, JobProtocol.JobRecords records) =>
+        TrainingCheck.Of(records.Committed, isOfPrograms: job.Plan?.Model.Kind == ModelKind.External);
+
+    /// <summary>The hospitals' evaluation in a round; empty if they did not evaluate. They test the model that the
+    /// round starts from.</summary>
+    public static string Evaluation(RoundRecord record) =>
+        record.ByHospitals is { Main: { } main } metrics && double.IsFinite(main)
+            ? $"{MetricInfo.Of(ModelRules.MetricsOf(metrics.Outcome)[0]).Name} {NumberText.Of(main, 4)} of "
+                + (record.Id.Round == 1 ? "the start model" : $"round {record.Id.Round - 1}'s model")
+                + $" on {metrics.N} test records"
+            : "";
+
     public static OperatorReply Show(RoundRecord record) => new(Document(record), string.Join('\n',
     [
         $"Round {record.Id.Round} of {record.Id.Job}, attempt {record.Id.Attempt}",
         $"In:       {string.Join(", ", record.Included)}",
         $"Out:      {(record.Dropped.IsEmpty ? "none"
             : string.Join(", ", record.Dropped.Select(drop => $"{drop.Hospital} ({drop.Reason})")))}",
-        $"Loss:     {(Loss(record) is { Length: > 0 } loss ? loss : "unknown")}",
+        $"Loss:     {(Loss(record) is { Length: > 0 } loss ? loss : "unknown")}{Tail(", because ", Failed(record))}"
+            + Tail("\nTested:   ", Evaluation(record)),
         $"Records:  {record.TotalWeight}",
         $"Up:       {record.BytesUp} bytes",
         $"Down:     {record.BytesDown} bytes",
@@ -137,7 +155,9 @@ internal static class RoundReport
         ["attempt"] = record.Id.Attempt,
         ["included"] = List(record.Included.AsEnumerable()),
         ["dropped"] = new JsonArray([.. record.Dropped.Select(Document)]),
-        ["loss"] = double.IsFinite(record.Loss) ? record.Loss : null,
+        ["loss"] = HasLoss(record) ? record.Loss : null,
+        ["failed"] = record.Failed,
+        ["byHospitals"] = record.ByHospitals is { } metrics ? Document(metrics) : null,
         ["records"] = record.TotalWeight,
         ["bytesUp"] = record.BytesUp,
         ["bytesDown"] = record.BytesDown,
@@ -172,6 +192,14 @@ internal static class RoundReport
         ["cohort"] = List(open.Cohort.AsEnumerable()),
         ["trained"] = List(open.Ready.AsEnumerable()),
         ["dropped"] = new JsonArray([.. open.Dropped.Select(Document)]),
+    };
+
+    private static JsonObject Document(Metrics metrics) => new(ModelRules.MetricsOf(metrics.Outcome)
+        .Where(metric => double.IsFinite(metrics.Of(metric)))
+        .Select(metric => KeyValuePair.Create<string, JsonNode?>(
+            JsonNamingPolicy.CamelCase.ConvertName($"{metric}"), metrics.Of(metric))))
+    {
+        ["n"] = metrics.N,
     };
 
     private static JsonObject Document(Dropout drop) => new()
@@ -296,8 +324,14 @@ internal static class RoundReport
 
     private static string Number(int number) => number.ToString(CultureInfo.InvariantCulture);
 
+    // A hospital whose training failed sends the largest loss, which would distort the mean.
+    private static bool HasLoss(RoundRecord record) => double.IsFinite(record.Loss) && record.Failed == 0;
+
     private static string Loss(RoundRecord record) =>
-        double.IsFinite(record.Loss) ? record.Loss.ToString("F4", CultureInfo.InvariantCulture) : "";
+        HasLoss(record) ? record.Loss.ToString("F4", CultureInfo.InvariantCulture) : "";
+
+    private static string Failed(RoundRecord record) =>
+        record.Failed > 0 ? $"training failed at {record.Failed} of {record.Included.Length} hospitals" : "";
 
     private static string Tail(string lead, string text) => text.Length == 0 ? "" : lead + text;
 }
