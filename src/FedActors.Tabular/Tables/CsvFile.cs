@@ -323,7 +323,7 @@ internal sealed partial class CsvFile(string path)
         return cells.ToImmutable();
     }
 
-    private static bool IsNumber(string cell) => !double.IsNaN(Column.NumberOf(cell));
+    internal static bool IsNumber(string cell) => !double.IsNaN(Column.NumberOf(cell));
 
     private static bool IsWhole(string cell) => Column.NumberOf(cell) is var number && number == Math.Floor(number);
 
@@ -332,5 +332,5 @@ internal sealed partial class CsvFile(string path)
     private static int Filled(ImmutableArray<string> cells) => cells.Count(cell => cell.Length > 0);
 
     // P17 and P2041 have the same form, Total has another one.
-    private static string Form(string cell) => Runs().Replace(cell, run => char.IsDigit(run.Value[0]) ? "0" : "a");
+    internal static string Form(string cell) => Runs().Replace(cell, run => char.IsDigit(run.Value[0]) ? "0" : "a");
 }

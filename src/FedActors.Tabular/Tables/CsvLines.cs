@@ -2,6 +2,9 @@
 //      The database guesses which character quotes cells. A stray " or ' at the start of a cell then swallows all
 //      patients up to the next one, without an error. A line with too few or too many cells gives an error that names
 //      no line. One pass over the file finds both.
+//  Notes:    a note in quotes can have several lines, and one of them can have as many marks as a patient. So a quote
+//            is stray only if each line that it swallows has the usual number of cells, and if these lines are many or
+//            resemble the patient before them.
 
 namespace FedActors.Tabular.Tables;
 
@@ -9,12 +12,16 @@ namespace FedActors.Tabular.Tables;
 /// </summary>
 internal sealed class CsvLines
 {
-    // Titles and a shorter header can come first. So the check begins after this many lines of the usual length.
-    private const int Regular = 3;
+    // Titles can come first, and the mark is only a guess. So lengths count only after this many regular records.
+    private const int Regular = 20;
+
+    // No note has so many lines that all have the length of a patient.
+    private const int Swallowed = 5;
 
     private readonly char _mark;
-    private bool[] _numbers = [];                                               // the cells of the last regular line
-    private bool _isUnknown;                                                    // quoted with ', or escaped with \
+    private bool _hasEscapes;                                                   // \" instead of ""
+    private long _apostrophes;                                                  // loose ones minus those that quote
+    private bool _isQuotedWithApostrophes;
 
     private CsvLines(char mark, int columns) => (_mark, Columns) = (mark, columns);
 
@@ -24,14 +31,11 @@ internal sealed class CsvLines
     /// <summary>The first line with another number of cells.</summary>
     public (long Line, int Cells) Ragged { get; private set; }
 
-    /// <summary>The first line with a " that begins a cell, although the next line is another patient.</summary>
+    /// <summary>The first line with a " that begins a cell, although the next lines are other patients.</summary>
     public long StrayQuote { get; private set; }
 
-    /// <summary>Whether any cell stands in double quotes.</summary>
-    public bool HasQuotedCells { get; private set; }
-
-    /// <summary>Whether a cell begins with an apostrophe that quotes nothing, as in 's-Hertogenbosch.</summary>
-    public bool HasLooseApostrophe { get; private set; }
+    /// <summary>Whether cells begin with an apostrophe that quotes nothing, as in 's-Hertogenbosch.</summary>
+    public bool HasLooseApostrophes => _apostrophes > 0 && !_hasEscapes;
 
     /// <param name="mark">Stands between the cells.</param>
     /// <param name="columns">The usual number of cells in a line.</param>
@@ -39,74 +43,85 @@ internal sealed class CsvLines
     {
         var lines = new CsvLines(mark, columns);
         lines.Read(text);
-        if (lines._isUnknown)
+        // Only the database can read these forms.
+        if (lines._hasEscapes || lines._isQuotedWithApostrophes && !lines.HasLooseApostrophes)
             (lines.Ragged, lines.StrayQuote) = (default, 0);
         return lines;
     }
 
     private void Read(TextReader text)
     {
-        var (regular, number, first, cells, isQuoted) = (0, 0L, 0L, 0, false);
-        for (string? line = text.ReadLine(), next; line is not null; line = next)
+        var (regular, number, hasIdsWithHash, comment) = (0, 0L, false, (Line: 0L, Cells: 0));
+        while (StrayQuote == 0 && text.ReadLine() is { } line)
         {
-            (next, number) = (text.ReadLine(), number + 1);
-            if (!isQuoted && (line.AsSpan().IsWhiteSpace() || line[0] == '#'))
-                continue;
-            if (!isQuoted)
-                (first, cells) = (number, 1);
-            var continues = isQuoted;
-            cells += MarksIn(line, ref isQuoted);
-            if (isQuoted && !continues && line.AsSpan().Count(_mark) + 1 == Columns && IsPatient(next))
-                (StrayQuote, cells, isQuoted) = (StrayQuote > 0 ? StrayQuote : number, Columns, false);
+            var (first, isQuoted) = (++number, false);
+            var cells = 1 + MarksIn(line, ref isQuoted);
             if (isQuoted)
+                cells += ReadNote(text, line, cells <= Columns, ref number);
+            if (line.AsSpan().IsWhiteSpace())
                 continue;
-            HasQuotedCells |= continues;
-            if (regular < Regular)
-            {
-                regular = cells == Columns ? regular + 1 : 0;
-                if (cells == Columns && !continues)
-                    _numbers = NumbersIn(line);
-            }
-            // The database ignores empty cells after the last one.
-            else if (Ragged.Line == 0
-                && (cells < Columns || cells - (line.Length - line.AsSpan().TrimEnd(_mark).Length) > Columns))
+            // The database ignores empty cells after the last one, and comments.
+            var isUsual = cells == Columns || cells > Columns
+                && (cells - line.Length + line.AsSpan().TrimEnd(_mark).Length <= Columns || line.Contains(" #"));
+            hasIdsWithHash |= line[0] == '#' && isUsual && regular > 0;
+            if (line[0] == '#' && !isUsual)
+                comment = regular >= Regular ? (first, cells) : comment;
+            else if (regular < Regular)
+                regular = isUsual ? regular + 1 : 0;
+            else if (!isUsual && Ragged.Line == 0 && Columns > 2)
                 Ragged = (first, cells);
         }
+        // One such line would make comments of all patients whose ids begin with #.
+        if (hasIdsWithHash && Ragged.Line == 0)
+            Ragged = comment;
     }
+
+    // Reads on until the quote ends. Returns the marks after it.
+    private int ReadNote(TextReader text, string first, bool areUsual, ref long number)
+    {
+        var (start, marks, isQuoted, resemble) = (number, 0, true, true);
+        while (isQuoted && text.ReadLine() is { } line)
+        {
+            number++;
+            areUsual &= line.AsSpan().Count(_mark) + 1 == Columns;
+            resemble = resemble && areUsual && Resemble(first.Split(_mark), line.Split(_mark));
+            marks += MarksIn(line, ref isQuoted);
+            if (areUsual && number - start == Swallowed)
+                break;
+        }
+        if (areUsual && number > start && (resemble || number - start == Swallowed))
+            StrayQuote = start;
+        return marks;
+    }
+
+    // The first cells have the same form, such as P17 and P18, or two other cells are numbers in both lines.
+    private static bool Resemble(string[] patient, string[] other) =>
+        patient[0].Any(char.IsDigit) && CsvFile.Form(patient[0]) == CsvFile.Form(other[0])
+        || patient.Zip(other).Count(cells => CsvFile.IsNumber(cells.First) && CsvFile.IsNumber(cells.Second)) > 1;
 
     // The marks outside quotes. A quote inside a cell, as in 5'10", is a letter.
     private int MarksIn(ReadOnlySpan<char> line, ref bool isQuoted)
     {
         if (!isQuoted && !line.ContainsAny('"', '\''))
             return line.Count(_mark);
-        _isUnknown |= line.Contains("\\\"", StringComparison.Ordinal);
+        _hasEscapes |= line.Contains("\\\"", StringComparison.Ordinal);
         var (marks, isStart) = (0, !isQuoted);
         for (var i = 0; i < line.Length; i++)
         {
             if (isQuoted && line[i..] is ['"', '"', ..])
                 i++;
             else if (line[i] == '"' && (isQuoted || isStart))
-            {
-                HasQuotedCells |= isQuoted;
                 isQuoted = !isQuoted;
-            }
             else if (line[i] == '\'' && isStart)
             {
                 var rest = line[(i + 1)..];
                 var isClosed = rest.EndsWith('\'') || rest.Contains(['\'', _mark], StringComparison.Ordinal);
-                (_isUnknown, HasLooseApostrophe) = (_isUnknown | isClosed, HasLooseApostrophe | !isClosed);
+                _isQuotedWithApostrophes |= isClosed;
+                _apostrophes += isClosed ? -1 : 1;
             }
             marks += !isQuoted && line[i] == _mark ? 1 : 0;
             isStart = !isQuoted && (line[i] == _mark || isStart && line[i] == ' ');
         }
         return marks;
     }
-
-    // The second line of a note can have as many marks as a patient. But it has no numbers in the same cells.
-    private bool IsPatient(string? line) => line is null
-        || line.AsSpan().Count(_mark) + 1 >= Columns && NumbersIn(line).Zip(_numbers)
-            .Count(cell => cell.First && cell.Second) * 2 > _numbers.Count(isNumber => isNumber);
-
-    private bool[] NumbersIn(string line) =>
-        Array.ConvertAll(line.Split(_mark), cell => !double.IsNaN(Column.NumberOf(cell.Trim('"'))));
 }

@@ -82,11 +82,12 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
             .Where(file => file.Lines is not null).ToList();
         var stray = all.Find(file => file.Lines.StrayQuote > 0);
         var ragged = all.Find(file => file.Lines.Ragged.Line > 0);
-        if (stray.Lines is not null && all.Exists(file => file.Lines.HasQuotedCells))
+        if (stray.Lines is not null)
             throw new FaultException(new Fault(FaultNumber.QueryFailed,
                 $"In line {stray.Lines.StrayQuote} of {stray.Name}, a cell begins with \" but does not end with one. "
-                    + "The cell would swallow the next patients.",
-                source.Where, "Remove this quote from the file."));
+                    + "The cell would swallow the next lines, which look like patients.",
+                source.Where, "Remove this quote from the file. If no cell needs quotes, write: read_csv('FILE', "
+                    + "quote = ''). If the lines are one note, write: read_csv('FILE', quote = '\"')."));
         if (ragged.Lines is { Ragged: var (line, cells), Columns: var columns } && !Gives("ignore_errors",
             "null_padding", "strict_mode", "store_rejects", "comment", "skip", "delim", "delimiter", "sep"))
             throw new FaultException(new Fault(FaultNumber.QueryFailed,
@@ -95,9 +96,7 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
                 source.Where,
                 "Correct this line. A text with a comma needs double quotes. To leave out all such lines, write: "
                     + "read_csv('FILE', delim = ',', header = true, ignore_errors = true)."));
-        return stray.Lines is not null ? ", quote = ''"
-            : all.Exists(file => file.Lines.HasLooseApostrophe) ? ", quote = '\"', escape = '\"'"
-            : "";
+        return all.Exists(file => file.Lines.HasLooseApostrophes) ? ", quote = '\"', escape = '\"'" : "";
     }
 
     private string HeaderOf(ImmutableArray<CsvFile> files)

@@ -91,6 +91,9 @@ public sealed partial class Column
     // Making one long array longer would copy it, which takes about as long as reading the values.
     private const int BlockBits = 16;
 
+    // Swiss and French thousands: an apostrophe, or a space that does not break.
+    private const string OtherMark = @"['\u2019\u00A0\u202F\u2009]";
+
     private readonly double[][]? _numbers;
     private readonly int[] _codes = [];
     private double[]? _numbersOfWords;
@@ -103,8 +106,7 @@ public sealed partial class Column
     [GeneratedRegex(@"^[+-]?[1-9]\d{0,2}(\.\d{3})+,\d+$")]
     private static partial Regex GermanThousands();
 
-    // Swiss and French thousands: an apostrophe, or a space that does not break.
-    [GeneratedRegex(@"(?<=^[+-]?[1-9]\d{0,2}(['\u2019\u00A0\u202F\u2009]\d{3})*)['\u2019\u00A0\u202F\u2009](?=\d{3}(\D|$))")]
+    [GeneratedRegex(@"(?<=^[+-]?[1-9]\d{0,2}(" + OtherMark + @"\d{3})*)" + OtherMark + @"(?=\d{3}(\D|$))")]
     private static partial Regex OtherThousands();
 
     /// <param name="numbers">One for each row; NaN if it is missing.</param>
@@ -172,9 +174,9 @@ public sealed partial class Column
         word.Contains(',', StringComparison.Ordinal) && !EnglishThousands().IsMatch(word)
         && !double.IsNaN(NumberOf(word)));
 
-    /// <summary>Whether every number has one comma and no point, as in 3,090 and 2,680. Whole numbers below 100 may
-    /// lack the comma.</summary>
-    internal bool HasOnlyDecimalCommas => Words.Any(word => word.Contains(',', StringComparison.Ordinal))
+    /// <summary>Whether there are many numbers, and each has one comma and no point, as in 3,090 and 2,680. Whole
+    /// numbers below 100 may lack the comma.</summary>
+    internal bool HasOnlyDecimalCommas => Words.Count(word => word.Contains(',', StringComparison.Ordinal)) >= FewWords
         && Words.All(word => word.AsSpan().Count(',') switch
         {
             0 => !(Math.Abs(NumberOf(word)) >= 100),

@@ -24,15 +24,31 @@ public sealed class QueryFilesTests
     [TearDown]
     public void RemoveFiles() => _files.Dispose();
 
-    [TestCase("'s-Hertogenbosch", "Forli'")]
-    [TestCase("\"", "\"")]
-    [TestCase("\"fell", "scar 2\"")]
-    [TestCase("\"fell", "none")]
-    public void A_stray_quote_swallows_no_patient(string first, string later)
+    [Test]
+    public void An_apostrophe_at_the_start_of_a_name_swallows_no_patient()
     {
-        WriteNotes((30, first), (70, later));
-        var table = _files.Read("FROM 'notes.csv'");
-        Assert.That((table.Rows, table.Find("note")!.Text(30)), Is.EqualTo((100, first)));
+        WriteNotes((30, "'s-Hertogenbosch"), (70, "Forli'"));
+        Assert.That(_files.Read("FROM 'notes.csv'").Rows, Is.EqualTo(100));
+    }
+
+    [TestCase(30, "\"", 70, "\"")]
+    [TestCase(0, "\"fell", 70, "scar 2\"")]
+    [TestCase(30, "\"fell", 31, "scar 2\"")]
+    [TestCase(30, "\"fell", 70, "none")]
+    public void A_stray_quote_is_refused_and_the_advice_reads_all_patients(int row, string note, int later, string end)
+    {
+        WriteNotes((row, note), (later, end));
+        Assert.That(FaultOf("FROM 'notes.csv'").What, Does.StartWith($"In line {row + 2} of notes.csv"));
+        Assert.That(_files.Read("FROM read_csv('notes.csv', quote = '')").Rows, Is.EqualTo(100));
+    }
+
+    [TestCase("temp;crp\n", "36.5;{0},090\n", 40, 3090)]
+    [TestCase("age;crp\n", "36;{0},090\n", 3, double.NaN)]
+    public void Semicolons_do_not_decide_about_commas_beside_decimal_points_or_for_a_few_values(
+        string header, string line, int rows, double third)
+    {
+        _files.Write("crp.csv", header + string.Concat(Enumerable.Range(1, rows).Select(i => line.Replace("{0}", $"{i}"))));
+        Assert.That(_files.Read("FROM 'crp.csv'").Find("crp")!.Number(2), Is.EqualTo(third));
     }
 
     [TestCase("\"fell, hurt\nher arm, leg, head\"", "fell, hurt\nher arm, leg, head")]
