@@ -239,13 +239,13 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
         }
         catch (FaultException e)
         {
-            Discard(ended, e.Faults[0] with { What = $"Round {ended.Id.Round}: {e.Faults[0].What}" });
+            Discard(ended, e.Faults[0]);
             return;
         }
         Keep(_commit.Model, [.. ModelSelection.Needed(_state.Rounds, _job!.Plan).Select(_state.ModelOf)]);
     }
 
-    // The sum gives no model. If the job is submitted again, the hospitals must train again, in a new attempt.
+    // The sum gives no model. If the job is submitted again, a new attempt asks the hospitals.
     private void Discard(SupervisionProtocol.RoundEnded ended, Fault fault)
     {
         _commit = null;
@@ -253,7 +253,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
         Record(_state.DecideFailure(failed with { Ledgers = ended.Ledgers }, Now), () =>
         {
             CloseRound(ended.Id, null);
-            Fail(fault);
+            Fail(fault with { What = $"Round {ended.Id.Round}: {fault.What}" });
         });
     }
 
@@ -274,8 +274,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
             CommitRound(evaluated.Metrics);
             return;
         }
-        Discard(_commit.Ended, Divergence.Fault(
-            $"Round {evaluated.Id.Round}: training diverged. The next model's predictions are not finite."));
+        Discard(_commit.Ended, Divergence.Fault("Training diverged. The next model's predictions are not finite."));
     }
 
     private void CommitRound(Metrics? metrics)
@@ -377,7 +376,9 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
 
     private void Fail(Fault fault)
     {
-        _log.Error("The job {Job} cannot go on: {Reason}", _job?.Plan.Name, fault.What);
+        // An operator has paused or aborted the job, which is no error.
+        if (fault.Number != FaultNumber.JobAborted)
+            _log.Error("The job {Job} cannot go on: {Reason}", _job?.Plan.Name, fault.What);
         _submitter.Tell(new JobProtocol.JobFailed(_job?.Plan.Name ?? "", fault));
         // Only a recovery can show which events the journal holds.
         if (fault.Number == FaultNumber.JournalFailed)

@@ -30,8 +30,8 @@ public sealed class TrainingWorker : ReceiveActor
     public sealed record Train(RoundProtocol.RoundOffered Offer, GlobalModel Model, CancellationToken Stop)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>Agent → worker. Write the declined plan into a file. The hub completes some plans, so the data officer
-    /// cannot get their hashes from a job file. Not answered.</summary>
+    /// <summary>Agent → worker. Write the declined plan into a file. The hub completes some plans, so the data
+    /// officer cannot get their hashes from a job file. Not answered.</summary>
     public sealed record KeepForApproval(RoundProtocol.RoundOffered Offer) : INoSerializationVerificationNeeded;
 
     /// <summary>Worker → agent. How training for a round ended.</summary>

@@ -30,7 +30,7 @@ public static class TrainingCheck
             ? Divergence.OfPrograms with
             {
                 What = $"In {failures:#,0} of {rounds.Count:#,0} rounds, the training program failed at a hospital. "
-                    + "The model has learnt nothing from such a hospital.",
+                    + "A hospital without a result sends an update of zeros.",
             }
             : Of([.. rounds.Select(record => new Course(record.Loss, record.Shortened, record.Failed))]);
 

@@ -54,9 +54,9 @@ public sealed class HospitalTrainers(
             return new Readiness(new Fault(FaultNumber.HospitalUnfit,
                 $"The job declares a network, but the trainer '{job.Model.Trainer}' is not fedactors-torch.",
                 "job.model.trainer", "Install fedactors-torch as docs/images.md says, or remove the network."), 0);
-        // The program of an earlier job would keep its memory and its GPUs.
-        if (next != _current && _current is ProgramTrainer before)
-            await before.RestAsync();
+        // The program of an earlier job would keep its memory, its GPUs and its copy of the patients.
+        foreach (var other in programs.Values.Where(other => other != next))
+            await other.RestAsync();
         _current = next;
         if (job.Privacy.Groups is not null && next is ProgramTrainer trusted)
         {

@@ -56,7 +56,7 @@ public sealed partial class ProgramTrainer : ITrainer
         (_program, _all, _patients, _log) = (program, patients, patients, log);
         _folder = Path.GetFullPath(IsAttached ? program.Meets : folder);
         _idle = new Timer(_ => End("There is no further task."));
-        _unused = new Timer(_ => _ = RestAsync(), null, Unused, Timeout.InfiniteTimeSpan);
+        _unused = new Timer(_ => _ = RestAsync(), null, TimeLeft(), Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>What this machine does not enforce for the program, one sentence each. Empty if the program is fully
@@ -87,12 +87,15 @@ public sealed partial class ProgramTrainer : ITrainer
             End("The job has no further task.");
             await _ending;
             (_table, _last) = (null, null);
-            foreach (var name in (string[])[ProgramProcess.Data, ProgramProcess.Tasks, ProgramProcess.Scratch])
-                await Leftovers.DeleteAsync(Path.Combine(_folder, name));
-            // A program that the hospital started expects this folder.
-            if (Path.Combine(_folder, ProgramProcess.Results) is var results && Directory.Exists(results)
-                && Directory.EnumerateFileSystemEntries(results).Any())
-                await Leftovers.RenewAsync(results);
+            // The hospital may have chosen the folder. If no task has used it, its content is not the node's.
+            if (!File.Exists(Path.Combine(_folder, PatientsNameFile)))
+                return;
+            await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Data));
+            await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Tasks));
+            if (!IsAttached)
+                await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Scratch));
+            await Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Results));
+            File.Delete(Path.Combine(_folder, PatientsNameFile));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -195,6 +198,11 @@ public sealed partial class ProgramTrainer : ITrainer
         _line?.Dispose();
     }
 
+    // The last task may be older than the node. The hub gets an hour to offer its round again.
+    private TimeSpan TimeLeft() => TimeSpan.FromHours(Math.Clamp(
+        (Directory.GetLastWriteTimeUtc(Path.Combine(_folder, ProgramProcess.Tasks)) + Unused - DateTime.UtcNow)
+            .TotalHours, 1, Unused.TotalHours));
+
     // The answer reaches the hub. It depends on settings only.
     private async Task<Fault?> MisfitAsync(Digest? wanted)
     {
@@ -294,10 +302,11 @@ public sealed partial class ProgramTrainer : ITrainer
     {
         Directory.CreateDirectory(_folder);
         _table ??= WritePatients();
-        // A finished task is not done again. So the id covers everything that the result depends on.
+        // A finished task is not done again. So the id covers everything that the result depends on. With declared
+        // noise, each attempt draws a new seed, but any seed will do.
         var id = new CanonicalWriter("FA/trainer-task/v2")
             .Digest(PlanHash.OfUpdates(task.Job, PlanHash.Of(task.Job)))
-            .Int32(task.Round).Int64(unchecked((long)task.Seed))
+            .Int32(task.Round).Int64(task.Job.Privacy.Declared ? 0 : unchecked((long)task.Seed))
             .Digest(task.ModelHash ?? Digest.Of(task.Model.Span)).Digest(_files).Digest(_table.Value)
             .Text($"{only}").Seal().ToString()[..32];
         var files = new TaskFiles(_folder, id);
