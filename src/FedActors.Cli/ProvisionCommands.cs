@@ -23,7 +23,7 @@ internal static class ProvisionCommands
         Package(terminal, json),
         Verify(terminal, json),
         Sign(terminal, json, "rotate", isRotation: true,
-            "At the office: issues a new certificate for a site and revokes its old one.",
+            "At the office: issues a new certificate for a site. If the key is new, revokes the old certificate.",
             "fedactors provision rotate requests/berlin.csr --office office"),
         Revoke(terminal, json),
     };
@@ -121,9 +121,9 @@ internal static class ProvisionCommands
             var name = CertificateAuthority.Open(parsed.GetValue(office)!, terminal.Clock)
                 .Sign(parsed.GetValue(request)!, isRotation, TimeSpan.FromDays(parsed.GetValue(days)));
             return Say(terminal, parsed.GetValue(json), new { Site = name, Days = parsed.GetValue(days) },
-                $"'{name}' has a certificate for {parsed.GetValue(days)} days. Now package the kits of all sites "
-                    + "again, because each kit holds the list of members."
-                    + (isRotation ? " If the key is the same as before, only this site needs a new kit." : ""));
+                $"'{name}' has a certificate for {parsed.GetValue(days)} days. "
+                    + (isRotation ? "If its key is the same as before, package only its own kit. Otherwise" : "Now")
+                    + " package the kits of all sites again, because each kit holds the list of members.");
         });
         return command;
     }

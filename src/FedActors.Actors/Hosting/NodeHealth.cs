@@ -39,6 +39,9 @@ public sealed class NodeHealth : IDisposable
         _meter.CreateObservableGauge("fedactors.ready", () => _isReady ? 1 : 0, null,
             "1 if the node can do its work. /readyz gives the reasons if it cannot.");
         _meter.CreateObservableGauge("fedactors.disk.free", FreeBytes, "By", "Free disk space for the data folder.");
+        _meter.CreateObservableGauge("fedactors.certificate.expiry.timestamp",
+            () => new DateTimeOffset(node.Kit.NewestCertificate.NotAfter).ToUnixTimeSeconds(), "s",
+            "When the certificate of this node expires.");
         if (plan.Role == NodeRole.Hub)
             _meter.CreateObservableGauge("fedactors.hospital.connected", () => _hospitals.Select(one =>
                 new Measurement<int>(one.IsConnected ? 1 : 0, Label("hospital", one.Hospital))), null,
@@ -64,6 +67,10 @@ public sealed class NodeHealth : IDisposable
             faults.Add(new Fault(
                 FaultNumber.DiskLow, $"Only {free >> 20} MiB are free for the data folder.", _plan.Data,
                 "Free some disk space. The node then continues by itself."));
+        var kit = _node.Kit;
+        if (kit.FaultOf(kit.NewestCertificate, kit.IsHub, _clock.GetUtcNow(), kit.Folder)
+            is { Number: FaultNumber.CertificateOutOfDate } expired)
+            faults.Add(expired);
         var trouble = await StorageTroubleAsync(cancel);
         if (_node.Operators is { Palette: var hub })
             faults.AddRange(await CheckHubAsync(hub, trouble, cancel));

@@ -79,8 +79,8 @@ public sealed class CertificateAuthority
         var file = Path.Combine(folder, name + ".key");
         if (File.Exists(file))
             throw new FaultException(new Fault(FaultNumber.FolderTaken, "This site already has a key.",
-                file, "Keep using this key. If you need a new key, first move the old key away. Then ask the office to "
-                    + "rotate the certificate."));
+                file, "To renew the certificate, send the former .csr file to the office again. If you need a new key, "
+                    + "first move the old key away. Then ask the office to rotate the certificate."));
         PrivateFile.Write(file, key);
         var request = Path.Combine(folder, name + ".csr");
         var text = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256).CreateSigningRequestPem();

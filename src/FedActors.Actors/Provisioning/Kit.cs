@@ -191,7 +191,7 @@ public sealed class Kit
             FaultNumber.CertificateExpiresSoon,
             string.Create(CultureInfo.InvariantCulture, $"The certificate of '{Manifest.Site}' expires on {until:u}."),
             Folder, used.Equals(NewestCertificate)
-                ? "Send a new certificate request to the office now. Make it with 'fedactors provision csr'."
+                ? "Send this site's .csr file to the office again. The office runs 'fedactors provision rotate'."
                 : "The kit has a newer certificate. Restart this node, so that the cluster uses it too.");
     }
 

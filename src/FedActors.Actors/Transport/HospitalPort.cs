@@ -124,6 +124,10 @@ public sealed class HospitalPort : IAsyncDisposable
         ILoggingAdapter log)
     {
         var address = IPAddress.TryParse(host, out var known) ? known : (await Dns.GetHostAddressesAsync(host))[0];
+        // Debian gives a machine's own name a loopback address, which no hospital can reach.
+        if (known is null && IPAddress.IsLoopback(address)
+            && !$".{host}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase))
+            address = IPAddress.Any;
         var hospitals = new HospitalPort(new IPEndPoint(address, port), kit, key, gateway, files, clock, log);
         try
         {
@@ -135,6 +139,7 @@ public sealed class HospitalPort : IAsyncDisposable
             throw;
         }
         hospitals.Port = new Uri(hospitals._web.Urls.Single()).Port;
+        log.Info("The hub listens for hospitals on {Address}", new IPEndPoint(address, hospitals.Port));
         return hospitals;
     }
 
@@ -207,7 +212,8 @@ public sealed class HospitalPort : IAsyncDisposable
         // One line a second is enough to find the cause. A flood must not fill the disk.
         var (now, last) = (Environment.TickCount64, Interlocked.Read(ref _refusalLogged));
         if (now - last >= 1000 && Interlocked.CompareExchange(ref _refusalLogged, now, last) == last)
-            _log.Warning("A connection from {Address} is refused: {Reason}", address, reason);
+            _log.Warning("A connection from {Address} is refused: {Reason}", address,
+                reason.ReplaceLineEndings(" "));                                // it quotes a stranger
     }
 
     private async Task AnswerAsync(HttpContext context)
@@ -227,8 +233,11 @@ public sealed class HospitalPort : IAsyncDisposable
                         await TakeFileAsync(context, member, file),
                     _ => StatusCodes.Status404NotFound,
                 };
-            if (!context.Response.HasStarted)
-                context.Response.StatusCode = status;
+            if (context.Response.HasStarted)
+                return;
+            context.Response.StatusCode = status;
+            if (status == StatusCodes.Status403Forbidden)
+                context.Response.Headers.Connection = "close";
         }
         catch (Microsoft.AspNetCore.Http.BadHttpRequestException refused) when (!context.Response.HasStarted)
         {

@@ -31,7 +31,7 @@ public sealed partial class HubClient : IHubClient
     private readonly Func<HttpClient> _open;
     private readonly Lock _gate = new();
     private readonly Admission _admission;
-    private readonly ProxyPlan _proxy;
+    private readonly HubProxy _proxy;
     private (HttpClient Client, SitePublicKey HubKey) _http;
     private volatile HostPort _hub;
     private volatile Fault? _stranger;
@@ -41,11 +41,9 @@ public sealed partial class HubClient : IHubClient
     /// <exception cref="FaultException">FA-7136: the proxy's password cannot be read.</exception>
     public HubClient(Kit kit, ECDsa key, ImmutableArray<HostPort> hubs, ProxyPlan proxy, TimeProvider clock)
     {
-        (_hubs, _hub, _proxy) = (hubs, hubs[0], proxy);
+        (_hubs, _hub, _proxy) = (hubs, hubs[0], new HubProxy(proxy));
         var own = new OwnCertificate(kit, key);
         _admission = new Admission(kit, IsHubWelcome: true, () => [], clock);
-        var login = proxy.User.Length == 0 ? null : new NetworkCredential(
-            proxy.User, proxy.PasswordFile.Length == 0 ? "" : PrivateFile.ReadPassword(proxy.PasswordFile));
         _open = () => new HttpClient(new SocketsHttpHandler
         {
             AllowAutoRedirect = false,
@@ -55,9 +53,7 @@ public sealed partial class HubClient : IHubClient
             Expect100ContinueTimeout = Patience,
             // A renewed certificate counts for new connections.
             PooledConnectionLifetime = TimeSpan.FromHours(1),
-            UseProxy = !proxy.IsNone,
-            Proxy = proxy.Address is null ? null : new WebProxy(proxy.Address) { Credentials = login },
-            DefaultProxyCredentials = login,
+            Proxy = _proxy,
             SslOptions = new SslClientAuthenticationOptions
             {
                 AllowTlsResume = false,
@@ -172,7 +168,7 @@ public sealed partial class HubClient : IHubClient
     }
 
     private async Task<IWireMessage> ExchangeAsync(
-        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop, bool mayRepeat = true)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(patience);
@@ -188,6 +184,8 @@ public sealed partial class HubClient : IHubClient
         }
         catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(e) is { } trouble)
         {
+            if (trouble.Fault.Number == FaultNumber.ProxyLoginNeeded && _proxy.FallsBack() && mayRepeat)
+                return await ExchangeAsync(question, patience, stop, mayRepeat: false);
             TryNextHub(hub);
             throw trouble;
         }
@@ -244,7 +242,10 @@ public sealed partial class HubClient : IHubClient
             is var fault and not { Number: FaultNumber.CertificateUntrusted })
             return new Fault(FaultNumber.HubNotGenuine,
                 $"The hub's certificate does not fit this kit. {fault?.What ?? "The kit has another key for the hub."}",
-                $"{_hub}", "Hub and hospital both need the newest kit. A hub with a new key must restart.");
+                $"{_hub}", fault?.Number == FaultNumber.CertificateOutOfDate
+                    ? "Check this machine's clock. If it is right, tell the hub's operator that the certificate "
+                        + "has expired."
+                    : "Hub and hospital both need the newest kit. A hub with a new key must restart.");
         return new Fault(FaultNumber.HubNotGenuine,
             $"Another server answers in place of the hub: its certificate is from '{shown?.Issuer}'.", $"{_hub}",
             "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
@@ -254,10 +255,7 @@ public sealed partial class HubClient : IHubClient
     // Only host and port, because the system's address can hold a password. Null if there is no proxy.
     private string? ProxyTo(HostPort hub) => AddressOfProxyTo(hub)?.Authority;
 
-    private Uri? AddressOfProxyTo(HostPort hub) => _proxy.IsNone ? null
-        : _proxy.Address is { } own ? own
-        : HttpClient.DefaultProxy.IsBypassed(new Uri($"https://{hub}")) ? null
-        : HttpClient.DefaultProxy.GetProxy(new Uri($"https://{hub}"));
+    private Uri? AddressOfProxyTo(HostPort hub) => _proxy.GetProxy(new Uri($"https://{hub}"));
 
     private HubException Unreadable(string what) => new(new Fault(FaultNumber.HubUnreachable,
         $"The hub's answer cannot be used: {what}", $"{_hub}",
@@ -274,7 +272,8 @@ public sealed partial class HubClient : IHubClient
             // The handler checks each TLS connection against the hub's certificate, also one to a proxy.
             HttpRequestException or OperationCanceledException when AddressOfProxyTo(hub) is { Scheme: "https" } =>
                 Trouble(FaultNumber.HubUnreachable, $"The address of the proxy {ProxyTo(hub)} begins with https://.",
-                    "Write http:// in the variable HTTPS_PROXY. The connection to the hub stays encrypted."),
+                    "Write http:// in the variable HTTPS_PROXY. The connection to the hub stays encrypted.",
+                    isFinal: true),
             // The exception's message has the proxy's address with its password.
             HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } =>
                 StatusInMessage().Match(failure.Message).Groups[1].Value switch
@@ -295,8 +294,7 @@ public sealed partial class HubClient : IHubClient
                 HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError,
             } http when ProxyTo(hub) is { } proxy =>
                 Trouble(FaultNumber.HubUnreachable, $"The proxy {proxy} does not answer: {Cause(http)}.",
-                    $"Check {(_proxy.Address is null ? "the variable HTTPS_PROXY" : "node.hospital.proxy.address")}, "
-                        + "and that the proxy runs."),
+                    $"Check {_proxy.Setting}, and that the proxy runs."),
             // With TLS 1.3, a client hears of a refused certificate only in this way.
             HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
                 Trouble(FaultNumber.HubUnreachable, "The hub ended the connection without an answer.",
@@ -311,10 +309,16 @@ public sealed partial class HubClient : IHubClient
             _ => null,
         };
 
-        HubException Trouble(FaultNumber number, string what, string fix, bool isFinal = false) =>
-            new(new Fault(number, what, $"{hub}", fix), isFinal, failure);
+        HubException Trouble(FaultNumber number, string what, string fix, bool isFinal = false)
+        {
+            if (ProxyTo(hub) is { } via && !what.Contains(via, StringComparison.Ordinal))
+                fix = $"The connection passes the proxy {via}, which can be the cause. {fix}";
+            return new(new Fault(number, what, $"{hub}", fix), isFinal, failure);
+        }
 
-        static string Cause(Exception e) => e.GetBaseException().Message.Split('\n')[0].TrimEnd('.');
+        // The message can quote a proxy's answer.
+        static string Cause(Exception e) => string.Concat(
+            e.GetBaseException().Message.Split('\n')[0].TrimEnd('.').Where(letter => !char.IsControl(letter)));
     }
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;

@@ -46,6 +46,12 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
 
+    // A directory locks an account after a few wrong logins.
+    private static readonly TimeSpan FirstLoginPause = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LongestLoginPause = TimeSpan.FromMinutes(10);
+
+    private static readonly TimeSpan LogEvery = TimeSpan.FromSeconds(10);
+
     // During a round, the hub answers many times a second.
     private static readonly TimeSpan MarkEvery = TimeSpan.FromSeconds(1);
 
@@ -71,7 +77,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private SitePublicKey? _hubKey;
     private TimeSpan _wait = LongestWait;
     private TimeSpan _pause = Pause;
-    private FaultNumber? _logged;
+    private (Fault Fault, DateTimeOffset At)? _logged;
     private Fault? _kitLogged;
     private DateTimeOffset _marked;
 
@@ -206,8 +212,12 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         Span<byte> random = stackalloc byte[1];
         _settings.Random.Fill(random);
-        Timers.StartSingleTimer(question.GetType(), new AskAgain(question), _pause * (0.5 + random[0] / 256.0));
-        _pause = 2 * _pause < LongestPause ? 2 * _pause : LongestPause;
+        var (least, most) = _logged?.Fault.Number == FaultNumber.ProxyLoginNeeded
+            ? (FirstLoginPause, LongestLoginPause)
+            : (Pause, LongestPause);
+        var pause = TimeSpan.FromTicks(Math.Clamp(_pause.Ticks, least.Ticks, most.Ticks));
+        Timers.StartSingleTimer(question.GetType(), new AskAgain(question), pause * (0.5 + random[0] / 256.0));
+        _pause = 2 * pause;
     }
 
     private void LogTrouble(Exception failure) => Log(failure is HubException trouble
@@ -215,12 +225,15 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         : new Fault(
             FaultNumber.HubUnreachable, $"The hub does not answer: {failure.Message.TrimEnd('.')}.", "", "Wait."));
 
-    // The hospital keeps trying. The log has one line until the trouble changes.
+    // The hospital keeps trying. The log has one line until the trouble changes. FA-7101 has many causes.
     private void Log(Fault fault)
     {
-        if (_logged != fault.Number)
-            _log.Warning("{Hospital} cannot reach its hub, and keeps trying. {Fault}", _settings.Hospital, fault);
-        _logged = fault.Number;
+        var now = _settings.Clock.GetUtcNow();
+        if (_logged is var (last, at) && last.Number == fault.Number
+            && (fault.Number != FaultNumber.HubUnreachable || last.Fix == fault.Fix || now - at < LogEvery))
+            return;
+        _log.Warning("{Hospital} cannot reach its hub, and keeps trying. {Fault}", _settings.Hospital, fault);
+        _logged = (fault, now);
     }
 
     private Fault? RefusalOf(SessionProtocol.Challenge challenge)

@@ -78,6 +78,34 @@ public sealed class ProxyTests : IAsyncDisposable
         Assert.That(trouble.IsFinal, Is.EqualTo(isRunning));
     }
 
+    [Test]
+    public async Task A_proxy_that_offers_NTLM_beside_Basic_gets_a_Basic_login_if_the_other_fails()
+    {
+        using var proxy = new TcpListener(System.Net.IPAddress.Loopback, _port);
+        proxy.Start();
+        using var key = PrivateFile.Read(_federation.Office.KeyOf("berlin"));
+        using var client = new HubClient(
+            Kit.Open(_federation.Office.KitOf("berlin")), key, [new HostPort("127.0.0.1", 1)],
+            new ProxyPlan(new Uri($"http://127.0.0.1:{_port}"), "bob", ""), TimeProvider.System);
+        var asked = client.AskAsync(
+            new SessionProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromMinutes(1), default);
+
+        // The status 502 stands for an accepted login.
+        while (proxy.AcceptTcpClientAsync() is var next && await Task.WhenAny(asked, next) == next)
+        {
+            using var connection = await next;
+            using var request = new StreamReader(connection.GetStream());
+            var isBasic = false;
+            while (await request.ReadLineAsync() is { Length: > 0 } line)
+                isBasic |= line.StartsWith("Proxy-Authorization: Basic", StringComparison.Ordinal);
+            await connection.GetStream().WriteAsync(System.Text.Encoding.ASCII.GetBytes(
+                $"HTTP/1.1 {(isBasic ? 502 : 407)} No\r\nProxy-Authenticate: NTLM\r\nProxy-Authenticate: Basic realm=\"x\"\r\n"
+                + "Connection: close\r\nContent-Length: 0\r\n\r\n"));
+        }
+
+        Assert.That(Assert.ThrowsAsync<HubException>(() => asked)!.Fault.What, Does.Contain("status 502"));
+    }
+
     // Many people write the variable HTTPS_PROXY in this form.
     [Test]
     public async Task A_proxy_whose_address_begins_with_https_is_named_instead_of_the_hub()
