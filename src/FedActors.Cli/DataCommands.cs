@@ -242,6 +242,7 @@ internal static class DataCommands
             foreach (var note in notes.Concat(ColumnChecks.WordsAmongNumbers(preparation, records))
                 .Concat(ColumnChecks.OutOfRange(preparation, table))
                 .Concat(ColumnChecks.RowsThatTrainingDrops(preparation, table))
+                .Concat(ColumnChecks.UnusualCells(preparation, records))
                 .Concat(ColumnChecks.UnknownWords(preparation, records)))
                 terminal.ProgressText.WriteLine($"note: {note}");
             // As text, no value changes.

@@ -64,6 +64,11 @@ internal static partial class JobDraft
 
     private static readonly string[] Times = ["time", "days", "months", "survival", "überleben", "follow"];
 
+    // A name with one of these wins over prothrombin_time or symptom_days.
+    [GeneratedRegex(@"(?i)^(time|days|months)$|surv|überleben|follow|futime"
+        + @"|(^|[_ .])(os|pfs|dfs|rfs|to|event|death)([_ .]|time|$)")]
+    private static partial Regex TimeOfSurvival();
+
     // The value that means yes. In a column of 1 and 2, it is 2.
     private static readonly string[] Yes =
     [
@@ -74,7 +79,7 @@ internal static partial class JobDraft
     // The value that means no. The other one then means yes.
     private static readonly string[] No =
         ["no", "n", "nein", "non", "false", "negative", "negativ", "alive", "living", "lebend", "lebt",
-            "vivant", "vivo", "normal", "benign", "healthy", "control", "0"];
+            "vivant", "vivo", "normal", "benign", "healthy", "control", "censored", "zensiert", "0"];
 
     /// <summary>Whether a column with this name identifies a patient or a hospital.</summary>
     public static bool IsName(string column) => HospitalChecks.IsPatientName(column) || IsHospital(column, null);
@@ -119,9 +124,12 @@ internal static partial class JobDraft
         // Classes with a name that tells an outcome are a better target than two values that say nothing.
         if (target is not null && PlaceIn(Targets, target) == Targets.Length)
             target = free.Where(IsClass).MinBy(profile => PlaceIn(Targets, profile)) ?? target;
-        if (target is null || PlaceIn(Targets, target) == Targets.Length)
+        if (target is null || PlaceIn(Targets, target) >= Outcomes.Length)
         {
-            var unclear = free.Find(profile => profile.Kind is "whole number" or "yes or no" or "category"
+            // A column died with three codes is a likelier target than a column stroke.
+            var isNamed = target is not null && PlaceIn(Targets, target) < Targets.Length;
+            var unclear = free.Find(profile => profile != target
+                && (profile.Kind is "whole number" || !isNamed && profile.Kind is "yes or no" or "category")
                 && (values[profile].Count is > 2 and <= MostClasses
                     || values[profile].Count == 1 && profile.Missing > 0)
                 && (PlaceIn(Outcomes, profile) < Outcomes.Length
@@ -140,9 +148,10 @@ internal static partial class JobDraft
         if (target is null)
             return null;
         var time = IsTwofold(target) && PlaceIn(Events, target) < Events.Length
-            ? free.Find(profile => profile != target && profile.Kind is "number" or "whole number"
+            ? free.Where(profile => profile != target && profile.Kind is "number" or "whole number"
                 // A time that is known only for patients who died is not a follow-up time.
                 && PlaceIn(Times, profile) < Times.Length && profile.Missing < table.Rows / 5)
+                .OrderBy(profile => !TimeOfSurvival().IsMatch(profile.Name)).FirstOrDefault()
             : null;
         var inputs = free.Count(profile => profile.IsInput && profile != target && profile != ofFiles);
         // DICOM files often have no ending. Beside an encoder's numbers, the names let the report show images.
@@ -232,7 +241,8 @@ internal static partial class JobDraft
         job.Append(query.ToString().Contains("\"\"\"", StringComparison.Ordinal)
             ? $"  data.query = {Hocon(query.ToString())}\n}}\n"
             : $"  data.query = \"\"\"\n    {query}\n  \"\"\"\n}}\n");
-        var predicts = $"{(time is null ? "" : "the time until ")}{condition ?? Sql.Name(target.Name)}";
+        var predicts = (time is null ? "" : $"the time {Sql.Name(time.Name)} until ")
+            + (condition ?? Sql.Name(target.Name));
         var ignoresFiles = kind != "cnn" && inputs <= MostBesideImages && table.Files is not null;
         return (job.ToString(), predicts + (ignoresFiles ? ", without opening the files in the column 'file'" : ""),
             place is null);
@@ -292,8 +302,8 @@ internal static partial class JobDraft
     {
         var value = Among(Yes, "word") ?? (Among(No, "word") is { } no ? values.Find(one => one != no) : null)
             ?? Among(Yes, "number") ?? values[0];
-        // A censored patient has had no event.
-        if (IsCensoring(column.Name))
+        // A censored patient has had no event. Words such as dead say themselves what they mean.
+        if (IsCensoring(column.Name) && !values.Exists(IsCensoring) && !Events.Contains(value.ToLowerInvariant()))
             value = values.Find(one => one != value)!;
         return column.IsText ? Sql.Text(value) : value;
 
@@ -302,7 +312,8 @@ internal static partial class JobDraft
             .FirstOrDefault(one => one is not null);
     }
 
-    private static bool IsCensoring(string name) => name.StartsWith("cens", StringComparison.OrdinalIgnoreCase)
+    // The tables of R have a column cens in which 1 is the event.
+    private static bool IsCensoring(string name) => name.StartsWith("censor", StringComparison.OrdinalIgnoreCase)
         || name.StartsWith("zens", StringComparison.OrdinalIgnoreCase);
 
     private static int PlaceIn(string[] words, ColumnProfile profile) =>

@@ -3,6 +3,8 @@
 //      casts it to text, compares it with text, groups by it, or joins tables by it.
 //  Rule:     a column that the query only uses as text is read as text. Otherwise the query is refused if two codes
 //            would become one, or if a cast to text would change a spelling.
+//  Text:     decimal commas or one NA make a column of numbers text. Then max takes 9,1 for more than 187,9. And a join
+//            by text loses a patient whose id has a space in one file. Both are refused, unless the query gives types.
 
 using System.Data.Common;
 using FedActors.Core.Faults;
@@ -17,7 +19,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     private readonly List<CsvColumn> _columns = [];
 
     /// <param name="Spellings">A table with the column's values as the file spells them.</param>
-    private sealed record CsvColumn(string Name, string Type, string Spellings);
+    /// <param name="IsGuessedText">Whether the database, not the query, decided that the column is text.</param>
+    private sealed record CsvColumn(string Name, string Type, string Spellings, bool IsGuessedText);
 
     /// <summary>The option of read_csv that reads the codes as text. Empty if no option is needed.</summary>
     /// <param name="arguments">The files and all other options of the call.</param>
@@ -39,7 +42,9 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                 asText.Add($"{Sql.Text(name)}: 'VARCHAR'");
             _columns.Add(new CsvColumn(
                 name, isText ? "VARCHAR" : type,
-                    $"read_csv({arguments}{(hasAllTypes ? "" : ", all_varchar = true")})"));
+                $"read_csv({arguments}{(hasAllTypes ? "" : ", all_varchar = true")})",
+                type == "VARCHAR" && !hasAllTypes
+                    && (mayAddTypes || !arguments.Contains($"{Sql.Text(name)}:", StringComparison.OrdinalIgnoreCase))));
         }
         return asText.Count == 0 ? "" : $", types = {{{string.Join(", ", asText)}}}";
     }
@@ -52,6 +57,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
             Check([column], keepsSpelling: uses.BecomesText(column.Name));
         foreach (var column in _columns.Where(one => one.Type == "BOOLEAN" && uses.IsCast(one.Name, isNumber: false)))
             CheckWords(column);
+        foreach (var column in _columns.Where(one => one.IsGuessedText && uses.IsRanked(one.Name)))
+            CheckOrder(column);
         var namesakes = _columns.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase)
             .Where(same => uses.HasNaturalJoin && same.Count() > 1).Select(same => same.ToList());
         // If one side of a comparison is a number, DuckDB makes numbers of the other side too.
@@ -60,10 +67,46 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         {
             if (compared.Exists(IsNumber) && compared.Exists(one => one.Type is "DOUBLE" or "VARCHAR"))
                 Check(compared, keepsSpelling: false);
+            else if (!uses.Respells && compared.TrueForAll(one => one.IsGuessedText)
+                && compared.DistinctBy(one => one.Spellings).Count() > 1)
+                CheckJoin(compared);
         }
     }
 
     private static bool IsNumber(CsvColumn column) => column.Type is "DOUBLE" or "BIGINT";
+
+    private void CheckOrder(CsvColumn column)
+    {
+        if (Sql.Run(connection, $"""
+            SELECT 2 * count(number) > count(*)
+                AND (count(number) < count(*) OR list(number ORDER BY word) <> list(number ORDER BY number))
+            FROM (SELECT word, try_cast(replace(word, ',', '.') AS DOUBLE) AS number
+                  FROM (SELECT DISTINCT {Sql.Name(column.Name)} AS word FROM {column.Spellings}) WHERE word IS NOT NULL)
+            """) is true)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"The query compares the values of '{column.Name}', as max does. But decimal commas or words such as "
+                    + "NA make this column text, and as text 9 is larger than 10.", where,
+                "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or read_csv('FILE', nullstr = "
+                    + $"['', 'NA']). Or convert the words first: max(TRY_CAST({Sql.Name(column.Name)} AS DOUBLE)). "
+                    + "If the column holds codes, write: "
+                    + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}})."));
+    }
+
+    private void CheckJoin(List<CsvColumn> columns)
+    {
+        var ids = columns.Select((one, side) =>
+            $"SELECT DISTINCT {side} AS side, {Sql.Name(one.Name)} AS id FROM {one.Spellings}");
+        var name = columns[0].Name;
+        if (Sql.Run(connection, $"""
+            SELECT true FROM ({string.Join(" UNION ALL ", ids)}) WHERE id IS NOT NULL
+            GROUP BY lower(ltrim(trim(id), '0')) HAVING count(DISTINCT side) > 1 AND count(DISTINCT id) = count(*)
+            """) is true)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"The query joins files by '{name}'. Some values differ only in spaces, in upper and lower case, or in "
+                    + "zeros at the front. The join would lose their rows.", where,
+                $"If they mean the same, compare lower(ltrim(trim({Sql.Name(name)}), '0')) on both sides. Otherwise "
+                    + $"write for one file: read_csv('FILE', types = {{{Sql.Text(name)}: 'VARCHAR'}})."));
+    }
 
     private void CheckWords(CsvColumn column)
     {

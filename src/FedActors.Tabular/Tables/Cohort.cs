@@ -121,6 +121,10 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             && copies > Enough + 10 * CopiesByChance(table))
             notes.Add($"{copies:#,0} rows are exact copies of another row at the same hospital. "
                 + "If these patients were exported twice, write: SELECT DISTINCT.");
+        if (patients < table.Rows && table.Rows - rowKeys!.Zip(patientOf).Distinct().Count() is var repeated
+            && repeated > Enough && repeated > table.Rows / 20)
+            notes.Add($"{repeated:#,0} rows are exact copies of another row of the same patient. Such a patient counts "
+                + "several times in the model. If a join or the export has repeated the rows, write: SELECT DISTINCT.");
         if (patients < table.Rows && patientOf.CountBy(patient => patient).Select(one => one.Value).OrderDescending()
             .Take(2).ToList() is [>= Enough and var most, var next] && most > 10 * next)
             notes.Add($"One id in the column patient has {most:#,0} records, and no other has more than {next:#,0}. "
@@ -352,6 +356,11 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 "Check that the column holds the names of hospitals. Correct the name in the file or the query."));
         if (ColumnChecks.CaseAdvice(column.Name, column.Words) is { } advice)
             notes.Add($"Hospitals: {advice}");
+        else if (column.Words.GroupBy(word => string.Concat(word.Where(letter => !char.IsWhiteSpace(letter))))
+            .FirstOrDefault(same => same.Count() > 1)?.ToList() is [var one, var other, ..])
+            notes.Add($"Hospitals: '{one}' and '{other}' differ only in spaces, but count as two hospitals.");
+        if (column.Words.FirstOrDefault(word => word.Length > 1 && ColumnChecks.IsMissingMark(word)) is { } mark)
+            notes.Add($"Hospitals: '{mark}' counts as a hospital. If it means unknown, leave these rows out.");
         return [.. column.Words.Select(word => new HospitalId(word))];
     }
 }

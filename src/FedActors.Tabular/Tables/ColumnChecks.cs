@@ -248,6 +248,24 @@ public static partial class ColumnChecks
         }
     }
 
+    /// <summary>For new patients: cells that the model accepts, but probably misreads. One sentence each.</summary>
+    public static IEnumerable<string> UnusualCells(Preparation preparation, Records records)
+    {
+        foreach (var input in preparation.Inputs.Where(input => input.Missing == MissingRule.Mean))
+        {
+            var column = records.Table.Find(input.Column)!;
+            var empty = records.Rows.Count(column.IsMissing);
+            if (input.Kind == ColumnKind.Number && empty > 0 && !input.MarksMissing)
+                yield return $"Empty cells in '{input.Column}': {empty:#,0}. The training had few or none. "
+                    + $"They count as the mean.{(input.Shares.IsEmpty ? "" : $" {TickAdvice(input.Column)}")}";
+            else if (input.MarksMissing && empty == records.Rows.Length && empty >= Enough)
+                yield return $"'{input.Column}' is empty in every row.";
+            if (input.HasOthers && records.Rows.Count(PreparedTable.IsUnlisted(input, column)) is > 0 and var others)
+                yield return $"Words in '{input.Column}' that count as '{input.Others}': {others:#,0} of "
+                    + $"{records.Rows.Length:#,0}. The model knows {HospitalChecks.Some(input.Values, 5)}.";
+        }
+    }
+
     /// <summary>Which columns of words have values that the model has never seen, one sentence each.</summary>
     public static IEnumerable<string> UnknownWords(Preparation preparation, Records records)
     {

@@ -13,9 +13,13 @@ internal sealed class ColumnUses
     // Stands for columns whose names the tree does not show, as in COLUMNS('icd.*').
     private const string Any = "*";
 
+    // Parts of the names of functions.
+    private static readonly string[] Respelling = ["trim", "lower", "upper", "replace", "pad", "regexp", "printf"];
+
     private readonly List<(string Column, Use Use)> _uses = [];
     private readonly List<(string Column, string Alias)> _aliases = [];
     private readonly List<List<string>> _compared = [];
+    private readonly List<string> _ranked = [];
     private readonly JsonNode _outermost;
     private bool _sortsByPosition;
 
@@ -50,9 +54,12 @@ internal sealed class ColumnUses
     /// <summary>Whether the query joins tables by all columns that they have in common.</summary>
     public bool HasNaturalJoin { get; private set; }
 
-    /// <summary>Whether any column may hold codes.</summary>
+    /// <summary>Whether the query changes any spelling, for example with trim or a cast.</summary>
+    public bool Respells { get; private set; }
+
+    /// <summary>Whether any column may hold codes, or numbers that are read as text.</summary>
     public bool HasCodes =>
-        HasNaturalJoin || _compared.Count > 0
+        HasNaturalJoin || _compared.Count > 0 || _ranked.Count > 0
             || _uses.Exists(one => one.Use is not (Use.Neutral or Use.Number or Use.Returned));
 
     /// <summary>For each comparison of columns with each other: whether a column takes part.</summary>
@@ -78,6 +85,9 @@ internal sealed class ColumnUses
     /// <summary>Whether different values of the column must stay different.</summary>
     public bool IsKey(string column) => NamesOf(column).Concat(NamesOf(Any)).ToList() is var names
         && (Has(names, Use.Key) || Has(names, Use.Text));
+
+    /// <summary>Whether the order of the column's values decides a result, as in max.</summary>
+    public bool IsRanked(string column) => NamesOf(column).Overlaps(_ranked);
 
     // As text, the column would mean something else in a calculation, under an alias, or in a join.
     private bool MayBeText(string column) => !Has([column, Any], Use.Number) && NamesOf(column).Count == 1
@@ -153,6 +163,15 @@ internal sealed class ColumnUses
                 where name.Length > 0
                 select (column, name));
         _sortsByPosition |= part.Items("orders").Any(one => $"{one!["expression"]!["class"]}" == "CONSTANT");
+        var function = $"{part["function_name"]}";
+        _ranked.AddRange((function switch
+        {
+            "min" or "max" or "least" or "greatest" or "median" => part.Items("children"),
+            "arg_min" or "arg_max" or "min_by" or "max_by" => part.Items("children").Skip(1),
+            _ => $"{part["class"]}" == "WINDOW" ? part.Items("orders").Select(one => one!["expression"]) : [],
+        }).SelectMany(ColumnsIn));
+        Respells |= part.ContainsKey("cast_type")
+            || Array.Exists(Respelling, name => function.Contains(name, StringComparison.Ordinal));
         HasNaturalJoin |= $"{part["ref_type"]}" == "NATURAL";
         _compared.AddRange(part.Items("using_columns").Select(one => new List<string> { $"{one}" }));
         var operands = IsComparison(part) ? OperandsOf(part)

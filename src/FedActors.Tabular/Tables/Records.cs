@@ -126,7 +126,8 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
                 if (PreparedTable.IsMissing(input, column, row))
                     return $"no value in '{column.Name}'";
             }
-            return time is not null && !(time.Number(row) >= 0) ? $"'{time.Name}' is below 0" : "";
+            return time is null || time.Number(row) >= 0 ? ""
+                : $"'{time.Name}' is {(time.Number(row) < 0 ? "below 0" : "not a number")}";
         }
     }
 

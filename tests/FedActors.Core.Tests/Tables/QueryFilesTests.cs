@@ -102,6 +102,29 @@ public sealed class QueryFilesTests
         Assert.That(FaultOf("FROM 'p.csv'").What, Does.Contain("UTF-16"));
     }
 
+    [TestCase("9,1", "187,9", "decimal_separator = ','")]
+    [TestCase("NA", "187.9", "nullstr = 'NA'")]
+    public void The_largest_of_numbers_that_are_read_as_text_is_refused(string low, string high, string option)
+    {
+        _files.Write("l.csv", $"id;crp\n1;{low}\n1;{high}\n1;12\n1;13\n");
+        Assert.That(FaultOf("SELECT id, max(crp) AS peak FROM 'l.csv' GROUP BY id").What, Does.Contain("as max does"));
+        Assert.That(_files.Read($"SELECT max(crp) AS peak FROM read_csv('l.csv', {option})").Columns[0].Number(0),
+            Is.EqualTo(187.9));
+        Assert.That(_files.Read("SELECT max(name) AS last FROM 'p.csv'").Columns[0].Text(0), Is.EqualTo("Bob"));
+    }
+
+    [TestCase("Bob ")]
+    [TestCase("bob")]
+    public void A_join_that_would_lose_a_patient_by_a_spelling_is_refused(string bob)
+    {
+        _files.Write("l.csv", $"name,crp\nAnn,1\n{bob},2\nEve,3\n");
+        Assert.That(FaultOf("FROM 'p.csv' JOIN 'l.csv' USING (name)").What, Does.Contain("would lose their rows"));
+        Assert.That(_files.Read("SELECT age, crp FROM 'p.csv' p JOIN 'l.csv' l ON lower(p.name) = lower(trim(l.name))").Rows,
+            Is.EqualTo(2));
+        Assert.That(_files.Read("FROM 'p.csv' JOIN read_csv('l.csv', types = {'name': 'VARCHAR'}) USING (name)").Rows,
+            Is.EqualTo(1));
+    }
+
     private void WriteNotes(params (int Row, string Note)[] notes) => _files.Write("notes.csv", "id,age,note\n"
         + string.Concat(Enumerable.Range(0, 100).Select(row =>
             $"{row},{40 + row % 30},{notes.FirstOrDefault(one => one.Row == row).Note ?? "none"}\n")));

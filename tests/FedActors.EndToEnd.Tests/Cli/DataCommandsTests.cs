@@ -55,6 +55,8 @@ public sealed class DataCommandsTests
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison");
         Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50, 1), (50, 2), (5000, 0)) t(age, male)"),
             Does.Contain("'male' other than 0 and 1: 1.").And.Contain("'age' far from all that the model knows: 1."));
+        Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50, 1), (50, NULL)) t(age, male)"),
+            Does.Contain("Empty cells in 'male': 1.").And.Contain("If empty means no"));
     }
 
     [Test]
@@ -124,6 +126,18 @@ public sealed class DataCommandsTests
             """);
         Assert.That(Run("predict", In("out"), "--data", In("new.ndjson")),
             Does.Contain("01-02-03,123456789012345678901234,AB000000-0000-0000-0000-000000000000,50,0."));
+    }
+
+    [Test]
+    public void Rows_that_a_join_has_repeated_get_a_note()
+    {
+        File.WriteAllText(In("job.conf"), """"
+            job { name = twice, target = died, training.rounds = 1, data.query = """
+              SELECT a.range AS patient, 'h' || a.range % 3 AS hospital, a.range % 17 AS x, a.range % 2 AS died
+              FROM range(90) a, range(2)""" }
+            """");
+        Assert.That(Run("simulate", In("job.conf"), "--out", In("out"), "--no-comparison"),
+            Does.Contain("90 rows are exact copies of another row of the same patient"));
     }
 
     [Test]

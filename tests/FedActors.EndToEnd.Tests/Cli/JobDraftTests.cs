@@ -15,6 +15,9 @@ public sealed class JobDraftTests
     [TestCase("dfs_status", "0:DiseaseFree,1:Recurred,1:Recurred", "= '1:Recurred'")]
     [TestCase("status", "0 = dead,0 = dead,1 = alive", "= '0 = dead'")]
     [TestCase("censored", "1,0,0", "target = censored", "\"censored\" = '0'")]
+    [TestCase("cens", "1,0,0", "\"cens\" = '1'")]
+    [TestCase("censor_status", "dead,censored,censored", "= 'dead'")]
+    [TestCase("status", "progressed,progressed,censored", "= 'progressed'")]
     [TestCase("outcome", "cured,dead,moved", "kind = softmax", "target = outcome")]
     [TestCase("end", "a,b,b", "target = end", "AS \"end\"")]
     [TestCase("a \"b\"", "a,b,b", @"target = ""a \""b\""""", @"data.query = ""SELECT")]
@@ -40,6 +43,11 @@ public sealed class JobDraftTests
         var job = JobDraft.Of("job", "'t.csv'", table, [.. table.Columns.Select(one => ColumnProfile.Of(one, 60, null))], null, []);
         Assert.That(job!.Value.Job, Does.Contain("\"file\" AS patient").And.Not.Contain("EXCLUDE (\"file\")"));
     }
+
+    [Test]
+    public void The_time_of_survival_wins_over_a_measured_time() => Assert.That(
+        Draft(Words("ward", "x,y,z"), Numbers("prothrombin_time"), Numbers("os_days"), Words("died", "yes,no,no")),
+        Does.Contain("time = os_days"));
 
     [Test]
     public void Hospitals_can_say_yes_in_different_languages() => Assert.That(
