@@ -255,6 +255,18 @@ public sealed class NodeFileTests
             Refused(FaultNumber.KitOfAnotherSite));
     }
 
+    [TestCase(-1, ExitCode.NotReady)]
+    [TestCase(4000, ExitCode.BadInput)]
+    public void A_service_may_start_a_node_again_only_if_its_certificate_will_become_valid(int days, ExitCode exit)
+    {
+        var file = Federation.PathOf("berlin", $"clock{days}.conf");
+        File.WriteAllText(file, $"node {{ role = hospital, identity {{ key = berlin.key }}\n{Good} }}");
+        var clock = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(days));
+
+        Assert.That(Assert.Throws<FaultException>(() => NodeIdentity.Open(NodeFile.Read(file), clock))!.ExitCode,
+            Is.EqualTo(exit));
+    }
+
     [Test]
     public void A_node_with_the_key_of_another_does_not_start()
     {

@@ -81,6 +81,18 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task A_node_whose_certificate_has_expired_is_not_ready()
+    {
+        var clock = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(DateTimeOffset.UtcNow);
+        await using var node = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHospital("bonn")), clock);
+        Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
+            Has.None.EqualTo(FaultNumber.CertificateOutOfDate));
+        clock.AdjustTime(DateTimeOffset.UtcNow.AddYears(11));
+        Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
+            Has.One.EqualTo(FaultNumber.CertificateOutOfDate));
+    }
+
+    [Test]
     public async Task A_hospital_without_its_hub_and_its_ledger_is_not_ready_and_says_why()
     {
         _federation.WritePolicy("bonn", hasLedger: false);
