@@ -59,8 +59,13 @@ public abstract class JournalingActor<TEvent> : ReceivePersistentActor where TEv
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
     {
         _storage.Begin(reason);
-        Log.Error("{Number}: the journal of {Id} cannot be read from event {Event} on: {Reason}",
-            FaultNumber.JournalFailed.Code(), PersistenceId, FailedAt(message), reason.Message);
+        // A journal whose server is away is not damaged.
+        if (_storage.Now is { Number: FaultNumber.DatabaseUnreachable } away)
+            Log.Error("{Number}: the journal of {Id} cannot be read now: {Reason}",
+                away.Code, PersistenceId, reason.Message);
+        else
+            Log.Error("{Number}: the journal of {Id} cannot be read from event {Event} on: {Reason}",
+                FaultNumber.JournalFailed.Code(), PersistenceId, FailedAt(message), reason.Message);
     }
 
     protected override void OnReplaySuccess() => _storage.EndWithRead();

@@ -117,6 +117,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     private IEnumerable<string> NotesOn(ImmutableArray<Question> questions) => questions switch
     {
         [SharedPatientsNotice notice] when notice.NoteOn(_records!.Table) is { } note => [note],
+        [BaselineQuestion baseline] => PreparationStatistics.Differences(baseline.Model, _records!, all: 0),
         [_, PatientsQuestion { Who: var who }, ..] =>
             ColumnChecks.WordsAmongNumbers(who, _records!).Concat(ColumnChecks.OutOfRange(who, _records!.Table)),
         _ => [],
@@ -146,6 +147,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             {
                 Inputs = who.Inputs.RemoveAll(input => input.Kind == ColumnKind.Category && input.Values.IsEmpty),
             }, records.Table);
+        else if (questions is [BaselineQuestion baseline])
+            return baseline.Misfit(records);
         return null;
     }
 

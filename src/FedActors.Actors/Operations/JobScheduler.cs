@@ -452,6 +452,10 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
             End(JobStage.Failed, $"{FaultNumber.NoModelToStartFrom.Code()}: job {earlier} has no model yet.");
     }
 
+    /// <summary>Advice for a job whose statistics have run.</summary>
+    internal const string KeepsStatistics = "The job keeps its statistics. If a hospital's data have changed since, "
+        + "give the job another name, so that the hospitals count again.";
+
     private void OnFailed(JobProtocol.JobFailed failed)
     {
         // Only wait and retry if the database failed. Other failures were already retried as often as the job allows.
@@ -463,6 +467,8 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         else if (failed.Fault.Number == FaultNumber.JournalFailed)
             TryAgain($"{failed.Fault.Number.Code()}: {failed.Fault.What} "
                 + "The job continues automatically when the database accepts writes again.");
+        else if (Turn is { Prepared: not null } && _plan?.Model.Kind != ModelKind.Statistics)
+            End(JobStage.Failed, $"{reason} {KeepsStatistics}");
         else
             End(JobStage.Failed, reason);
     }

@@ -43,7 +43,8 @@ public sealed class Scaffold : IAggregationStrategy
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
         NextModel.CheckLengths(parameters, state, sum, parameters.Length);
-        var share = sum.Weight / _patients;
+        // A hospital that missed the job's statistics brings more patients than the plan knows.
+        var share = Math.Min(1, sum.Weight / _patients);
         var mean = sum.Mean.Span;
         var next = new double[parameters.Length];
         for (var i = 0; i < next.Length; i++)

@@ -23,7 +23,7 @@ public sealed record ScheduledJob(
     public SchedulerEvent.JobPrepared? Prepared { get; init; }
 }
 
-/// <summary>The jobs of a hub, in the order in which they were first submitted. One trains at a time.</summary>
+/// <summary>The jobs of a hub, in the order in which their files were first submitted. One trains at a time.</summary>
 public sealed record SchedulerState
 {
     /// <summary>The longest job file in characters. The journal holds the whole text.</summary>
@@ -124,8 +124,10 @@ public sealed record SchedulerState
                 IsToEnd = false,
                 IsPaused = false,
             }),
-        SchedulerEvent.JobSubmitted e when Find(e.Job) is null =>
-            this with { Jobs = Jobs.Add(new ScheduledJob(e.Job, e.Text, e.At, JobStage.Waiting, "", false)) },
+        SchedulerEvent.JobSubmitted e when Find(e.Job) is null => this with
+        {
+            Jobs = Jobs.Insert(PlaceOf(e.Text), new ScheduledJob(e.Job, e.Text, e.At, JobStage.Waiting, "", false)),
+        },
         SchedulerEvent.AbortAsked e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
             Change(known with { Reason = e.Reason, IsToEnd = true }),
         SchedulerEvent.JobPaused e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
@@ -144,6 +146,10 @@ public sealed record SchedulerState
         _ => throw new InvalidOperationException(
             $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),
     };
+
+    // The statistics that complete a model have its text. They run next, before the hospitals' data can change.
+    private int PlaceOf(string text) =>
+        Jobs.FindLastIndex(job => job.Text == text) is >= 0 and var same ? same + 1 : Jobs.Count;
 
     private SchedulerState Change(ScheduledJob job) =>
         this with { Jobs = Jobs.SetItem(Jobs.FindIndex(known => known.Name == job.Name), job) };

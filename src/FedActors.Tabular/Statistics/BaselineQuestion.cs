@@ -9,6 +9,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
@@ -79,14 +80,28 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
             result["baseline"] = Read(sums.AsSpan(), (double?)result["wantedHorizon"]).ToJson();
     }
 
-    public override void Count(Records records, Span<double> into) =>
-        Count(PreparedTable.Of(Model, records.Usable(Model), "the hospital's query"), into);
+    public override void Count(Records records, Span<double> into) => Count(PatientsIn(records), into);
+
+    /// <summary>Why these records would ruin the baseline; null if they would not. One huge hazard would make the risks
+    /// of all other patients nearly 0.</summary>
+    internal Fault? Misfit(Records records) => PreparedTable.Misfit(Model, records.Table)
+        ?? (Array.Exists(ScoresOf(PatientsIn(records)), score => score > LargestScore)
+            ? new Fault(FaultNumber.HospitalUnfit, "The model gives a patient of this hospital an impossible hazard.",
+                "job.inputs", "Check whether the unit of an input has changed since the training, or a value is far "
+                    + "too large.")
+            : null);
+
+    private PatientTable PatientsIn(Records records) =>
+        PreparedTable.Of(Model, records.Usable(Model), "the hospital's query");
+
+    private double[] ScoresOf(PatientTable patients) =>
+        new CoxRegression(patients.Features).Predict(Weights.AsSpan(), patients).Answers.ToArray();
 
     /// <summary>Counts patients that are prepared already.</summary>
     /// <param name="into">Length <see cref="Length"/>; increased.</param>
     public void Count(PatientTable patients, Span<double> into)
     {
-        var scores = new CoxRegression(patients.Features).Predict(Weights.AsSpan(), patients).Answers.Span;
+        var scores = ScoresOf(patients);
         var (events, leaving) = (new long[Ends.Length], new long[Ends.Length]);
         var (spent, ending) = (new double[Ends.Length], new double[Ends.Length]);
         for (var row = 0; row < patients.Rows; row++)

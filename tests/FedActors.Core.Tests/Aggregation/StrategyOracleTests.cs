@@ -26,6 +26,15 @@ public class StrategyOracleTests
     private static readonly ServerPlan Server = new(Rate: 0.4, Momentum: 0.8, Beta1: 0.7, Beta2: 0.9, Tau: 0.01);
 
     [Test]
+    public void Scaffold_does_not_overshoot_if_more_patients_train_than_the_plan_knows()
+    {
+        double[] control = [3];
+        new Scaffold(rate: 1, localSteps: 1, localRate: 1, patients: 100)
+            .Next([0], control, new AggregatedUpdate(new[] { -1.0 }, Weight: 1100, Hospitals: 4));
+        Assert.That(control[0], Is.EqualTo(1));
+    }
+
+    [Test]
     public void FedAvgM_is_a_heavy_ball_on_the_mean_update()
     {
         var v = new double[D];

@@ -71,6 +71,17 @@ public class PreparationStatisticsTests
         Assert.That(Preparation.Of(PreparationStatistics.Complete(withNoise, sums).Model).Target.Share, Is.Null);
     }
 
+    [TestCase(1, false)]
+    [TestCase(88.4, true)]
+    public void A_hospital_whose_unit_has_changed_since_the_training_adds_nothing_to_the_baseline(double unit, bool refuses)
+    {
+        using var files = new PatientFiles();
+        var table = files.Read(FormattableString.Invariant($"SELECT 1.2 * {unit} AS x, 5 AS days, true AS died"));
+        var model = new Preparation([new InputPlan("x") { Kind = ColumnKind.Number, Centre = 1, Scale = 0.3 }],
+            new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival });
+        Assert.That(new BaselineQuestion(model, [0.5]).Misfit(new Records(table, [0], [0])) is not null, Is.EqualTo(refuses));
+    }
+
     [TestCase(2, 120)]
     [TestCase(5, 0)]
     public void A_column_with_more_words_than_the_sum_can_hold_is_left_out_for_this_reason(int hospitals, int values)

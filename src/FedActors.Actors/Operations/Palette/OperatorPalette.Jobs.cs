@@ -22,6 +22,9 @@ public static partial class OperatorPalette
             new JobScheduler.Submit(request.Get("file")!, where, false), cancel);
         if (accepted is { WasNew: true, Notice: null })
             await ThrowIfFailedAsync(request.Hub, accepted.Job, cancel);
+        if (accepted.WasNew && (await request.Hub.JobAsync(accepted.Job, cancel)).Job is var job
+            && job.Stage != JobStage.Done && job.Prepared?.At < job.SubmittedAt)
+            accepted = accepted with { Notice = $"{accepted.Notice} {JobScheduler.KeepsStatistics}".TrimStart() };
         return new OperatorReply(
             new JsonObject
             {
@@ -43,7 +46,7 @@ public static partial class OperatorPalette
             if (job.Stage == JobStage.Failed)
                 throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JobFailed,
                     $"Job '{name}' was accepted and failed at once: {job.Job.Reason}", name,
-                    "Correct the cause, then submit the job again."));
+                    "Correct the cause. Then submit the job again, under another name if the message asks for one."));
             if (job.Stage != JobStage.Waiting)
                 return;
             await Task.Delay(Rhythm, hub.Clock, cancel);
@@ -126,11 +129,30 @@ public static partial class OperatorPalette
         if (records.Committed.Take(result + 1).Select(RoundReport.Evaluation).LastOrDefault(text => text.Length > 0)
             is { } evaluation)
             lines.Add($"Tested by the hospitals: {evaluation}");
-        var warning = RoundReport.Warning(job, records)?.ToString();
+        var warning = await WarningAsync(request.Hub, job, records, cancel);
         document["warning"] = warning;
         if (warning is not null)
             lines.Add(warning);
         return new OperatorReply(document, string.Join('\n', lines));
+    }
+
+    // Null if the job gives no reason to doubt its model.
+    private static async Task<string?> WarningAsync(
+        OperatorHub hub, JobScheduler.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
+    {
+        var warning = RoundReport.Warning(job, records)?.ToString();
+        // The statistics before a job have its text, and stand before it.
+        if (job.Plan?.Model.Kind is null or ModelKind.Statistics || (await hub.ViewAsync(cancel)).Jobs
+            .TakeWhile(one => one.Job.Name != job.Job.Name).FirstOrDefault(one => one.Job.Text == job.Job.Text)
+            is not { Stage: JobStage.Done } statistics)
+            return warning;
+        var counted = (await hub.RecordsAsync(statistics.Job.Name, cancel)).Committed;
+        var late = records.Committed.SelectMany(record => record.Included)
+            .Except(counted.SelectMany(record => record.Included)).ToList();
+        return late.Count == 0 ? warning
+            : ($"{warning}\nThese hospitals trained, but missed the job's statistics: {string.Join(", ", late)}. "
+                + "The scales and categories of the inputs ignore their patients. To count them, submit the job under "
+                + "another name.").TrimStart();
     }
 
     private static async Task<OperatorReply> ExportAsync(OperatorRequest request, CancellationToken cancel)
@@ -144,7 +166,9 @@ public static partial class OperatorPalette
                 job.Job.Name, "Train with a smaller learning-rate under another name, or leave out keep = best."));
         if (round == 0 || job.Plan is not { } plan)
             throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.NothingCommitted,
-                $"Job '{job.Job.Name}' has no model yet.", job.Job.Name, "Wait until the job has committed a round."));
+                $"Job '{job.Job.Name}' has no model yet.", job.Job.Name, job.Stage.IsOver()
+                    ? "The job ended before it committed a round. 'job show' says why."
+                    : "Wait until the job has committed a round."));
         int? kept = job.Stage == JobStage.Done ? round : null;
         var model = await request.Hub.ModelAsync(job, kept, cancel);
         // While the job runs, the newest model may belong to a later round than the records above.

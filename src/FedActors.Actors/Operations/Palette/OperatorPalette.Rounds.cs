@@ -77,7 +77,7 @@ public static partial class OperatorPalette
             {
                 yield return new OperatorReply(Document(job),
                     $"Job {job.Job.Name}: {Word(job.Stage)}, {job.Job.Reason}"
-                        + (RoundReport.Warning(job, records) is { } warning ? $"\n{warning}" : ""));
+                        + (await WarningAsync(hub, job, records, cancel) is { } warning ? $"\n{warning}" : ""));
                 // After the statistics that a job needed comes the job. Both have the same text.
                 if (name is not null || (await hub.ViewAsync(cancel)).Jobs.FirstOrDefault(other =>
                     !other.Stage.IsOver() && other.Job.Text == job.Job.Text) is not { } next)
