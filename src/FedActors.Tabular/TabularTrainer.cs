@@ -147,8 +147,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             {
                 Inputs = who.Inputs.RemoveAll(input => input.Kind == ColumnKind.Category && input.Values.IsEmpty),
             }, records.Table);
-        else if (questions is [BaselineQuestion baseline])
-            return baseline.Misfit(records);
         return null;
     }
 

@@ -9,7 +9,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
@@ -51,7 +50,8 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     private const int EventsAt = 0, LeavingAt = Digits.OfCount, SpentAt = 2 * Digits.OfCount;
     private const int Width = SpentAt + Digits.OfReal;
 
-    // Keeps the sums in their range. No real patient has e^30 times the usual hazard.
+    // No real patient has e^30 times the usual hazard. Such a row would make the risks of all others nearly 0, so it
+    // is left out. A refusal would tell a hub that chooses the weights about single patients.
     private const double LargestScore = 30;
 
     private static readonly double[] Ends =
@@ -80,34 +80,22 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
             result["baseline"] = Read(sums.AsSpan(), (double?)result["wantedHorizon"]).ToJson();
     }
 
-    public override void Count(Records records, Span<double> into) => Count(PatientsIn(records), into);
-
-    /// <summary>Why these records would ruin the baseline; null if they would not. One huge hazard would make the risks
-    /// of all other patients nearly 0.</summary>
-    internal Fault? Misfit(Records records) => PreparedTable.Misfit(Model, records.Table)
-        ?? (Array.Exists(ScoresOf(PatientsIn(records)), score => score > LargestScore)
-            ? new Fault(FaultNumber.HospitalUnfit, "The model gives a patient of this hospital an impossible hazard.",
-                "job.inputs", "Check whether the unit of an input has changed since the training, or a value is far "
-                    + "too large.")
-            : null);
-
-    private PatientTable PatientsIn(Records records) =>
-        PreparedTable.Of(Model, records.Usable(Model), "the hospital's query");
-
-    private double[] ScoresOf(PatientTable patients) =>
-        new CoxRegression(patients.Features).Predict(Weights.AsSpan(), patients).Answers.ToArray();
+    public override void Count(Records records, Span<double> into) =>
+        Count(PreparedTable.Of(Model, records.Usable(Model), "the hospital's query"), into);
 
     /// <summary>Counts patients that are prepared already.</summary>
     /// <param name="into">Length <see cref="Length"/>; increased.</param>
     public void Count(PatientTable patients, Span<double> into)
     {
-        var scores = ScoresOf(patients);
+        var scores = new CoxRegression(patients.Features).Predict(Weights.AsSpan(), patients).Answers.Span;
         var (events, leaving) = (new long[Ends.Length], new long[Ends.Length]);
         var (spent, ending) = (new double[Ends.Length], new double[Ends.Length]);
         for (var row = 0; row < patients.Rows; row++)
         {
+            if (scores[row] > LargestScore)
+                continue;
             var time = Math.Clamp(patients.Outcomes.Times[row], Ends[0], Ends[^1]);
-            var relative = Math.Exp(Math.Min(scores[row], LargestScore));
+            var relative = Math.Exp(scores[row]);
             // An event at the end of an interval belongs to the interval. Time 0 counts as the first end.
             var at = Array.BinarySearch(Ends, time) is var found && found >= 0 ? found : ~found;
             var start = at == 0 ? 0 : Ends[at - 1];

@@ -73,13 +73,16 @@ public class PreparationStatisticsTests
 
     [TestCase(1, false)]
     [TestCase(88.4, true)]
-    public void A_hospital_whose_unit_has_changed_since_the_training_adds_nothing_to_the_baseline(double unit, bool refuses)
+    public void A_patient_with_an_impossible_hazard_adds_nothing_to_the_baseline(double unit, bool isLeftOut)
     {
         using var files = new PatientFiles();
         var table = files.Read(FormattableString.Invariant($"SELECT 1.2 * {unit} AS x, 5 AS days, true AS died"));
         var model = new Preparation([new InputPlan("x") { Kind = ColumnKind.Number, Centre = 1, Scale = 0.3 }],
             new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival });
-        Assert.That(new BaselineQuestion(model, [0.5]).Misfit(new Records(table, [0], [0])) is not null, Is.EqualTo(refuses));
+        var question = new BaselineQuestion(model, [0.5]);
+        var sums = new double[question.Length];
+        question.Count(new Records(table, [0], [0]), sums);
+        Assert.That(sums.All(sum => sum == 0), Is.EqualTo(isLeftOut));
     }
 
     [TestCase(2, 120)]
