@@ -467,7 +467,8 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         else if (failed.Fault.Number == FaultNumber.JournalFailed)
             TryAgain($"{failed.Fault.Number.Code()}: {failed.Fault.What} "
                 + "The job continues automatically when the database accepts writes again.");
-        else if (Turn is { Prepared: not null } && _plan?.Model.Kind != ModelKind.Statistics)
+        else if (Turn is { Prepared: not null } && _plan?.Model.Kind != ModelKind.Statistics
+            && failed.Fault.Number is FaultNumber.HospitalUnfit or FaultNumber.NotFinite)
             End(JobStage.Failed, $"{reason} {KeepsStatistics}");
         else
             End(JobStage.Failed, reason);

@@ -126,7 +126,7 @@ public sealed class HospitalPort : IAsyncDisposable
         var address = IPAddress.TryParse(host, out var known) ? known : (await Dns.GetHostAddressesAsync(host))[0];
         // Debian gives a machine's own name a loopback address, which no hospital can reach.
         if (known is null && IPAddress.IsLoopback(address)
-            && !$".{host}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase))
+            && !host.Contains("localhost", StringComparison.OrdinalIgnoreCase))
             address = IPAddress.Any;
         var hospitals = new HospitalPort(new IPEndPoint(address, port), kit, key, gateway, files, clock, log);
         try

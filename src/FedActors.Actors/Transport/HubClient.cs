@@ -168,7 +168,7 @@ public sealed partial class HubClient : IHubClient
     }
 
     private async Task<IWireMessage> ExchangeAsync(
-        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop, bool mayRepeat = true)
+        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop, bool isRepeated = false)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(patience);
@@ -184,8 +184,8 @@ public sealed partial class HubClient : IHubClient
         }
         catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(e) is { } trouble)
         {
-            if (trouble.Fault.Number == FaultNumber.ProxyLoginNeeded && _proxy.FallsBack() && mayRepeat)
-                return await ExchangeAsync(question, patience, stop, mayRepeat: false);
+            if (trouble.Fault.Number == FaultNumber.ProxyLoginNeeded && _proxy.FallsBack(isRepeated))
+                return await ExchangeAsync(question, patience, stop, isRepeated: true);
             TryNextHub(hub);
             throw trouble;
         }
@@ -280,7 +280,7 @@ public sealed partial class HubClient : IHubClient
                 {
                     "407" or "401" => Trouble(FaultNumber.ProxyLoginNeeded,
                         $"The proxy {ProxyTo(hub)} demands a login, or refuses the one it got.",
-                        "Set node.hospital.proxy.user and password-file."),
+                        "Set node.hospital.proxy.user and password-file.", isFinal: true),
                     var status => Trouble(FaultNumber.HubUnreachable,
                         $"The proxy {ProxyTo(hub)} does not connect to the hub."
                             + (status.Length > 0 ? $" Its answer has the status {status}." : ""),

@@ -40,10 +40,7 @@ internal sealed class HubProxy(ProxyPlan plan) : IWebProxy, ICredentials
 
     /// <summary>Call this after a refused login. .NET tries only the strongest kind of login that the proxy offers,
     /// even if this machine cannot do NTLM or Kerberos.</summary>
-    /// <returns>Whether the next request tries Basic instead.</returns>
-    public bool FallsBack()
-    {
-        (_isBasicOnly, _hasTriedAnother) = (_hasTriedAnother, false);
-        return _isBasicOnly;
-    }
+    /// <param name="isRepeated">Whether the refused request was already the second try.</param>
+    /// <returns>Whether to try again at once, with Basic.</returns>
+    public bool FallsBack(bool isRepeated) => _isBasicOnly = !isRepeated && _hasTriedAnother;
 }
