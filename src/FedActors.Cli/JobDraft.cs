@@ -132,7 +132,8 @@ internal static partial class JobDraft
                 && (profile.Kind is "whole number" || !isNamed && profile.Kind is "yes or no" or "category")
                 && (values[profile].Count is > 2 and <= MostClasses
                     || values[profile].Count == 1 && profile.Missing > 0)
-                && (PlaceIn(Outcomes, profile) < Outcomes.Length
+                && ((isNamed ? Outcomes.Contains(profile.Name.ToLowerInvariant())
+                        : PlaceIn(Outcomes, profile) < Outcomes.Length)
                     || profile.Name.ToLowerInvariant() is "status" or "vital_status"));
             if (unclear is not null)
                 throw new FaultException(new Fault(FaultNumber.ValueNotAllowed, values[unclear] is [var only]

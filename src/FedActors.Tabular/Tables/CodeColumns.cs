@@ -4,7 +4,8 @@
 //  Rule:     a column that the query only uses as text is read as text. Otherwise the query is refused if two codes
 //            would become one, or if a cast to text would change a spelling.
 //  Text:     decimal commas or one NA make a column of numbers text. Then max takes 9,1 for more than 187,9. And a join
-//            by text loses a patient whose id has a space in one file. Both are refused, unless the query gives types.
+//            by text loses a patient whose id has a space in one file. Both are refused, unless the query gives the
+//            type or converts the column.
 
 using System.Data.Common;
 using FedActors.Core.Faults;
@@ -57,7 +58,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
             Check([column], keepsSpelling: uses.BecomesText(column.Name));
         foreach (var column in _columns.Where(one => one.Type == "BOOLEAN" && uses.IsCast(one.Name, isNumber: false)))
             CheckWords(column);
-        foreach (var column in _columns.Where(one => one.IsGuessedText && uses.IsRanked(one.Name)))
+        foreach (var column in _columns.Where(one => IsPlainText(one) && uses.IsRanked(one.Name)))
             CheckOrder(column);
         var namesakes = _columns.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase)
             .Where(same => uses.HasNaturalJoin && same.Count() > 1).Select(same => same.ToList());
@@ -67,13 +68,15 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         {
             if (compared.Exists(IsNumber) && compared.Exists(one => one.Type is "DOUBLE" or "VARCHAR"))
                 Check(compared, keepsSpelling: false);
-            else if (!uses.Respells && compared.TrueForAll(one => one.IsGuessedText)
-                && compared.DistinctBy(one => one.Spellings).Count() > 1)
+            else if (compared.TrueForAll(IsPlainText) && compared.DistinctBy(one => one.Spellings).Count() > 1)
                 CheckJoin(compared);
         }
     }
 
     private static bool IsNumber(CsvColumn column) => column.Type is "DOUBLE" or "BIGINT";
+
+    // A query that converts the column has probably noticed the trouble.
+    private bool IsPlainText(CsvColumn column) => column.IsGuessedText && !uses.IsConverted(column.Name);
 
     private void CheckOrder(CsvColumn column)
     {
@@ -87,8 +90,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                 $"The query compares the values of '{column.Name}', as max does. But decimal commas or words such as "
                     + "NA make this column text, and as text 9 is larger than 10.", where,
                 "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or read_csv('FILE', nullstr = "
-                    + $"['', 'NA']). Or convert the words first: max(TRY_CAST({Sql.Name(column.Name)} AS DOUBLE)). "
-                    + "If the column holds codes, write: "
+                    + "['', 'NA']). Or convert the column, so that words become missing: "
+                    + $"TRY_CAST(replace({Sql.Name(column.Name)}, ',', '.') AS DOUBLE). If the column holds codes, write: "
                     + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}})."));
     }
 

@@ -13,13 +13,11 @@ internal sealed class ColumnUses
     // Stands for columns whose names the tree does not show, as in COLUMNS('icd.*').
     private const string Any = "*";
 
-    // Parts of the names of functions.
-    private static readonly string[] Respelling = ["trim", "lower", "upper", "replace", "pad", "regexp", "printf"];
-
     private readonly List<(string Column, Use Use)> _uses = [];
     private readonly List<(string Column, string Alias)> _aliases = [];
     private readonly List<List<string>> _compared = [];
     private readonly List<string> _ranked = [];
+    private readonly List<string> _converted = [];
     private readonly JsonNode _outermost;
     private bool _sortsByPosition;
 
@@ -54,9 +52,6 @@ internal sealed class ColumnUses
     /// <summary>Whether the query joins tables by all columns that they have in common.</summary>
     public bool HasNaturalJoin { get; private set; }
 
-    /// <summary>Whether the query changes any spelling, for example with trim or a cast.</summary>
-    public bool Respells { get; private set; }
-
     /// <summary>Whether any column may hold codes, or numbers that are read as text.</summary>
     public bool HasCodes =>
         HasNaturalJoin || _compared.Count > 0 || _ranked.Count > 0
@@ -88,6 +83,9 @@ internal sealed class ColumnUses
 
     /// <summary>Whether the order of the column's values decides a result, as in max.</summary>
     public bool IsRanked(string column) => NamesOf(column).Overlaps(_ranked);
+
+    /// <summary>Whether the query casts the column anywhere, or gives it to a function such as trim.</summary>
+    public bool IsConverted(string column) => NamesOf(column).Overlaps(_converted) || _converted.Contains(Any);
 
     // As text, the column would mean something else in a calculation, under an alias, or in a join.
     private bool MayBeText(string column) => !Has([column, Any], Use.Number) && NamesOf(column).Count == 1
@@ -168,10 +166,13 @@ internal sealed class ColumnUses
         {
             "min" or "max" or "least" or "greatest" or "median" => part.Items("children"),
             "arg_min" or "arg_max" or "min_by" or "max_by" => part.Items("children").Skip(1),
-            _ => $"{part["class"]}" == "WINDOW" ? part.Items("orders").Select(one => one!["expression"]) : [],
+            // Without partitions, a window usually only numbers the rows.
+            _ => part.Items("partitions").Count > 0 ? part.Items("orders").Select(one => one!["expression"]) : [],
         }).SelectMany(ColumnsIn));
-        Respells |= part.ContainsKey("cast_type")
-            || Array.Exists(Respelling, name => function.Contains(name, StringComparison.Ordinal));
+        if (part.ContainsKey("cast_type"))
+            _converted.AddRange(ColumnsIn(part["child"]));
+        else if (function is not ("" or "count" or "least" or "greatest" or "median") && !ColumnsIn(part).Any())
+            _converted.AddRange(part.Items("children").SelectMany(ColumnsIn));
         HasNaturalJoin |= $"{part["ref_type"]}" == "NATURAL";
         _compared.AddRange(part.Items("using_columns").Select(one => new List<string> { $"{one}" }));
         var operands = IsComparison(part) ? OperandsOf(part)

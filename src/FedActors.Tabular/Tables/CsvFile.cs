@@ -232,6 +232,11 @@ internal sealed partial class CsvFile(string path)
     /// <summary>The character between the cells of the first line.</summary>
     public char Mark => MarkOf(_firstPart.Value.Split('\n')[0]);
 
+    /// <summary>Whether semicolons stand between the cells, and the first lines have no decimal point.</summary>
+    public bool SuggestsDecimalCommas => Mark == ';' && !_firstPart.Value.Split('\n').SkipLast(1)
+        .SelectMany(line => Cells(line, ';'))
+        .Any(cell => cell.Contains('.', StringComparison.Ordinal) && IsNumber(cell));
+
     // The two bytes of ä in UTF-8 are Ã¤ in Latin-1, which no word contains.
     private static string OneByteEncoding(string path)
     {

@@ -3,8 +3,8 @@
 //      patients up to the next one, without an error. A line with too few or too many cells gives an error that names
 //      no line. One pass over the file finds both.
 //  Notes:    a note in quotes can have several lines, and one of them can have as many marks as a patient. So a quote
-//            is stray only if each line that it swallows has the usual number of cells, and if these lines are many or
-//            resemble the patient before them.
+//            is stray only if the lines that it swallows resemble the patient before them, or if many of them have the
+//            usual number of cells.
 
 namespace FedActors.Tabular.Tables;
 
@@ -77,19 +77,22 @@ internal sealed class CsvLines
     }
 
     // Reads on until the quote ends. Returns the marks after it.
-    private int ReadNote(TextReader text, string first, bool areUsual, ref long number)
+    private int ReadNote(TextReader text, string first, bool mayBeStray, ref long number)
     {
-        var (start, marks, isQuoted, resemble) = (number, 0, true, true);
-        while (isQuoted && text.ReadLine() is { } line)
+        var (start, marks, isQuoted, isStray) = (number, 0, true, false);
+        var (all, usual, patients) = (0, 0, 0);                                 // swallowed lines
+        while (isQuoted && !isStray && text.ReadLine() is { } line)
         {
             number++;
-            areUsual &= line.AsSpan().Count(_mark) + 1 == Columns;
-            resemble = resemble && areUsual && Resemble(first.Split(_mark), line.Split(_mark));
+            if (line.AsSpan().IsWhiteSpace())
+                continue;
+            var isUsual = mayBeStray && line.AsSpan().Count(_mark) + 1 == Columns;
+            (all, usual) = (all + 1, usual + (isUsual ? 1 : 0));
+            patients += isUsual && Resemble(first.Split(_mark), line.Split(_mark)) ? 1 : 0;
             marks += MarksIn(line, ref isQuoted);
-            if (areUsual && number - start == Swallowed)
-                break;
+            isStray = patients > 1 || usual == Swallowed && all == Swallowed;
         }
-        if (areUsual && number > start && (resemble || number - start == Swallowed))
+        if (isStray || patients == 1 && all == 1)
             StrayQuote = start;
         return marks;
     }

@@ -34,7 +34,7 @@ public static class PatientQuery
             command.CommandText = wrap(connection, QueryServer.Checked(command, query.Text, source, isName));
             var table = QueryReader.Read(command, isName, source, limit.Token);
             // With a ledger, only the query may say what such commas mean.
-            if (query.HasSemicolons && !source.KeepsPatientsApart && !table.Columns.Any(column => column.HadPoints))
+            if (query.SuggestsDecimalCommas && !source.KeepsPatientsApart)
                 table = table.WithDecimalCommas(column => column.HasOnlyDecimalCommas);
             if (source.KeepsPatientsApart)
                 QueryRules.Check(table, source, query.GuessesTypes);

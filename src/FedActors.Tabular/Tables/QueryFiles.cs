@@ -22,9 +22,8 @@ namespace FedActors.Tabular.Tables;
 /// <param name="GuessesTypes">Whether the database takes the type of a column from the column's values.</param>
 internal sealed record OpenQuery(DbConnection Connection, string Text, bool GuessesTypes)
 {
-    /// <summary>Whether all files have semicolons between their cells. Such files come from places with decimal commas.
-    /// </summary>
-    public bool HasSemicolons { get; init; }
+    /// <summary>Whether all files <see cref="CsvFile.SuggestsDecimalCommas">suggest decimal commas</see>.</summary>
+    public bool SuggestsDecimalCommas { get; init; }
 }
 
 /// <summary>Opens a database that can read the files of one query.</summary>
@@ -154,7 +153,8 @@ internal static partial class QueryFiles
             query = $"FROM query({Sql.Text(query)})";
         return new OpenQuery(connection, query, readings.Values.Any(reading => reading?.GuessesTypes == true))
         {
-            HasSemicolons = files.Any() && files.All(file => IsCsv(file) && new CsvFile(file).Mark == ';'),
+            SuggestsDecimalCommas =
+                files.Any() && files.All(file => IsCsv(file) && new CsvFile(file).SuggestsDecimalCommas),
         };
 
         string Rewrite(Func<Reading, string> optionOf) => Texts().Replace(source.Query, match =>

@@ -34,6 +34,7 @@ public sealed class QueryFilesTests
     [TestCase(30, "\"", 70, "\"")]
     [TestCase(0, "\"fell", 70, "scar 2\"")]
     [TestCase(30, "\"fell", 31, "scar 2\"")]
+    [TestCase(30, "\"fell\n", 70, "scar 2\"")]
     [TestCase(30, "\"fell", 70, "none")]
     public void A_stray_quote_is_refused_and_the_advice_reads_all_patients(int row, string note, int later, string end)
     {
@@ -81,7 +82,7 @@ public sealed class QueryFilesTests
     {
         _files.Write("crp.csv", $"id{mark}crp\n"
             + string.Concat(Enumerable.Range(1, 40).Select(i => $"{i}{mark}{form.Replace("{0}", $"{i}")}\n")));
-        var column = _files.Read("FROM 'crp.csv'").Find("crp")!;
+        var column = _files.Read("SELECT *, id / 4 AS quarter FROM 'crp.csv'").Find("crp")!;
         Assert.That((column.HoldsWords, column.Number(2)), Is.EqualTo((false, third)));
     }
 
@@ -110,6 +111,10 @@ public sealed class QueryFilesTests
         Assert.That(FaultOf("SELECT id, max(crp) AS peak FROM 'l.csv' GROUP BY id").What, Does.Contain("as max does"));
         Assert.That(_files.Read($"SELECT max(crp) AS peak FROM read_csv('l.csv', {option})").Columns[0].Number(0),
             Is.EqualTo(187.9));
+        Assert.That(_files.Read("""
+            SELECT max(crp) AS peak FROM (SELECT * REPLACE (TRY_CAST(replace(crp, ',', '.') AS DOUBLE) AS crp) FROM 'l.csv')
+            """).Columns[0].Number(0), Is.EqualTo(187.9));
+        Assert.That(_files.Read("SELECT row_number() OVER (ORDER BY crp) AS n FROM 'l.csv'").Rows, Is.EqualTo(4));
         Assert.That(_files.Read("SELECT max(name) AS last FROM 'p.csv'").Columns[0].Text(0), Is.EqualTo("Bob"));
     }
 
@@ -119,6 +124,7 @@ public sealed class QueryFilesTests
     {
         _files.Write("l.csv", $"name,crp\nAnn,1\n{bob},2\nEve,3\n");
         Assert.That(FaultOf("FROM 'p.csv' JOIN 'l.csv' USING (name)").What, Does.Contain("would lose their rows"));
+        Assert.That(FaultOf("SELECT age::text, true FROM 'p.csv' JOIN 'l.csv' USING (name)").What, Does.Contain("would lose"));
         Assert.That(_files.Read("SELECT age, crp FROM 'p.csv' p JOIN 'l.csv' l ON lower(p.name) = lower(trim(l.name))").Rows,
             Is.EqualTo(2));
         Assert.That(_files.Read("FROM 'p.csv' JOIN read_csv('l.csv', types = {'name': 'VARCHAR'}) USING (name)").Rows,
