@@ -3,7 +3,7 @@
 //      casts it to text, compares it with text, groups by it, or joins tables by it.
 //  Rule:     a column that the query only uses as text is read as text. Otherwise the query is refused if two codes
 //            would become one, or if a cast to text would change a spelling.
-//  Text:     decimal commas or one NA make a column of numbers text. Then max takes 9,1 for more than 187,9. And a join
+//  Text:     decimal commas or one NA make a column of numbers text. As text, 9,1 is larger than 187,9. And a join
 //            by text loses a patient whose id has a space in one file. Both are refused, unless the query gives the
 //            type or converts the column.
 
@@ -91,7 +91,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                     + "NA make this column text, and as text 9 is larger than 10.", where,
                 "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or read_csv('FILE', nullstr = "
                     + "['', 'NA']). Or convert the column, so that words become missing: "
-                    + $"TRY_CAST(replace({Sql.Name(column.Name)}, ',', '.') AS DOUBLE). If the column holds codes, write: "
+                    + $"TRY_CAST(replace({Sql.Name(column.Name)}, ',', '.') AS DOUBLE). "
+                    + "If the column holds codes, write: "
                     + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}})."));
     }
 

@@ -229,7 +229,7 @@ public sealed class KitTests : IDisposable
     {
         var berlin = Kit.Open(_office.KitOf("berlin"));
         var soon = new DateTimeOffset(berlin.Certificate.NotAfter).AddDays(-5);
-        Assert.That(berlin.NoticeOf(soon)?.Fix, Does.StartWith("Send a new certificate request to the office"));
+        Assert.That(berlin.NoticeOf(soon)?.Fix, Does.StartWith("Send this site's .csr file to the office"));
 
         _office.Federation.Sign(_office.PathOf("berlin", "berlin.csr"), isRotation: true, TimeSpan.FromDays(300));
         _office.Federation.Package("berlin", berlin.Folder);
