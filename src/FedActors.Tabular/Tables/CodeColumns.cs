@@ -6,13 +6,15 @@
 //  Text:     decimal commas or one NA make a column of numbers text. As text, 9,1 is larger than 187,9. And a join
 //            by text loses a patient whose id has a space in one file. Both are refused, unless the query gives the
 //            type or converts the column.
+//  JSON:     if a field has both numbers and texts, its texts keep their quotes. Then 7 and "7" differ, and "I21" does
+//            not begin with I. A query that computes with such a field is refused, unless it removes the quotes.
 
 using System.Data.Common;
 using FedActors.Core.Faults;
 
 namespace FedActors.Tabular.Tables;
 
-/// <summary>Keeps the codes in a query's CSV files as the files spell them.</summary>
+/// <summary>Keeps the codes in a query's files as the files spell them.</summary>
 /// <param name="isCopied">Whether the caller only repeats a column of the result. Null: it repeats none.</param>
 /// <param name="where">The query, for faults.</param>
 internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func<string, bool>? isCopied, string where)
@@ -50,6 +52,28 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         return asText.Count == 0 ? "" : $", types = {{{string.Join(", ", asText)}}}";
     }
 
+    /// <summary>Checks the texts of JSON or Parquet files.</summary>
+    /// <param name="table">The call that reads the files.</param>
+    /// <param name="types">The columns of this table.</param>
+    /// <exception cref="FaultException">FA-2005: the query would treat numbers as text, or would see quotes.</exception>
+    public void CheckTexts(string table, IEnumerable<(string Name, string Type)> types)
+    {
+        foreach (var (name, type) in types)
+        {
+            var column = Sql.Name(name);
+            if (type == "VARCHAR" && uses.IsRanked(name) && !uses.IsConverted(name) && HasOtherOrder(name, table))
+                throw OtherOrder(name, "Convert the column", $"{column}::text");
+            if (type == "JSON" && uses.SeesQuotesOf(name) && Sql.Run(connection, $"""
+                SELECT bool_or(kind = 'VARCHAR') AND NOT bool_or(kind IN ('OBJECT', 'ARRAY'))
+                FROM (SELECT json_type({column}) AS kind FROM {table})
+                """) is true)
+                throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                    $"The JSON field '{name}' has texts and other values, so its texts keep their quotes. Joins, "
+                        + "groups and comparisons with this field would be wrong.", where,
+                    $"For a text, write ({column} ->> '$'). For a number, write TRY_CAST({column} AS DOUBLE)."));
+        }
+    }
+
     /// <summary>Checks the files of all calls of <see cref="OptionFor"/>.</summary>
     /// <exception cref="FaultException">FA-2005: a code would change.</exception>
     public void Check()
@@ -58,8 +82,11 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
             Check([column], keepsSpelling: uses.BecomesText(column.Name));
         foreach (var column in _columns.Where(one => one.Type == "BOOLEAN" && uses.IsCast(one.Name, isNumber: false)))
             CheckWords(column);
-        foreach (var column in _columns.Where(one => IsPlainText(one) && uses.IsRanked(one.Name)))
-            CheckOrder(column);
+        if (_columns.Find(one => IsPlainText(one) && uses.IsRanked(one.Name) && HasOtherOrder(one.Name, one.Spellings))
+            is { } ranked)
+            throw OtherOrder(ranked.Name, "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or "
+                    + "read_csv('FILE', nullstr = ['', 'NA']). Or convert the column",
+                $"read_csv('FILE', types = {{{Sql.Text(ranked.Name)}: 'VARCHAR'}})");
         var namesakes = _columns.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase)
             .Where(same => uses.HasNaturalJoin && same.Count() > 1).Select(same => same.ToList());
         // If one side of a comparison is a number, DuckDB makes numbers of the other side too.
@@ -78,23 +105,20 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     // A query that converts the column has probably noticed the trouble.
     private bool IsPlainText(CsvColumn column) => column.IsGuessedText && !uses.IsConverted(column.Name);
 
-    private void CheckOrder(CsvColumn column)
-    {
-        if (Sql.Run(connection, $"""
-            SELECT 2 * count(number) > count(*)
-                AND (count(number) < count(*) OR list(number ORDER BY word) <> list(number ORDER BY number))
-            FROM (SELECT word, try_cast(replace(word, ',', '.') AS DOUBLE) AS number
-                  FROM (SELECT DISTINCT {Sql.Name(column.Name)} AS word FROM {column.Spellings}) WHERE word IS NOT NULL)
-            """) is true)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                $"The query compares the values of '{column.Name}', as max does. But decimal commas or words such as "
-                    + "NA make this column text, and as text 9 is larger than 10.", where,
-                "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or read_csv('FILE', nullstr = "
-                    + "['', 'NA']). Or convert the column, so that words become missing: "
-                    + $"TRY_CAST(replace({Sql.Name(column.Name)}, ',', '.') AS DOUBLE). "
-                    + "If the column holds codes, write: "
-                    + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}})."));
-    }
+    // Whether most texts of the column are numbers, and their order as text is another one.
+    private bool HasOtherOrder(string name, string table) => Sql.Run(connection, $"""
+        SELECT 2 * count(number) > count(*)
+            AND (count(number) < count(*) OR list(number ORDER BY word) <> list(number ORDER BY number))
+        FROM (SELECT word, try_cast(replace(word, ',', '.') AS DOUBLE) AS number
+              FROM (SELECT DISTINCT {Sql.Name(name)} AS word FROM {table}) WHERE word IS NOT NULL)
+        """) is true;
+
+    private FaultException OtherOrder(string name, string convert, string asCodes) => new(new Fault(
+        FaultNumber.ValueNotAllowed,
+        $"The query compares the values of '{name}', as max does. But decimal commas or words such as NA make this "
+            + "column text, and as text 9 is larger than 10.", where,
+        $"{convert}, so that words become missing: TRY_CAST(replace({Sql.Name(name)}, ',', '.') AS DOUBLE). "
+            + $"If the column holds codes, write: {asCodes}."));
 
     private void CheckJoin(List<CsvColumn> columns)
     {

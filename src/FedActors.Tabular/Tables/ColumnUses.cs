@@ -18,6 +18,7 @@ internal sealed class ColumnUses
     private readonly List<List<string>> _compared = [];
     private readonly List<string> _ranked = [];
     private readonly List<string> _converted = [];
+    private readonly List<string> _unquoted = [];
     private readonly JsonNode _outermost;
     private bool _sortsByPosition;
 
@@ -86,6 +87,10 @@ internal sealed class ColumnUses
 
     /// <summary>Whether the query casts the column anywhere, or gives it to a function such as trim.</summary>
     public bool IsConverted(string column) => NamesOf(column).Overlaps(_converted) || _converted.Contains(Any);
+
+    /// <summary>Whether the query computes with a JSON field, but never takes the value out of its quotes.</summary>
+    public bool SeesQuotesOf(string field) => !NamesOf(field).Overlaps(_unquoted)
+        && (Has(NamesOf(field), Use.Number) || IsKey(field) || HasNaturalJoin || Comparisons.Any(has => has(field)));
 
     // As text, the column would mean something else in a calculation, under an alias, or in a join.
     private bool MayBeText(string column) => !Has([column, Any], Use.Number) && NamesOf(column).Count == 1
@@ -173,6 +178,10 @@ internal sealed class ColumnUses
             _converted.AddRange(ColumnsIn(part["child"]));
         else if (function is not ("" or "count" or "least" or "greatest" or "median") && !ColumnsIn(part).Any())
             _converted.AddRange(part.Items("children").SelectMany(ColumnsIn));
+        if (function == "->>" || function.StartsWith("json_", StringComparison.Ordinal))
+            _unquoted.AddRange(ColumnsIn(part.Items("children").FirstOrDefault()));
+        else if (part.ContainsKey("cast_type") && !IsCastToText(part))
+            _unquoted.AddRange(ColumnsIn(part["child"]));
         HasNaturalJoin |= $"{part["ref_type"]}" == "NATURAL";
         _compared.AddRange(part.Items("using_columns").Select(one => new List<string> { $"{one}" }));
         var operands = IsComparison(part) ? OperandsOf(part)

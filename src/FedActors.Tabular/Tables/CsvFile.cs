@@ -53,6 +53,10 @@ internal sealed partial class CsvFile(string path)
 
     private readonly Lazy<string> _firstPart = new(() => FirstPart(path));
 
+    private (bool IsDone, CsvScan? Result) _scan;
+
+    public string FullName => path;
+
     /// <summary>Without its folder.</summary>
     public string Name => Path.GetFileName(path);
 
@@ -149,7 +153,7 @@ internal sealed partial class CsvFile(string path)
     {
         try
         {
-            if (HasOnlyAscii(path))
+            if (Scan is { IsAscii: true })
                 return Plain;
             // The reader recognises UTF-16 by the first bytes.
             using var text = new StreamReader(Unpack(path), new UTF8Encoding(false, throwOnInvalidBytes: true));
@@ -176,8 +180,8 @@ internal sealed partial class CsvFile(string path)
     }
 
     /// <summary>Copies a file that is in UTF-16, Latin-1 or Windows-1252 into a folder, in UTF-8.</summary>
-    /// <returns>The path of the copy. It ends with the file's whole path, because queries take names from it.</returns>
-    public string CopyAsUtf8(string folder)
+    /// <returns>The copy. Its path ends with the file's whole path, because queries take names from paths.</returns>
+    public CsvFile CopyAsUtf8(string folder)
     {
         var copy = Path.Combine(folder, Path.GetRelativePath(Path.GetPathRoot(path)!, path));
         Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
@@ -187,38 +191,26 @@ internal sealed partial class CsvFile(string path)
             : File.Create(copy));
         for (var letters = new char[PartBytes]; from.Read(letters) is > 0 and var read;)
             to.Write(letters, 0, read);
-        return copy;
+        return new CsvFile(copy);
     }
 
-    /// <inheritdoc cref="NumberForms.Of"/>
-    public string? FormsOfNumbers()
-    {
-        try
-        {
-            using var file = Unpack(path);
-            return NumberForms.Of(file, (byte)UsualForm.Mark);
-        }
-        catch (InvalidDataException)
-        {
-            return null;                                                        // not packed: the database says so
-        }
-    }
+    /// <summary>The result of <see cref="CsvScan.Of"/>. The first use reads the whole file.</summary>
+    public CsvScan? Scan => _scan.IsDone ? _scan.Result
+        : (_scan = (true, Read(path, file => CsvScan.Of(file, (byte)UsualForm.Mark)))).Result;
 
-    /// <summary>Checks all lines. Null if the file has one column, has spaces between its cells, or is damaged.
-    /// </summary>
+    /// <summary>Checks all lines. Null if the lines are regular, or if the file has one column, has spaces between its
+    /// cells, or is damaged.</summary>
     public CsvLines? Lines()
     {
-        if (UsualForm is not (not ' ' and var mark, > 1 and var cells))
+        if (Scan is { IsRegular: true } || UsualForm is not (not ' ' and var mark, > 1 and var cells))
             return null;
-        try
-        {
-            using var text = new StreamReader(Unpack(path), Encoding.Latin1, true, PartBytes);
-            return CsvLines.Of(text, mark, cells);
-        }
-        catch (InvalidDataException)
-        {
-            return null;                                                        // not packed: the database says so
-        }
+        var lines = Check(hasEscapes: false);
+        // \" is a quote inside a cell, or the end of a cell such as "C:\". The reading that fits longer is right.
+        return lines is { HasBackslashQuote: true } && Check(hasEscapes: true) is { } escaped
+            && escaped.FirstFault >= lines.FirstFault ? escaped : lines;
+
+        CsvLines? Check(bool hasEscapes) => Read(path, file =>
+            CsvLines.Of(new StreamReader(file, Encoding.Latin1, true, PartBytes), mark, cells, hasEscapes));
     }
 
     // Titles have no marks, and patients can have decimal commas. So only the true mark has the same count in the most
@@ -256,17 +248,19 @@ internal sealed partial class CsvFile(string path)
         return moreInUtf8 >= 0 ? Mixed : hasWindowsLetters ? Windows : "latin-1";
     }
 
-    // Most files are pure ASCII, and this check is much faster than decoding them.
-    private static bool HasOnlyAscii(string path)
+    // Null if a packed file is damaged. The database reports this.
+    private static T? Read<T>(string path, Func<Stream, T?> read)
+        where T : class
     {
-        using var file = Unpack(path);
-        var bytes = new byte[4 * PartBytes];
-        while (file.Read(bytes) is > 0 and var read)
+        try
         {
-            if (!Ascii.IsValid(bytes.AsSpan(0, read)))
-                return false;
+            using var file = Unpack(path);
+            return read(file);
         }
-        return true;
+        catch (InvalidDataException)
+        {
+            return null;
+        }
     }
 
     private static Stream Unpack(string path) => path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)
@@ -296,19 +290,11 @@ internal sealed partial class CsvFile(string path)
 
     private static string Text(string path, Func<Stream, byte[]> read)
     {
-        try
-        {
-            using var file = Unpack(path);
-            var bytes = read(file);
-            // In UTF-16, each second byte of a plain letter is 0. A part can begin or end inside a letter.
-            var text = Encoding.UTF8.GetString(bytes).Trim(Strange, '\uFEFF');
-            return (text.Contains(Strange, StringComparison.Ordinal) ? Encoding.Latin1.GetString(bytes) : text)
-                .Replace("\0", "", StringComparison.Ordinal);
-        }
-        catch (InvalidDataException)
-        {
-            return "";                                                          // not packed: the database says so
-        }
+        var bytes = Read(path, read) ?? [];
+        // In UTF-16, each second byte of a plain letter is 0. A part can begin or end inside a letter.
+        var text = Encoding.UTF8.GetString(bytes).Trim(Strange, '\uFEFF');
+        return (text.Contains(Strange, StringComparison.Ordinal) ? Encoding.Latin1.GetString(bytes) : text)
+            .Replace("\0", "", StringComparison.Ordinal);
     }
 
     private static char MarkOf(string line) => ",;\t|".MaxBy(mark => line.Count(letter => letter == mark));

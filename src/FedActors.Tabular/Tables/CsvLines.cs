@@ -12,18 +12,19 @@ namespace FedActors.Tabular.Tables;
 /// </summary>
 internal sealed class CsvLines
 {
-    // Titles can come first, and the mark is only a guess. So lengths count only after this many regular records.
+    // Titles can stand above the header. After this many usual lines in a row, no more titles follow.
     private const int Regular = 20;
 
     // No note has so many lines that all have the length of a patient.
     private const int Swallowed = 5;
 
     private readonly char _mark;
-    private bool _hasEscapes;                                                   // \" instead of ""
+    private readonly bool _hasEscapes;
     private long _apostrophes;                                                  // loose ones minus those that quote
     private bool _isQuotedWithApostrophes;
 
-    private CsvLines(char mark, int columns) => (_mark, Columns) = (mark, columns);
+    private CsvLines(char mark, int columns, bool hasEscapes) =>
+        (_mark, Columns, _hasEscapes) = (mark, columns, hasEscapes);
 
     /// <summary>The usual number of cells in a line.</summary>
     public int Columns { get; }
@@ -35,23 +36,32 @@ internal sealed class CsvLines
     public long StrayQuote { get; private set; }
 
     /// <summary>Whether cells begin with an apostrophe that quotes nothing, as in 's-Hertogenbosch.</summary>
-    public bool HasLooseApostrophes => _apostrophes > 0 && !_hasEscapes;
+    public bool HasLooseApostrophes => _apostrophes > 0;
+
+    /// <summary>Whether \" occurs.</summary>
+    public bool HasBackslashQuote { get; private set; }
+
+    /// <summary>The line of the first fault; long.MaxValue if there is no fault.</summary>
+    public long FirstFault => Ragged.Line > 0 ? Ragged.Line : StrayQuote > 0 ? StrayQuote : long.MaxValue;
 
     /// <param name="mark">Stands between the cells.</param>
     /// <param name="columns">The usual number of cells in a line.</param>
-    public static CsvLines Of(TextReader text, char mark, int columns)
+    /// <param name="hasEscapes">Whether the file writes a quote inside quotes as \" instead of "".</param>
+    public static CsvLines Of(TextReader text, char mark, int columns, bool hasEscapes)
     {
-        var lines = new CsvLines(mark, columns);
+        var lines = new CsvLines(mark, columns, hasEscapes);
         lines.Read(text);
-        // Only the database can read these forms.
-        if (lines._hasEscapes || lines._isQuotedWithApostrophes && !lines.HasLooseApostrophes)
+        // This class cannot count the cells of a file that quotes with apostrophes.
+        if (lines._isQuotedWithApostrophes && !lines.HasLooseApostrophes)
             (lines.Ragged, lines.StrayQuote) = (default, 0);
         return lines;
     }
 
     private void Read(TextReader text)
     {
-        var (regular, number, hasIdsWithHash, comment) = (0, 0L, false, (Line: 0L, Cells: 0));
+        var (number, usual, usualInRow, unusual) = (0L, 0L, 0L, 0L);
+        var (hasHeader, areTitlesOver, hasIdsWithHash) = (false, false, false);
+        (long Line, int Cells) early = default, comment = default;
         while (StrayQuote == 0 && text.ReadLine() is { } line)
         {
             var (first, isQuoted) = (++number, false);
@@ -60,21 +70,31 @@ internal sealed class CsvLines
                 cells += ReadNote(text, line, cells <= Columns, ref number);
             if (line.AsSpan().IsWhiteSpace())
                 continue;
-            // The database ignores empty cells after the last one, and comments.
-            var isUsual = cells == Columns || cells > Columns
-                && (cells - line.Length + line.AsSpan().TrimEnd(_mark).Length <= Columns || line.Contains(" #"));
-            hasIdsWithHash |= line[0] == '#' && isUsual && regular > 0;
-            if (line[0] == '#' && !isUsual)
-                comment = regular >= Regular ? (first, cells) : comment;
-            else if (regular < Regular)
-                regular = isUsual ? regular + 1 : 0;
-            else if (!isUsual && Ragged.Line == 0 && Columns > 2)
-                Ragged = (first, cells);
+            if (IsUsual(line, cells))
+            {
+                hasHeader |= first == 1 && line[0] != '#' && !line.Split(_mark).Contains("");
+                hasIdsWithHash |= line[0] == '#' && usualInRow > 0;
+                (usual, usualInRow) = (usual + 1, usualInRow + 1);
+                areTitlesOver |= usualInRow == Regular;
+            }
+            else if (line[0] == '#')
+                comment = areTitlesOver ? (first, cells) : comment;
+            else if (areTitlesOver)
+                Ragged = Ragged.Line == 0 && Columns > 2 ? (first, cells) : Ragged;
+            else
+                (early, usualInRow, unusual) = (unusual == 0 ? (first, cells) : early, 0, unusual + 1);
         }
-        // One such line would make comments of all patients whose ids begin with #.
+        // Below a complete header, an unusual line is not a title.
+        if (hasHeader && unusual > 0 && usual >= 10 * unusual && Columns > 2)
+            Ragged = early;
+        // The database would take # as the start of comments, and lose all patients whose ids begin with #.
         if (hasIdsWithHash && Ragged.Line == 0)
             Ragged = comment;
     }
+
+    // The database ignores empty cells and a comment after the last cell.
+    private bool IsUsual(string line, int cells) => cells == Columns || cells > Columns
+        && (cells - line.Length + line.AsSpan().TrimEnd(_mark).Length <= Columns || line.Contains(" #"));
 
     // Reads on until the quote ends. Returns the marks after it.
     private int ReadNote(TextReader text, string first, bool mayBeStray, ref long number)
@@ -107,11 +127,11 @@ internal sealed class CsvLines
     {
         if (!isQuoted && !line.ContainsAny('"', '\''))
             return line.Count(_mark);
-        _hasEscapes |= line.Contains("\\\"", StringComparison.Ordinal);
+        HasBackslashQuote |= line.Contains("\\\"", StringComparison.Ordinal);
         var (marks, isStart) = (0, !isQuoted);
         for (var i = 0; i < line.Length; i++)
         {
-            if (isQuoted && line[i..] is ['"', '"', ..])
+            if (isQuoted && (_hasEscapes ? line[i] == '\\' : line[i..] is ['"', '"', ..]))
                 i++;
             else if (line[i] == '"' && (isQuoted || isStart))
                 isQuoted = !isQuoted;

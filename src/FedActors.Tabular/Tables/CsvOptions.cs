@@ -30,15 +30,11 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
         // .NET cannot unpack zstd.
         if (paths.Any(path => path.EndsWith(".zst", StringComparison.OrdinalIgnoreCase)))
             return (paths, SampleOf(paths.Length, forms: [null]));
-        // Both checks read the whole files, so they run at the same time.
-        var sample = Task.Run(() => SampleOf(
-            paths.Length,
-                paths.Select(path => Gives("decimal_separator") ? null : new CsvFile(path).FormsOfNumbers())));
-        var (readable, encoding) = InOneEncoding(paths);
-        ImmutableArray<CsvFile> files = [.. readable.Select(path => new CsvFile(path))];
+        var (files, encoding) = InOneEncoding([.. paths.Select(path => new CsvFile(path))]);
         CheckLastLines(files);
-        return (readable, encoding + LineEndOf(files) + HeaderOf(files) + QuoteOf(files)
-            + (HaveOtherOrder(files) ? ", union_by_name = true" : "") + sample.GetAwaiter().GetResult());
+        return ([.. files.Select(file => file.FullName)], encoding + LineEndOf(files) + HeaderOf(files) + QuoteOf(files)
+            + (HaveOtherOrder(files) ? ", union_by_name = true" : "")
+            + SampleOf(files.Length, files.Select(file => Gives("decimal_separator") ? null : file.Scan?.Forms)));
     }
 
     private bool Gives(params string[] options) => given.Overlaps(options);
@@ -78,6 +74,10 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
     {
         if (Gives("quote", "escape"))
             return "";
+        // The database then tries no other marks and quotes, which takes a second for a long file.
+        if (files.Select(file => file.Scan?.CertainMark).Distinct().ToList() is [{ } mark]
+            && !Gives("delim", "delimiter", "sep"))
+            return $", delim = '{mark}', quote = '\"', escape = '\"'";
         var all = files.AsParallel().AsOrdered().Select(file => (file.Name, Lines: file.Lines()!))
             .Where(file => file.Lines is not null).ToList();
         var stray = all.Find(file => file.Lines.StrayQuote > 0);
@@ -92,11 +92,13 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
             "null_padding", "strict_mode", "store_rejects", "comment", "skip", "delim", "delimiter", "sep"))
             throw new FaultException(new Fault(FaultNumber.QueryFailed,
                 $"Line {line} of {ragged.Name} has {cells} cell{(cells == 1 ? "" : "s")}, "
-                    + $"but the lines above it have {columns}.",
+                    + $"but the other lines have {columns}.",
                 source.Where,
                 "Correct this line. A text with a comma needs double quotes. To leave out all such lines, write: "
                     + "read_csv('FILE', delim = ',', header = true, ignore_errors = true)."));
-        return all.Exists(file => file.Lines.HasLooseApostrophes) ? ", quote = '\"', escape = '\"'" : "";
+        return !all.Exists(file => file.Lines.HasLooseApostrophes) ? ""
+            : all.Exists(file => file.Lines.HasBackslashQuote) ? ", quote = '\"'"
+            : ", quote = '\"', escape = '\"'";
     }
 
     private string HeaderOf(ImmutableArray<CsvFile> files)
@@ -134,33 +136,33 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
         + (files == 1 || Gives("files_to_sniff") ? "" : ", files_to_sniff = -1");
 
     // The files or their copies, and the option of read_csv for their encoding.
-    private (ImmutableArray<string> Paths, string Option) InOneEncoding(ImmutableArray<string> paths)
+    private (ImmutableArray<CsvFile> Files, string Option) InOneEncoding(ImmutableArray<CsvFile> files)
     {
         if (Gives("encoding"))
-            return (paths, "");
-        if (paths.FirstOrDefault(path => new CsvFile(path).IsUnmarkedUtf16()) is { } unmarked)
+            return (files, "");
+        if (files.FirstOrDefault(file => file.IsUnmarkedUtf16()) is { } unmarked)
             throw new FaultException(new Fault(FaultNumber.QueryFailed,
-                $"{Path.GetFileName(unmarked)} seems to be in UTF-16, but has no byte order mark.", source.Where,
+                $"{unmarked.Name} seems to be in UTF-16, but has no byte order mark.", source.Where,
                 "Save the file in UTF-8."));
-        var encodings = paths.Select(path => new CsvFile(path).EncodingName()).ToList();
+        var encodings = files.Select(file => file.EncodingName()).ToList();
         if (encodings.IndexOf(CsvFile.Mixed) is >= 0 and var mixed)
             throw new FaultException(new Fault(FaultNumber.QueryFailed,
-                $"{Path.GetFileName(paths[mixed])} has lines in UTF-8 and lines in Latin-1, so the same word would "
+                $"{files[mixed].Name} has lines in UTF-8 and lines in Latin-1, so the same word would "
                     + "have two forms.",
                 source.Where, "Export the file again. If it was joined from several files, save each in UTF-8 first."));
         if (encodings.Except([CsvFile.Plain]).ToList() is ["latin-1"])
-            return (paths, ", encoding = 'latin-1'");
+            return (files, ", encoding = 'latin-1'");
         if (encodings.TrueForAll(encoding => encoding == "utf-16"))
-            return (paths, ", encoding = 'utf-16'");
+            return (files, ", encoding = 'utf-16'");
         // The folder of a copy has a new name each time. It must not become a part of a patient's id.
         if (encodings.FindIndex(encoding => encoding is not (CsvFile.Plain or "utf-8")) is >= 0 and var copied
             && WholeFileName().IsMatch(AliasOrExclusion().Replace(source.Query, "")))
             throw new FaultException(new Fault(FaultNumber.QueryFailed,
-                $"{Path.GetFileName(paths[copied])} is in {encodings[copied]}, so the query reads a temporary copy. "
+                $"{files[copied].Name} is in {encodings[copied]}, so the query reads a temporary copy. "
                     + "The column filename would name this copy.",
                 source.Where, "Write parse_filename(filename) instead of filename, or save the file in UTF-8."));
-        return ([.. paths.Zip(encodings, (path, encoding) =>
-            encoding is CsvFile.Plain or "utf-8" ? path : new CsvFile(path).CopyAsUtf8(copies.Value))], "");
+        return ([.. files.Zip(encodings, (file, encoding) =>
+            encoding is CsvFile.Plain or "utf-8" ? file : file.CopyAsUtf8(copies.Value))], "");
     }
 
     // Whether the files have the first one's columns in other orders or spellings, with other marks between them, or

@@ -15,15 +15,19 @@ internal static class FileTypes
 {
     /// <param name="call">The function, its files and the query's own options, without the closing bracket.</param>
     /// <param name="given">The names of the options that the query gives.</param>
+    /// <param name="codes">Checks the fields with texts.</param>
     /// <param name="mayBeMixed">Set to true if a field has the type JSON.</param>
-    public static string OfJson(DbConnection connection, string call, IReadOnlySet<string> given, ref bool mayBeMixed)
+    public static string OfJson(
+        DbConnection connection, string call, IReadOnlySet<string> given, CodeColumns codes, ref bool mayBeMixed)
     {
         var everything = string.Concat(((string[])["sample_size", "maximum_sample_files"])
             .Where(option => !given.Overlaps([option, "columns"])).Select(option => $", {option} = -1"));
         var types = Sql.TryTypesOf(connection, $"FROM {call}{everything})");
         mayBeMixed |= types.Exists(column => column.Type.Contains("JSON", StringComparison.Ordinal));
         // Looking at all lines takes longer than reading them, and DuckDB does it several times for one query.
-        return types.SequenceEqual(Sql.TryTypesOf(connection, $"FROM {call})")) ? "" : everything;
+        var options = types.SequenceEqual(Sql.TryTypesOf(connection, $"FROM {call})")) ? "" : everything;
+        codes.CheckTexts($"{call}{options})", types);
+        return options;
     }
 
     /// <summary>The query with plain text instead of each column of the type JSON.</summary>

@@ -30,9 +30,12 @@ internal sealed partial class PatientRoles
     {
         (HospitalColumn, PatientColumn, HeldOutColumn) =
             (table.Find(Hospital), table.Find(Patient), table.Find(HeldOut));
+        if (HeldOutColumn is { IsText: true } text)
+            HeldOutColumn = new Column(
+                text.Name, [.. Enumerable.Range(0, table.Rows).Select(row => Table.AnswerOf(text.Text(row) ?? ""))]);
         for (var row = 0; HeldOutColumn is not null && row < table.Rows; row++)
         {
-            if (HeldOutColumn.IsText || HeldOutColumn.Number(row) is not (0 or 1))
+            if (HeldOutColumn.Number(row) is not (0 or 1))
                 throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                     "The column held_out must be true or false in every row.", where,
                     "Write a condition, for example year >= 2020 AS held_out, or leave the column out."));

@@ -18,6 +18,9 @@ internal static partial class QueryFaults
     [GeneratedRegex(@"\s*\nPOSITION: (?<place>\d{1,9})")]
     private static partial Regex Position();
 
+    [GeneratedRegex(@"(?i)\.(nd)?json|\.parquet")]
+    private static partial Regex OtherThanCsv();
+
     public static FaultException Of(DbException failure, PatientSource source)
     {
         var (message, state) = (failure.Message.ReplaceLineEndings("\n").Trim(), failure.SqlState ?? "");
@@ -38,7 +41,7 @@ internal static partial class QueryFaults
             : state is "" or ['4', '2', ..] or ['2', '5', ..] or ['0', 'A', ..] ? Hidden(message, source.Query)
             : $"error {state}. The message can quote a patient, so it is not shown here.";
         return new FaultException(new Fault(FaultNumber.QueryFailed, $"The database refused the query{line}: {said}",
-            source.Where, FixOf(message, source.MayQuote)));
+            source.Where, FixOf(message, source)));
     }
 
     // The settings that DuckDB lists after a faulty row help nobody.
@@ -59,7 +62,7 @@ internal static partial class QueryFaults
         return strange is null ? line : $"{line[..strange.Index]}...";
     }
 
-    private static string FixOf(string message, bool mayQuote)
+    private static string FixOf(string message, PatientSource source)
     {
         var fix = message switch
         {
@@ -71,6 +74,9 @@ internal static partial class QueryFaults
             _ when Has("Schema mismatch") =>
                 "The files have different columns. If a column has another name in one file, correct the name. "
                 + "If it is missing there, write read_csv('FILES', union_by_name = true).",
+            _ when Has("Conversion Error") && !Has("CSV") && OtherThanCsv().IsMatch(source.Query) =>
+                "A value does not fit the type that the query needs. To treat such values as missing, write: "
+                + "TRY_CAST(COLUMN AS DOUBLE).",
             _ when Has("Could not convert", "Conversion Error", "Column with name") =>
                 "A value does not fit its column's type. Set the type: read_csv('FILE', types = {'COLUMN': "
                 + "'VARCHAR'}), or name the texts that mean a missing value: nullstr = ['', 'NA', '?'].",
@@ -86,7 +92,7 @@ internal static partial class QueryFaults
             _ when Has("Expected a single SELECT", "multiple commands") => "Write one SELECT without anything else.",
             _ => "Correct the query at the place that the message names.",
         };
-        return mayQuote ? fix : $"{fix} 'fedactors doctor' shows the whole message on your screen.";
+        return source.MayQuote ? fix : $"{fix} 'fedactors doctor' shows the whole message on your screen.";
 
         bool Has(params ReadOnlySpan<string> parts)
         {

@@ -118,11 +118,12 @@ internal static partial class QueryFiles
             Check(source, name, expected);
         var files = readings.Values.SelectMany(reading => reading?.Paths ?? []).Distinct();
         connection.Open();
+        // With a smaller buffer for the result, only one thread reads a CSV file.
         Sql.Run(connection, $"""
             SET autoinstall_known_extensions = false; SET autoload_known_extensions = false;
             SET allow_persistent_secrets = false; SET memory_limit = '{source.MemoryMegabytes}MB';
             SET temp_directory = ''; SET allowed_paths = [{string.Join(", ", files.Select(Sql.Text))}];
-            SET streaming_buffer_size = '32MB';
+            SET streaming_buffer_size = '128MB';
             SET enable_external_access = false; SET lock_configuration = true
             """);
         var withPaths = Rewrite(_ => "");
@@ -139,9 +140,9 @@ internal static partial class QueryFiles
         var query = Rewrite(reading => codes is null || reading.Own is not { } own ? "" : reading.Reader switch
         {
             "read_csv" => codes.OptionFor(reading.Arguments + own, OptionsIn(own)),
-            "read_json" =>
-                FileTypes.OfJson(connection, $"read_json({reading.Arguments}{own}", OptionsIn(own), ref mayBeMixed),
-            "read_parquet" => FileTypes.OfParquet(connection, reading.Paths, OptionsIn(own), source.Where),
+            "read_json" => FileTypes.OfJson(
+                connection, $"read_json({reading.Arguments}{own}", OptionsIn(own), codes, ref mayBeMixed),
+            "read_parquet" => OfParquet(reading, own, codes),
             _ => "",
         });
         codes?.Check();
@@ -156,6 +157,14 @@ internal static partial class QueryFiles
             SuggestsDecimalCommas =
                 files.Any() && files.All(file => IsCsv(file) && new CsvFile(file).SuggestsDecimalCommas),
         };
+
+        string OfParquet(Reading reading, string own, CodeColumns codes)
+        {
+            var options = FileTypes.OfParquet(connection, reading.Paths, OptionsIn(own), source.Where);
+            var table = $"read_parquet({reading.Arguments}{own}{options})";
+            codes.CheckTexts(table, Sql.TryTypesOf(connection, $"FROM {table}"));
+            return options;
+        }
 
         string Rewrite(Func<Reading, string> optionOf) => Texts().Replace(source.Query, match =>
             readings[match.Index] is { } reading ? reading.With(optionOf(reading)) : match.Value);

@@ -53,8 +53,8 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
         return columns == Columns ? this : this with { Columns = columns };
     }
 
-    /// <summary>The table with a target of 0 and 1, if only marks such as ? or NA made this column text. The marks
-    /// become missing values. Else this table.</summary>
+    /// <summary>The table with a target of 0 and 1, if this column has only words for yes and no, and marks such as ?
+    /// or NA. The marks become missing values. Else this table.</summary>
     /// <param name="target">The job's target.</param>
     /// <param name="isPrivate">Whether the job has noise. The word of one patient must then not decide how those of
     /// the others are read. So every other word than yes or no becomes a missing value.</param>
@@ -64,8 +64,7 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
             || Find(target.Name) is not { IsText: true } column)
             return this;
         var isYesOrNo = isPrivate ? target.Kind is OutcomeKind.Binary or OutcomeKind.Survival
-            : column.Words.Any(ColumnChecks.IsMissingMark)
-                && column.Words.All(word => ColumnChecks.IsMissingMark(word) || !double.IsNaN(AnswerOf(word)));
+            : column.Words.All(word => ColumnChecks.IsMissingMark(word) || !double.IsNaN(AnswerOf(word)));
         if (!isYesOrNo)
             return this;
         double[] answers = [.. Enumerable.Range(0, Rows).Select(row => AnswerOf(column.Text(row) ?? ""))];

@@ -65,13 +65,38 @@ public sealed class QueryFilesTests
     }
 
     [TestCase("\"fell", "In line 32 of notes.csv, a cell begins with")]
-    [TestCase("fell, hurt", "Line 32 of notes.csv has 4 cells, but the lines above it have 3.")]
+    [TestCase("fell, hurt", "Line 32 of notes.csv has 4 cells, but the other lines have 3.")]
     [TestCase("fell\n7,50", "Line 33 of notes.csv has 2 cells")]
     public void A_faulty_line_among_quoted_cells_is_refused_with_its_number(string note, string refusal)
     {
         WriteNotes((10, "\"old, frail\""), (30, note), (70, "\"well\""));
         Assert.That(Assert.Throws<FaultException>(() => _files.Read("FROM 'notes.csv'"))!.Faults[0].What,
             Does.StartWith(refusal));
+    }
+
+    [Test]
+    public void A_backslash_before_a_quote_hides_no_faulty_line(
+        [Values("\"a \\\"scar\\\", old\"", "\"C:\\\"")] string valid, [Values("\"fell", "fell, hurt")] string faulty)
+    {
+        WriteNotes((10, valid), (70, "\"well\""));
+        Assert.That(_files.Read("FROM 'notes.csv'").Rows, Is.EqualTo(100));
+        WriteNotes((10, valid), (30, faulty), (70, "\"well\""));
+        Assert.That(FaultOf("FROM 'notes.csv'").What, Does.Contain("ine 32 of notes.csv"));
+    }
+
+    [Test]
+    public void A_backslash_before_a_quote_lets_no_apostrophe_swallow_patients()
+    {
+        WriteNotes((10, "\"a \\\"scar\\\", old\""), (30, "'s-Hertogenbosch"), (70, "Forli'"));
+        var table = _files.Read("FROM 'notes.csv'");
+        Assert.That((table.Rows, table.Find("note")!.Text(10)), Is.EqualTo((100, "a \"scar\", old")));
+    }
+
+    [Test]
+    public void A_faulty_line_near_the_header_is_refused_with_its_number([Values(0, 1, 15)] int row)
+    {
+        WriteNotes((row, "fell, hurt"));
+        Assert.That(FaultOf("FROM 'notes.csv'").What, Does.StartWith($"Line {row + 2} of notes.csv has 4 cells"));
     }
 
     [TestCase(';', "{0},090", 3.09)]
@@ -373,7 +398,7 @@ public sealed class QueryFilesTests
     public void A_file_whose_numbers_keep_their_forms_needs_no_second_look()
     {
         _files.Write("even.csv", string.Concat(Enumerable.Range(0, 30_000).Select(i => $"\"a,{i}\",{i}.05,{i},0{i}\r\n")));
-        Assert.That(new CsvFile(Path.Combine(_files.Folder, "even.csv")).FormsOfNumbers(), Is.Not.Null);
+        Assert.That(new CsvFile(Path.Combine(_files.Folder, "even.csv")).Scan, Has.Property("IsRegular").True);
     }
 
     [Test]
@@ -637,6 +662,26 @@ public sealed class QueryFilesTests
         _files.Write("mixed.json", """[{"id":7,"of":{"sex":"F","JSON":1}}, {"id":"7","of":{"sex":9}}]""");
         Assert.That(_files.Read("SELECT id AS patient, m.of.sex FROM 'mixed.json' m").Columns.Select(one => one.Words),
             Is.EqualTo(new[] { ["7"], new[] { "F", "9" } }));
+    }
+
+    [TestCase("SELECT sum((id LIKE 'I%')::INT) AS age FROM 'm.json'", "id LIKE", "(id ->> '$') LIKE", 1)]
+    [TestCase("SELECT count(*) AS age FROM (SELECT DISTINCT id FROM 'm.json')", "DISTINCT id", "DISTINCT id ->> '$'", 2)]
+    [TestCase("SELECT max(crp) AS age FROM 'm.json'", "(crp)", "(TRY_CAST(crp AS DOUBLE))", 12)]
+    public void A_query_that_would_see_the_quotes_in_a_JSON_field_is_refused_and_the_advice_works(
+        string query, string wrong, string right, double result)
+    {
+        _files.Write("m.json", """[{"id":7,"crp":9}, {"id":"7","crp":"12"}, {"id":"I21","crp":"NA"}]""");
+        Assert.That(FaultOf(query).What, Does.Contain("keep their quotes"));
+        Assert.That(SumOf(query.Replace(wrong, right)), Is.EqualTo(result));
+    }
+
+    [Test]
+    public void The_largest_of_numbers_that_Parquet_holds_as_text_is_refused()
+    {
+        WriteParquet("t.parquet", "SELECT unnest(['9', '12', '13', 'NA']) AS crp");
+        Assert.That(FaultOf("SELECT max(crp) FROM 't.parquet'").What, Does.Contain("as max does"));
+        Assert.That(SumOf("SELECT max(TRY_CAST(crp AS DOUBLE)) AS age FROM 't.parquet'"), Is.EqualTo(13));
+        Assert.That(_files.Read("SELECT max(crp::text) AS code FROM 't.parquet'").Columns[0].Text(0), Is.EqualTo("NA"));
     }
 
     [Test]

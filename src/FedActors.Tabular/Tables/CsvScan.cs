@@ -1,16 +1,19 @@
-//  The forms of numbers in each column of a CSV file
-//      DuckDB takes a column's type from the first lines, and rounds later decimals in a column of whole numbers.
-//      Letting it look at all lines takes several times as long as reading the file. This check tells when it must.
+//  One quick pass over a CSV file
+//      Most files have only ASCII letters, lines of the same length, and numbers that keep their form. This pass shows
+//      that, so the slower checks can be left out.
+//  Forms:    DuckDB takes a column's type from the first lines. If these have whole numbers, it silently makes 7 of a
+//            later 7.4 or 007. Letting DuckDB look at all lines takes several times as long as reading the file.
 //  Method:   32 bytes at a time become bit masks. A place's column is the number of marks since the last line end.
 
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
+using System.Text;
 
 namespace FedActors.Tabular.Tables;
 
-/// <summary>Finds columns whose numbers change their form after the first lines.</summary>
-internal sealed class NumberForms(byte mark)
+/// <summary>What is known about all lines of a CSV file whose numbers keep their forms.</summary>
+internal sealed class CsvScan
 {
     private const int Block = 32, Decimals = 1, LeadingZero = 2;
 
@@ -19,30 +22,48 @@ internal sealed class NumberForms(byte mark)
 
     // The forms that each column has in the first lines. Further columns share the last entry.
     private readonly byte[] _forms = new byte[1 << 16];
+    private readonly byte _mark;
     private long _line;
-    private int _column;
+    private int _column, _marksOfFirstLine;
     private bool _isQuoted;
 
-    /// <summary>Which columns have decimals or zeros at the front, as a text for comparing files. Null if the first
-    /// lines do not tell this. The database would then silently make 7 of 7.4 and of 007.</summary>
+    private CsvScan(byte mark) => _mark = mark;
+
+    /// <summary>Which columns have decimals or zeros at the front, as a text for comparing files.</summary>
+    public string Forms => Convert.ToHexString(_forms.AsSpan().TrimEnd((byte)0));
+
+    /// <summary>Whether all letters are ASCII.</summary>
+    public bool IsAscii { get; private set; } = true;
+
+    /// <summary>Whether each line has as many cells as the first one, and no quote needs a closer look.</summary>
+    public bool IsRegular { get; private set; } = true;
+
+    /// <summary>The mark between the cells of a long, regular file with at least three columns; else null.</summary>
+    public char? CertainMark =>
+        IsRegular && _line > FirstLines && _marksOfFirstLine > 1 && _mark != ' ' ? (char)_mark : null;
+
     /// <param name="mark">Stands between the cells.</param>
-    public static string? Of(Stream file, byte mark)
+    /// <returns>Null if a column's numbers change their form after the first lines. Also null if this pass cannot tell
+    /// the cells apart, as in UTF-16.</returns>
+    public static CsvScan? Of(Stream file, byte mark)
     {
         // Each block also looks at the two bytes before it.
-        var (forms, bytes) = (new NumberForms(mark), new byte[2 + (1 << 16)]);
+        var (scan, bytes) = (new CsvScan(mark), new byte[2 + (1 << 16)]);
         while (file.ReadAtLeast(bytes.AsSpan(2), bytes.Length - 2, throwOnEndOfStream: false) is > 0 and var read)
         {
             bytes.AsSpan(2 + read).Clear();
-            // UTF-16 is not checked here, so the database looks at all lines.
-            if (bytes.AsSpan(2, read).Contains((byte)0) || forms.HasNewForm(bytes))
+            if (bytes.AsSpan(2, read).Contains((byte)0) || !scan.TryRead(bytes))
                 return null;
+            scan.IsAscii &= Ascii.IsValid(bytes);
             bytes.AsSpan(^2).CopyTo(bytes);
         }
-        return forms._isQuoted ? null : Convert.ToHexString(forms._forms.AsSpan().TrimEnd((byte)0));
+        // The last line may lack its line end.
+        scan.IsRegular &= scan._column == 0 || scan._column == scan._marksOfFirstLine;
+        return scan._isQuoted ? null : scan;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private bool HasNewForm(byte[] bytes)
+    private bool TryRead(byte[] bytes)
     {
         for (var at = 2; at < bytes.Length; at += Block)
         {
@@ -52,13 +73,17 @@ internal sealed class NumberForms(byte mark)
             for (var quotes = Is(here, '"'); quotes != 0; quotes &= quotes - 1, _isQuoted = !_isQuoted)
                 quoted ^= uint.MaxValue << BitOperations.TrailingZeroCount(quotes);
             // After a quote inside a cell, as in 5'10", this method cannot tell the cells apart.
-            var starts = Is(before, mark) | Is(before, '\n') | Is(before, '\r') | Is(before, '"')
+            var starts = Is(before, _mark) | Is(before, '\n') | Is(before, '\r') | Is(before, '"')
                 // the file's start, or its byte order mark
                 | Is(before, 0) | Is(before, 0xbf);
             if ((Is(here, '"') & quoted & ~starts) != 0)
-                return true;
-            var marks = Is(here, mark) & ~quoted;
-            var ends = (Is(here, '\r') | Is(here, '\n') & ~Is(before, '\r')) & ~quoted;
+                return false;
+            var marks = Is(here, _mark) & ~quoted;
+            var ends = Is(here, '\r') | Is(here, '\n') & ~Is(before, '\r');
+            // A line end in quotes, an apostrophe that may be a quote, and \" need a closer look.
+            IsRegular &= (ends & quoted | Is(here, '\'') & ~quoted & (starts | Is(before, ' '))
+                | Is(here, '"') & Is(before, '\\')) == 0;
+            ends &= ~quoted;
             var decimals = Digits(here) & Is(before, '.');
             var zeros = Digits(here) & Is(before, '0') & ~Digits(twoBefore) & ~Is(twoBefore, '.');
             for (var places = ends | decimals | zeros; places != 0; places &= places - 1)
@@ -67,6 +92,8 @@ internal sealed class NumberForms(byte mark)
                 var passed = BitOperations.PopCount(marks & (place - 1));
                 if ((ends & place) != 0)
                 {
+                    _marksOfFirstLine = _line == 0 ? _column + passed : _marksOfFirstLine;
+                    IsRegular &= _column + passed == _marksOfFirstLine;
                     (_column, _line) = (-passed, _line + 1);
                     continue;
                 }
@@ -75,12 +102,12 @@ internal sealed class NumberForms(byte mark)
                 if ((known & form) != 0 || _line < Titles)
                     continue;
                 if (_line > FirstLines)
-                    return true;
+                    return false;
                 known |= (byte)form;
             }
             _column += BitOperations.PopCount(marks);
         }
-        return false;
+        return true;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
