@@ -51,6 +51,7 @@ internal static class DicomCodecs
     /// <see cref="IsBaseline"/>.</param>
     public static StoredFrame Jpeg(ReadOnlyMemory<byte> jpeg, int samples, bool isYbr)
     {
+        CheckEnd(jpeg.Span);
         var headers = HeadersOf(jpeg.Span);
         if (headers.Process == Lossless)
             return WithoutLoss(jpeg.ToArray(), headers);
@@ -63,6 +64,18 @@ internal static class DicomCodecs
             samples == 1 ? JpegPixelFormat.Gray8 : JpegPixelFormat.Rgb24,
             new JpegDecodeOptions { ColorTransform = colours }, JpegScale.Full, CancellationToken.None);
         return new StoredFrame(info.Width, info.Height, samples, [.. bytes.Select(value => (ushort)value)]);
+    }
+
+    /// <summary>Checks that a JPEG stream is not cut off. The decoder would invent the rest.</summary>
+    /// <exception cref="InvalidDataException">The stream has no end marker.</exception>
+    public static void CheckEnd(ReadOnlySpan<byte> jpeg)
+    {
+        // Skip the headers, because a preview in them has its own end marker.
+        var at = 2;
+        while (at + 4 < jpeg.Length && jpeg[at] == 0xff && jpeg[at + 1] != 0xda)
+            at += jpeg[at + 1] == 0xff ? 1 : 2 + (jpeg[at + 2] << 8 | jpeg[at + 3]);
+        if (at >= jpeg.Length || jpeg[at..].IndexOf((ReadOnlySpan<byte>)[0xff, 0xd9]) < 0)
+            throw new InvalidDataException("The file ends too early.");
     }
 
     public static StoredFrame Jpeg2000(ReadOnlyMemory<byte> codestream, bool isHighThroughput)

@@ -25,6 +25,7 @@ internal enum DicomTag : uint
     HighBit = 0x0028_0102,
     PixelRepresentation = 0x0028_0103,
     PixelPaddingValue = 0x0028_0120,
+    PixelPaddingRangeLimit = 0x0028_0121,
     BurnedInAnnotation = 0x0028_0301,
     WindowCenter = 0x0028_1050,
     WindowWidth = 0x0028_1051,
@@ -41,7 +42,7 @@ internal enum DicomTag : uint
 internal sealed class DicomFile
 {
     private const uint Item = 0xfffe_e000, ItemEnd = 0xfffe_e00d, SequenceEnd = 0xfffe_e0dd, PixelData = 0x7fe0_0010;
-    private const uint UnknownLength = uint.MaxValue;
+    private const uint ModalityLut = 0x0028_3000, UnknownLength = uint.MaxValue;
     private const int Start = 132, DeepestSequence = 32;
 
     // Files with many frames may keep the window and the scale in sequences: those for all frames and for each frame,
@@ -79,6 +80,9 @@ internal sealed class DicomFile
     /// compressed frames. Empty: the file has no image.</summary>
     public IReadOnlyList<ReadOnlyMemory<byte>> Pixels { get; private set; } = [];
 
+    /// <summary>Whether a lookup table gives the device's unit, instead of slope and intercept.</summary>
+    public bool HasModalityLut { get; private set; }
+
     public static bool IsDicom(ReadOnlySpan<byte> file) =>
         file.Length > Start && file[128..Start].SequenceEqual("DICM"u8);
 
@@ -108,8 +112,11 @@ internal sealed class DicomFile
     private static string TextOf(ReadOnlyMemory<byte> value) =>
         Encoding.ASCII.GetString(value.Span).Split('\\')[0].Trim(' ', '\0');
 
+    // Some devices write a decimal comma, although the standard forbids it.
     private static float? NumberOf(ReadOnlyMemory<byte> value) =>
-        float.TryParse(TextOf(value), CultureInfo.InvariantCulture, out var number) ? number : null;
+        TextOf(value).Replace(',', '.') is not [_, ..] text ? null
+        : float.TryParse(text, CultureInfo.InvariantCulture, out var number) && float.IsFinite(number) ? number
+        : throw new InvalidDataException("The scale, the window or the number of frames is not a number.");
 
     private static byte[] Inflate(ReadOnlyMemory<byte> data)
     {
@@ -130,6 +137,7 @@ internal sealed class DicomFile
             return false;
         }
         var (kind, length) = ReadLength();
+        HasModalityLut |= tag == ModalityLut && depth == 0 && length > 0;
         if (tag == PixelData)
         {
             var pixels = length == UnknownLength ? ReadFragments() : [Take(length)];

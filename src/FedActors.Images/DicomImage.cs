@@ -59,7 +59,7 @@ internal sealed class DicomImage
     public ImageFacts Facts =>
         new($"{_width} x {_height} pixels", _bits, Frames > 1, _file.Text(DicomTag.BurnedInAnnotation) == "YES");
 
-    /// <param name="window">Replaces the file's own window.</param>
+    /// <param name="window">Replaces the file's own window, unless the file has plain greys of 8 bits.</param>
     public IEnumerable<Picture> Read(GreyWindow? window)
     {
         var frames = _coding == PixelCoding.Video
@@ -97,7 +97,11 @@ internal sealed class DicomImage
     {
         TensorPrimitives.Multiply(values, slope, values);
         TensorPrimitives.Add(values, intercept, values);
-        window ??= OwnWindow();
+        // Such greys are ready for the screen, like those of a PNG file with 8 bits.
+        var isPlain = _bits <= 8 && slope == 1 && intercept == 0;
+        window = (isPlain ? null : window) ?? OwnWindow();
+        if (window is not null && _file.HasModalityLut)
+            throw new NotSupportedException("DICOM whose window needs a modality lookup table");
         if (window is not null)
             window.Apply(values);
         else if (_bits <= 8)
@@ -109,11 +113,13 @@ internal sealed class DicomImage
         else
         {
             var padding = _file.Whole(DicomTag.PixelPaddingValue, -1);
-            var stored = _isSigned ? (short)padding : padding;
-            GreyWindow.Stretch(values, padding < 0 ? float.NaN : stored * slope + intercept);
+            var (one, other) = (InUnit(padding), InUnit(_file.Whole(DicomTag.PixelPaddingRangeLimit, padding)));
+            GreyWindow.Stretch(values, padding < 0 ? null : (Math.Min(one, other), Math.Max(one, other)));
         }
         if (_colours == "MONOCHROME1")
             TensorPrimitives.Subtract(1, values, values);
+
+        float InUnit(int stored) => (_isSigned ? (short)stored : stored) * slope + intercept;
     }
 
     private GreyWindow? OwnWindow()

@@ -70,12 +70,13 @@ internal static class EncodeCommand
         var mean = new Option<string?>("--mean")
         {
             Description = "What the encoder expects to be subtracted from each pixel. Black is 0 and white is 1. "
-                + "Default: 0.485,0.456,0.406.",
+                + "Default with --model: 0.485,0.456,0.406.",
             HelpName = "NUMBERS",
         };
         var deviation = new Option<string?>("--deviation")
         {
-            Description = "What it expects each pixel to be divided by afterwards. Default: 0.229,0.224,0.225.",
+            Description = "What it expects each pixel to be divided by afterwards. "
+                + "Default with --model: 0.229,0.224,0.225.",
             HelpName = "NUMBERS",
         };
         var command = new CommandWithExample(
@@ -91,7 +92,7 @@ internal static class EncodeCommand
             using var files = new ImageFiles(parsed.GetValue(images)!, except: path);
             using var encoder = new Encoder(
                 parsed.GetValue(model), sha256 => Check(parsed.GetValue(policy), sha256),
-                ScaleOf(parsed.GetValue(mean), parsed.GetValue(deviation)), parsed.GetValue(size));
+                own => ScaleOf(own, parsed.GetValue(mean), parsed.GetValue(deviation)), parsed.GetValue(size));
             var result = ImageEncoding.Run(
                 files, encoder, WindowOf(parsed.GetValue(window)), path, Progress(terminal, files.Names.Length), stop);
             var isJson = parsed.GetValue(json);
@@ -178,11 +179,11 @@ internal static class EncodeCommand
             "Use an allowed encoder, or ask the data officer to add this SHA-256."));
     }
 
-    private static PixelScale? ScaleOf(string? mean, string? deviation) => mean is null && deviation is null
-        ? null
-        : new PixelScale(
-            Numbers("--mean", mean, _ => true, 1, 3) ?? PixelScale.Usual.Mean,
-            Numbers("--deviation", deviation, number => number > 0, 1, 3) ?? PixelScale.Usual.Deviation);
+    private static PixelScale ScaleOf(PixelScale own, string? mean, string? deviation) => own with
+    {
+        Mean = Numbers("--mean", mean, _ => true, 1, 3) ?? own.Mean,
+        Deviation = Numbers("--deviation", deviation, number => number > 0, 1, 3) ?? own.Deviation,
+    };
 
     private static GreyWindow? WindowOf(string? window) =>
         Numbers("--window", window, _ => true, 2) is not [var centre, var width] ? null

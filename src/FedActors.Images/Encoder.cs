@@ -50,10 +50,11 @@ internal sealed class Encoder : IDisposable
     /// <param name="path">The ONNX file. Null: the ResNet-18 beside the program.</param>
     /// <param name="check">Throws if no encoder with this SHA-256 may run. Called before ONNX Runtime sees the
     /// file.</param>
-    /// <param name="scale">Null: that of the default encoder for it, else <see cref="PixelScale.Usual"/>.</param>
+    /// <param name="change">Changes the encoder's scale: <see cref="PixelScale.ResNet18"/> for the default encoder,
+    /// else <see cref="PixelScale.Usual"/>. Null: no change.</param>
     /// <param name="size">Width and height, for an encoder that takes any size. Null: 224.</param>
     /// <exception cref="FaultException">FA-2001, FA-2061: the file is missing, or is no encoder of images.</exception>
-    public Encoder(string? path, Action<Digest> check, PixelScale? scale = null, int? size = null)
+    public Encoder(string? path, Action<Digest> check, Func<PixelScale, PixelScale>? change = null, int? size = null)
     {
         _path = path ?? Path.Combine(AppContext.BaseDirectory, "ResNet18.onnx");
         if (!File.Exists(_path))
@@ -63,7 +64,8 @@ internal sealed class Encoder : IDisposable
         var model = File.ReadAllBytes(_path);
         Sha256 = Digest.Of(model);
         check(Sha256);
-        _scale = scale ?? (Sha256 == ResNet18 ? PixelScale.ResNet18 : PixelScale.Usual);
+        _scale = Sha256 == ResNet18 ? PixelScale.ResNet18 : PixelScale.Usual;
+        _scale = change?.Invoke(_scale) ?? _scale;
         _session = Load(model);
         try
         {

@@ -31,12 +31,12 @@ internal sealed record GreyWindow(float Centre, float Width, string Shape = "LIN
     }
 
     /// <summary>For images without a window: the darkest value becomes 0, the brightest 1.</summary>
-    /// <param name="padding">The value that fills the room around the image. It does not count.</param>
-    public static void Stretch(Span<float> values, float padding = float.NaN)
+    /// <param name="padding">The values that fill the room around the image. They do not count.</param>
+    public static void Stretch(Span<float> values, (float Least, float Most)? padding = null)
     {
         var (low, high) = (float.PositiveInfinity, float.NegativeInfinity);
         foreach (var value in values)
-            if (value != padding && float.IsFinite(value))
+            if (!(value >= padding?.Least && value <= padding?.Most) && float.IsFinite(value))
                 (low, high) = (Math.Min(low, value), Math.Max(high, value));
         if (low < high)
             new GreyWindow((low + high) / 2, high - low, "LINEAR_EXACT").Apply(values);

@@ -30,8 +30,8 @@ internal static class ImageEncoding
         ImageFiles files, Encoder encoder, GreyWindow? window, string output, Action<int> progressed,
         CancellationToken stop)
     {
-        // The 2 is the version of the unfinished table.
-        using var table = new FeatureTable(output, encoder, $"2 {encoder.Settings} {window}");
+        // The 3 is the version of the unfinished table.
+        using var table = new FeatureTable(output, encoder, $"3 {encoder.Settings} {window}");
         var encoded = new List<(string Name, Digest Content, ImageFacts Facts)>();
         var skipped = new List<SkippedFile>();
         foreach (var names in files.Names.Chunk(FilesAtATime))
@@ -70,6 +70,7 @@ internal static class ImageEncoding
             var bytes = files.Read(name);
             var content = Digest.Of(bytes);
             var pictures = ImageReader.Read(bytes, Math.Max(encoder.Width, encoder.Height), window, out var facts);
+            facts = facts with { Sha256 = $"{content}" };
             return pictures is null || table.Has(content)
                 ? (content, null, facts)
                 : (content, new EncodedFile(content, [.. pictures.Select(encoder.Encode)]), facts);

@@ -34,8 +34,8 @@ internal static class ImageReader
         facts = ImageFacts.Faulty("not an image");
         if (ImageCodecs.DetectFormat(file.Span) == ImageFormat.Unknown)
             return null;
-        if (file.Span is [0xff, 0xd8, ..] && !HasEnd(file.Span))
-            throw new InvalidDataException("The file ends too early.");
+        if (file.Span is [0xff, 0xd8, ..])
+            DicomCodecs.CheckEnd(file.Span);
         using var pages = ImageDecoder.Open(file);
         var first = pages.GetFrame(0).Info;
         var bits = first.SampleFormat switch { SampleFormat.UInt8 => 8, SampleFormat.UInt16 => 16, _ => 32 };
@@ -47,15 +47,6 @@ internal static class ImageReader
     public static bool IsDamage(Exception e) =>
         e is InvalidDataException or ArgumentException or IndexOutOfRangeException
         or OverflowException or InvalidOperationException or OutOfMemoryException;
-
-    // The decoder invents the rest of a JPEG that is cut off. Skip the headers first: a preview has its own end marker.
-    private static bool HasEnd(ReadOnlySpan<byte> jpeg)
-    {
-        var at = 2;
-        while (at + 4 < jpeg.Length && jpeg[at] == 0xff && jpeg[at + 1] != 0xda)
-            at += jpeg[at + 1] == 0xff ? 1 : 2 + (jpeg[at + 2] << 8 | jpeg[at + 3]);
-        return at < jpeg.Length && jpeg[at..].IndexOf((ReadOnlySpan<byte>)[0xff, 0xd9]) >= 0;
-    }
 
     private static IEnumerable<Picture> Pages(ReadOnlyMemory<byte> file, int size, GreyWindow? window)
     {
@@ -80,30 +71,26 @@ internal static class ImageReader
     private static Picture ToPicture(IDecodedImage image, GreyWindow? window)
     {
         var values = new float[image.Width * image.Height * image.Channels];
-        switch (image.SampleFormat)
-        {
-            case SampleFormat.UInt8:
-                TensorPrimitives.ConvertTruncating(image.Pixels, values);
-                TensorPrimitives.Divide(values, byte.MaxValue, values);
-                break;
-            case SampleFormat.UInt16:
-                TensorPrimitives.ConvertTruncating(MemoryMarshal.Cast<byte, ushort>(image.Pixels), values);
-                if (window is null || image.Channels > 1)
-                    TensorPrimitives.Divide(values, ushort.MaxValue, values);
-                else
-                    window.Apply(values);
-                break;
-            default:
-                MemoryMarshal.Cast<byte, float>(image.Pixels).CopyTo(values);
-                if (window is null || image.Channels > 1)
-                    GreyWindow.Stretch(values);
-                else
-                    window.Apply(values);
-                break;
-        }
-        return image.Channels % 2 == 1
-            ? new Picture(image.Width, image.Height, image.Channels, values)
-            : new Picture(image.Width, image.Height, image.Channels - 1, WithoutOpacity(values, image.Channels));
+        if (image.SampleFormat == SampleFormat.UInt8)
+            TensorPrimitives.ConvertTruncating(image.Pixels, values);
+        else if (image.SampleFormat == SampleFormat.UInt16)
+            TensorPrimitives.ConvertTruncating(MemoryMarshal.Cast<byte, ushort>(image.Pixels), values);
+        else
+            MemoryMarshal.Cast<byte, float>(image.Pixels).CopyTo(values);
+        var channels = image.Channels;
+        if (channels % 2 == 0)
+            (values, channels) = (WithoutOpacity(values, channels), channels - 1);
+        if (image.SampleFormat == SampleFormat.UInt8)
+            TensorPrimitives.Divide(values, byte.MaxValue, values);
+        else if (window is not null && channels == 1)
+            window.Apply(values);
+        else if (image.SampleFormat == SampleFormat.UInt16)
+            TensorPrimitives.Divide(values, ushort.MaxValue, values);
+        else
+            GreyWindow.Stretch(values);
+        return TensorPrimitives.IsFiniteAll<float>(values)
+            ? new Picture(image.Width, image.Height, channels, values)
+            : throw new InvalidDataException("A pixel is not a number.");
     }
 
     private static float[] WithoutOpacity(float[] values, int channels) =>

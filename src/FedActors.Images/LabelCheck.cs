@@ -10,8 +10,12 @@ internal sealed record LabelCheck(ImmutableArray<string> ImagesWithoutLabel, Imm
 {
     /// <summary>A label can name one frame, or its whole file.</summary>
     public static LabelCheck Of(ImmutableSortedSet<string> images, ImmutableSortedSet<string> labelled) =>
-        new([.. images.Except(labelled).Where(image => !labelled.Contains(image.Split('#')[0]))],
-            [.. labelled.Except(images).Except(images.Select(image => image.Split('#')[0]))]);
+        new([.. images.Except(labelled).Where(image => !labelled.Contains(FileOf(image)))],
+            [.. labelled.Except(images).Except(images.Select(FileOf))]);
+
+    // Without the number of a frame, as in heart.dcm#2.
+    private static string FileOf(string image) =>
+        image.LastIndexOf('#') is > 0 and var mark && int.TryParse(image[(mark + 1)..], out _) ? image[..mark] : image;
 
     /// <summary>The column <c>file</c> of a table in CSV, Parquet or JSON.</summary>
     /// <param name="table">The table's file.</param>

@@ -13,9 +13,13 @@ internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool Ha
     /// <summary>Why the file cannot be used; empty if it can.</summary>
     public string Fault { get; init; } = "";
 
+    /// <summary>The hash of the file; empty if it is not known.</summary>
+    public string Sha256 { get; init; } = "";
+
     public static ImageFacts Faulty(string fault) => new("", 0, false, false) { Fault = fault };
 
-    /// <summary>Counts and names the files that differ from most others, and warns of text in images.</summary>
+    /// <summary>Counts and names the files that differ from most others, and copies. Warns of text in images.
+    /// </summary>
     /// <param name="files">The readable files, at least one.</param>
     /// <param name="frames">What happens to a file with several frames.</param>
     public static IEnumerable<string> Notes(IReadOnlyList<(string Name, ImageFacts Facts)> files, string frames)
@@ -34,6 +38,11 @@ internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool Ha
             if (files.Where(file => applies(file.Facts)).Select(file => file.Name).ToList() is [_, ..] names)
                 yield return $"{title}: {Counted(names)}.";
         }
+        var seen = new HashSet<string>();
+        if (files.Where(file => file.Facts.Sha256.Length > 0 && !seen.Add(file.Facts.Sha256))
+            .Select(file => file.Name).ToList() is [_, ..] copies)
+            yield return $"Exact copies of another file: {Counted(copies)}. Remove them, or give them the same "
+                + "patient. Otherwise an image can both train and test.";
         yield return "Text that is burnt into an image can identify a patient. FedActors does not remove it.";
     }
 

@@ -137,7 +137,9 @@ internal sealed class ImageTable : IDisposable
             plan.WindowWidth is { } width ? new GreyWindow((float)(plan.WindowCentre ?? 0), (float)width) : null;
         try
         {
-            var picture = ImageReader.Read(File.ReadAllBytes(path), plan.ImageSize, window, out facts)?.First();
+            var file = File.ReadAllBytes(path);
+            var picture = ImageReader.Read(file, plan.ImageSize, window, out facts)?.First();
+            facts = facts with { Sha256 = $"{Core.Identity.Digest.Of(file)}" };
             if (picture is null)
                 return null;
             if (!plan.Colours)

@@ -128,6 +128,38 @@ public sealed class DicomTests
             (IsSigned, "US", 1), (0x0028_0120, "US", 63536))).Values, Is.EqualTo(new[] { 0f, 0, 1 }));
 
     [Test]
+    public void A_range_of_values_around_the_image_does_not_count_as_greys() =>
+        Assert.That(Single(TestDicom.Row("MONOCHROME2", 4, 16, [0, 7, 100, 200],
+            (0x0028_0120, "US", 0), (0x0028_0121, "US", 9))).Values, Is.EqualTo(new[] { 0f, 0, 0, 1 }));
+
+    [Test]
+    public void A_window_for_CT_leaves_greys_of_8_bits_alone() =>
+        Assert.That(Single(TestDicom.Row("MONOCHROME2", 3, 8, [0, 51, 255]), new GreyWindow(-600, 1500)).Values,
+            Is.EqualTo(new[] { 0, .2f, 1 }).Within(1e-6));
+
+    [Test]
+    public void A_slope_may_have_a_decimal_comma_but_must_be_a_number()
+    {
+        static byte[] With(string slope) =>
+            TestDicom.Row("MONOCHROME2", 1, 12, [50], (Centre, "DS", "50.5"), (Width, "DS", "101"), (Slope, "DS", slope));
+        Assert.That(Single(With("0,5")).Values[0], Is.EqualTo(.25f).Within(1e-5));
+        Assert.That(() => Single(With("half")), Throws.TypeOf<InvalidDataException>());
+    }
+
+    [Test]
+    public void A_window_that_needs_a_modality_lookup_table_is_refused() => Assert.That(
+        () => Single(TestDicom.Row("MONOCHROME2", 1, 12, [50], (0x0028_3000, "SQ", Item([]))), new GreyWindow(0, 100)),
+        Throws.TypeOf<NotSupportedException>());
+
+    [Test]
+    public void A_JPEG_stream_without_its_end_is_damaged([Values("jpeg-baseline", "jpeg-extended", "jpeg-lossless")] string name)
+    {
+        var file = TestDicom.File(name);
+        file.AsSpan(file.AsSpan().LastIndexOf((ReadOnlySpan<byte>)[0xff, 0xd9]) - 40, 42).Clear();
+        Assert.That(() => Single(file), Throws.TypeOf<InvalidDataException>());
+    }
+
+    [Test]
     public void Palettes_are_looked_up()
     {
         byte[] Palette(int first, int second) => TestDicom.Words(first, second);

@@ -52,6 +52,22 @@ public sealed class EncodeCommandTests
     }
 
     [Test]
+    public void Copies_of_an_image_are_named()
+    {
+        Save("a.png", 51);
+        Save("b.png", 52);
+        Save("c.png", 51);
+        Assert.That(Encode().Item2, Does.Contain("Exact copies of another file: 1 (c.png)."));
+    }
+
+    [Test]
+    public void A_label_finds_the_frames_of_a_file_whose_name_has_a_hash_sign()
+    {
+        var check = LabelCheck.Of(["case#7.dcm#1", "case#7.dcm#2"], ["case#7.dcm"]);
+        Assert.That(check.ImagesWithoutLabel.Concat(check.LabelsWithoutImage), Is.Empty);
+    }
+
+    [Test]
     public void Files_that_are_no_images_are_named_and_skipped()
     {
         Save("good.png", 51);

@@ -50,5 +50,13 @@ public sealed class PictureTests
         Assert.That(Read(ImageCodecs.Encode([255, 0, 0, 1], 1, 1, PixelFormat.Rgba32, ImageFormat.Png)).Values,
             Is.EqualTo(new[] { 1f, 0, 0 }));
 
+    [Test]
+    public void The_window_applies_to_greys_with_an_opacity()
+    {
+        var file = ImageCodecs.Encode([25, 0, 255, 255], 1, 1, PixelFormat.GrayAlpha32, ImageFormat.Png);
+        Assert.That(ImageReader.Read(file, 8, new GreyWindow(50.5f, 101), out _)!.Single().Values,
+            Is.EqualTo(new[] { .25f }).Within(1e-5));
+    }
+
     private static Picture Read(byte[] file) => ImageReader.Read(file, 8, null, out _)!.Single();
 }

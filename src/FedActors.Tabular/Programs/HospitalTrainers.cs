@@ -29,8 +29,10 @@ public sealed class HospitalTrainers(
         return (new HospitalTrainers(tables, all, programs.Log),
             [
                 .. programs.All.Where(program => !program.Command.IsEmpty).Select(program =>
-                    $"The files of the training program '{program.Name}' have the SHA-256 "
-                    + $"{ProgramFiles.DigestOf(program)}. "
+                    (program.Files.IsEmpty
+                        ? $"The training program '{program.Name}' lists no files, so no SHA-256 identifies it. "
+                        : $"The files of the training program '{program.Name}' have the SHA-256 "
+                            + $"{ProgramFiles.DigestOf(program)}. ")
                     + $"Its output goes to {Path.Combine(programs.Folder, program.Name, ProgramProcess.LogFile)}."),
                 .. all.Values.SelectMany(one => one.WhatIsNotEnforced()),
                 .. patients.Unlisted(),

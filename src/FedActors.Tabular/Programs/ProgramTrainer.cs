@@ -155,9 +155,13 @@ public sealed partial class ProgramTrainer : ITrainer
         var unreadable = task.Job.Model.Network.Length == 0 ? 0 : _patients.TrainedRows - result.Patients;
         if (unreadable > 0 && unreadable != _unreadable)
             _log($"{unreadable:#,0} of the {_patients.TrainedRows:#,0} training images cannot be read. "
-                + $"Training goes on without them. The program's log names them: {LogFile}.");
+                + $"They are left out. The program's log names them: {LogFile}.");
         _unreadable = unreadable;
-        return result;
+        // Otherwise the hub would take this hospital for one that has trained.
+        return unreadable > 0 && result.Patients == 0
+            ? throw new FaultException(new Fault(FaultNumber.NoImageEncoded, "No training image can be read.",
+                _program.Where, $"The program's log says why: {LogFile}."))
+            : result;
     }
 
     /// <inheritdoc />
