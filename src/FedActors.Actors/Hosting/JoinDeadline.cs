@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
+using FedActors.Actors.Configuration;
 
 namespace FedActors.Actors.Hosting;
 
@@ -8,7 +9,8 @@ namespace FedActors.Actors.Hosting;
 /// Stops a node that does not join the hub's other nodes in time, so that it can be started again. If no other node
 /// answers, Akka lets the first node of the list start a separate cluster. The node would stay alone in that cluster
 /// even after the network is back, and would not report it. If the first node is missing, the next one starts the
-/// cluster. A cluster works only with a majority of the nodes. Parent: the cluster's system. Children: none.
+/// cluster. A cluster works only with a majority of the nodes. A hospital or an aggregator also stops when the last
+/// node that may lead has left. Parent: the cluster's system. Children: none.
 /// </summary>
 public sealed class JoinDeadline : ReceiveActor, IWithTimers
 {
@@ -28,6 +30,7 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly TimeSpan _patience;
+    private readonly HashSet<UniqueAddress> _coordinators = [];
 
     public JoinDeadline(TimeSpan patience)
     {
@@ -45,6 +48,14 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
                 + "too few of them are running. The node stops and must be started again", patience.TotalSeconds);
             Context.System.Terminate();
         });
+        Receive<ClusterEvent.IMemberEvent>(change =>
+        {
+            if (change is ClusterEvent.MemberUp && change.Member.UniqueAddress.Equals(_cluster.SelfUniqueAddress))
+                Timers.CancelAll();
+            if (change.Member.HasRole(ClusterRole.Coordinating)
+                && !_cluster.SelfRoles.Contains(ClusterRole.Coordinating))
+                Follow(change);
+        });
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -60,7 +71,18 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
         var nodes = _cluster.Settings.SeedNodes;
         if (nodes.IndexOf(_cluster.SelfAddress) is > 0 and var place && 2 * place < nodes.Count)
             Timers.StartSingleTimer(nameof(OwnTurn), OwnTurn.Instance, place * Turn);
-        var self = Self;
-        _cluster.RegisterOnMemberUp(() => self.Tell(PoisonPill.Instance));
+        _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
+    }
+
+    // Without these nodes, this node would stay in a cluster of its own. A restarted hub could not remove it.
+    private void Follow(ClusterEvent.IMemberEvent change)
+    {
+        if (change is not ClusterEvent.MemberRemoved)
+            _coordinators.Add(change.Member.UniqueAddress);
+        else if (_coordinators.Remove(change.Member.UniqueAddress) && _coordinators.Count == 0)
+        {
+            _log.Warning("All nodes of the hub have left the cluster. This node stops and must be started again");
+            Context.System.Terminate();
+        }
     }
 }

@@ -97,6 +97,7 @@ public static class HubCluster
               remote {
                 log-remote-lifecycle-events = off
                 dot-netty.tcp {
+                  transport-class = "{{typeof(ClusterTransport).FullName}}, FedActors.Actors"
                   hostname = "{{(plan.Listen.Length > 0 ? plan.Listen : plan.Self.Host)}}"
                   public-hostname = "{{plan.Self.Host}}"
                   port = {{plan.Self.Port}}

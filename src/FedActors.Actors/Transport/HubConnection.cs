@@ -115,14 +115,16 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     protected override void PostStop() => _stopped.Cancel();
 
-    private void Connect()
+    private void Connect() => Ask(NewSession());
+
+    private SessionProtocol.Hello NewSession()
     {
         Span<byte> nonce = stackalloc byte[Digest.Size];
         _settings.Random.Fill(nonce);
         (_end, _posted, _wanted) = (null, null, null);
         _unsent.Clear();
-        Ask(_hello =
-            new SessionProtocol.Hello(_settings.Hospital, new Digest(nonce)) { Version = SoftwareVersion.Text });
+        return _hello =
+            new SessionProtocol.Hello(_settings.Hospital, new Digest(nonce)) { Version = SoftwareVersion.Text };
     }
 
     // The office may have replaced the hub's key because it was stolen. Nothing that this key has said counts any more.
@@ -174,16 +176,19 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                     AskLater(answered.Question);
                     return;
                 }
+                // Anybody gets a challenge. Only the next answer shows that the hub accepts this hospital.
                 Attach(challenge);
-                break;
+                return;
             case SessionProtocol.Heard heard when ReferenceEquals(answered.Question, _posted):
                 _posted = null;
                 _outbox.Heard(heard.Number);
                 while (_unsent.TryPeek(out var first) && first.Number <= heard.Number)
                     _unsent.Dequeue();
                 Post();
-                if (_wanted is null)
-                    AskForMail();
+                if (_wanted is not null)
+                    break;
+                _log.Info("{Hospital} is attached to its hub", _settings.Hospital);
+                AskForMail();
                 break;
             case SessionProtocol.Mail mail when ReferenceEquals(answered.Question, _wanted):
                 _wait = _wait + ShortestWait < LongestWait ? _wait + ShortestWait : LongestWait;
@@ -193,6 +198,12 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 else
                     Connect();
                 break;
+            case SessionProtocol.Broken when _wanted is null:
+                Log(new Fault(FaultNumber.HubUnreachable, "The hub does not accept this hospital's new session.", "",
+                    "If this does not end soon, the hub knows another key of this hospital. Ask the federation's "
+                        + "office for the newest kit."));
+                AskLater(NewSession());
+                return;
             case SessionProtocol.Broken:
                 Connect();
                 return;
@@ -265,7 +276,6 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         var session = SessionProtocol.SessionOf(_settings.Hospital, challenge.Nonce, challenge.HubNonce);
         _end = new SessionEndpoint(
             session, _settings.Hospital, isHospital: true, _settings.Key, _hubKey, MessageBytes);
-        _log.Info("{Hospital} is attached to its hub", _settings.Hospital);
         _hello = null;
         Seal(0, new SessionProtocol.Attach(challenge.Nonce));
         _outbox.Resend(Seal);

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
@@ -6,6 +8,7 @@ using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Tests.TestKit;
+using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -123,6 +126,38 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         office.Federation.Package("berlin", office.KitOf("berlin"));
 
         await berlin.WhenEnded.WaitAsync(Patience);
+    }
+
+    [Test]
+    public async Task A_member_stops_when_the_last_node_of_its_hub_has_left()
+    {
+        _federation.WriteJob();
+        var hub = await StartHub("hospitals = [berlin]");
+        var berlin = await _federation.StartHospital("berlin", Member());
+        await ClusterMember.IsUp(berlin);
+
+        await hub.DisposeAsync();
+
+        await berlin.WhenEnded.WaitAsync(Patience);
+    }
+
+    [Test]
+    public async Task A_program_that_answers_no_handshake_does_not_stop_the_hub()
+    {
+        _federation.WriteJob();
+        var hub = await StartHub("hospitals = [berlin]");
+        using var stranger = new TcpListener(IPAddress.Loopback, 0);
+        stranger.Start();
+        var address = new HostPort("127.0.0.1", ((IPEndPoint)stranger.LocalEndpoint).Port);
+        var failed = LogLine.Of(hub.Systems[^1], $"{address}");
+
+        HubCluster.GatewayOf(address, hub.Systems[^1]).Tell(new SessionProtocol.Broken(default));
+        using (var call = await stranger.AcceptSocketAsync().WaitAsync(Patience))
+            await call.ReceiveAsync(new byte[4096]);
+        await failed;
+
+        await ClusterMember.IsUp(await _federation.StartHospital("berlin", Member()));
+        Assert.That(CoordinatedShutdown.Get(hub.Systems[^1]).ShutdownReason, Is.Null);
     }
 
     /// <summary>A member speaks to the hub's own system, where no untrusted mode is:

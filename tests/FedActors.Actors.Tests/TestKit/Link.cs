@@ -6,8 +6,7 @@ namespace FedActors.Actors.Tests.TestKit;
 
 /// <summary>
 /// The wire before a node: it is called at 127.0.0.1, listens at <see cref="Behind"/> at the same port, and what others
-/// send it goes through here, where it can be cut or slow. A call that is not taken is refused as such: one that
-/// ended within the handshake would end the caller's actor system, as Akka.NET has it.
+/// send it goes through here, where it can be cut or slow.
 /// </summary>
 internal sealed class Link : IDisposable
 {

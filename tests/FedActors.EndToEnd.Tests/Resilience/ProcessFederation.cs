@@ -33,8 +33,6 @@ public sealed class ProcessFederation(
     /// <summary>Exit code of a process that SIGKILL ended.</summary>
     public const int Killed = 128 + 9;
 
-    private const string InterruptedHandshake = "TlsHandshakeFailureReason";
-
     // As long as a busy machine may need: a run that goes well never waits for it.
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
@@ -42,7 +40,6 @@ public sealed class ProcessFederation(
     private readonly SmallFederation _files = new(hospitals ?? []);
     private readonly Dictionary<string, string> _nodes = [];
     private readonly ConcurrentDictionary<string, Fedactors.RunningProcess> _running = [];
-    private readonly ConcurrentDictionary<string, string> _failpoints = [];
     private readonly Lock _starting = new();
     private string[] _hospitals = hospitals ?? Hospitals;
     private string _job = "";
@@ -141,10 +138,7 @@ public sealed class ProcessFederation(
             Office.Federation.Package(site, Office.KitOf(site));
     }
 
-    /// <summary>
-    /// Starts a node. Akka.NET ends a node whose TLS handshake was interrupted. The node is then started again with the
-    /// same failpoints, as systemd would start it again.
-    /// </summary>
+    /// <summary>Starts a node.</summary>
     /// <param name="failpoints">Where it fails, as the test build reads it.</param>
     public void Start(string node, string failpoints = "")
     {
@@ -161,26 +155,12 @@ public sealed class ProcessFederation(
             var process = new Fedactors.RunningProcess(command[0], command[1..],
                 Fedactors.CompileOnce,
                 ("FEDACTORS_FAILPOINT", failpoints), ("FEDACTORS_ACKNOWLEDGED", AcknowledgedFile(node)));
-            (_running[node], _failpoints[node]) = (process, failpoints);
+            _running[node] = process;
             process.Said += line =>
             {
                 _said.Enqueue(line);
                 Said?.Invoke(node, line);
-                if (line.Contains(InterruptedHandshake, StringComparison.Ordinal))
-                    _ = Task.Run(() => StartAgain(node, process));
             };
-        }
-    }
-
-    // Once for each process, whoever notices first that the process has ended.
-    private void StartAgain(string node, Fedactors.RunningProcess ended)
-    {
-        if (ended.WaitQuietly(Patience) is null)
-            return;
-        lock (_starting)
-        {
-            if (_running.TryGetValue(node, out var current) && current == ended)
-                Start(node, _failpoints[node]);
         }
     }
 
@@ -260,17 +240,10 @@ public sealed class ProcessFederation(
         return code!.Value;
     }
 
-    /// <summary>Waits until SIGKILL has ended a node, also if the node had to be started again before.</summary>
+    /// <summary>Waits until SIGKILL has ended a node.</summary>
     /// <param name="place">Where the node is to die, for the message of a failed test.</param>
-    public async Task DiesAsync(string node, string place)
-    {
-        for (var process = _running[node]; await EndAsync(node) is var code && code != Killed; process = _running[node])
-        {
-            Assert.That(process.Heard, Does.Contain(InterruptedHandshake),
-                $"{node} did not die {place}, but ended with {code}.\n{Heard}");
-            StartAgain(node, process);
-        }
-    }
+    public async Task DiesAsync(string node, string place) =>
+        Assert.That(await EndAsync(node), Is.EqualTo(Killed), $"{node} did not die {place}.\n{Heard}");
 
     /// <summary>Waits until one of these nodes has ended, and gives its name.</summary>
     public async Task<string> WhoEndsAsync(params string[] nodes)
