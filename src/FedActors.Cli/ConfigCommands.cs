@@ -83,7 +83,10 @@ internal static class ConfigCommands
                 output.WriteLine($"{new string(' ', 6 + width + 2)}fix: {finding.Fix}");
         }
         output.WriteLine();
-        output.WriteLine(isReady ? "Ready." : "Not ready.");
+        output.WriteLine(!isReady ? "Not ready."
+            : findings.Any(finding => finding.Code == FaultNumber.HubUnreachable.Code())
+                ? "Ready to start, but the hub did not answer. See the warning above."
+            : "Ready.");
     }
 
     private static string Prefix(string code) => code.Length == 0 ? "" : code + "  ";

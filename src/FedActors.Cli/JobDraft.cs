@@ -55,7 +55,7 @@ internal static partial class JobDraft
         "disease", "sick", "diagnosis", "response", "class", "result", "status", "survived", "alive",
     ];
 
-    // Columns with the first of these names are targets, also if their values are unclear.
+    // The names in Targets before "stroke". A column with such a name is the target, even if its values are unclear.
     private static readonly string[] Outcomes = Targets[..Array.IndexOf(Targets, "stroke")];
 
     // With one of these events, a column of times makes a survival model.
@@ -126,7 +126,8 @@ internal static partial class JobDraft
             target = free.Where(IsClass).MinBy(profile => PlaceIn(Targets, profile)) ?? target;
         if (target is null || PlaceIn(Targets, target) >= Outcomes.Length)
         {
-            // A column died with three codes is a likelier target than a column stroke.
+            // Refuse instead of choosing a less likely target. For example, do not choose 'stroke' only because 'died'
+            // has three values.
             var isNamed = target is not null && PlaceIn(Targets, target) < Targets.Length;
             var unclear = free.Find(profile => profile != target
                 && (profile.Kind is "whole number" || !isNamed && profile.Kind is "yes or no" or "category")

@@ -106,7 +106,13 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
                     terminal.ProgressText.WriteLine(
                         $"Run {rows.Count * runsOfEach + row.Runs.Count + 1} of {settings.Count * runsOfEach}: "
                             + run.OutDirectory);
-                    row.Runs.Add((await simulate(run)).Summary);
+                    var outcome = await simulate(run);
+                    if (outcome.Summary.Rounds > plan.LastRound)
+                        throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
+                            $"An earlier run has {outcome.Summary.Rounds} rounds, but this study asks for "
+                                + $"{plan.Training.Rounds}.", run.OutDirectory!,
+                            "Add --fresh, or choose another folder with --out."));
+                    row.Runs.Add(outcome.Summary);
                 }
             }
             catch (FaultException e) when (settings.Count > 1)
@@ -177,6 +183,11 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
         console.Write(table);
         console.WriteLine("Each number is the mean over the runs, on held-out patients. If the runs differ, its 95 % "
             + "interval follows." + (Folds > 1 ? "" : " Without --folds, it shows only how much the seed matters."));
+        // Each setting has the same seeds and parts, in the same order.
+        if (rows.Where(row => row.Failure is null).Select(row => row.Runs[0].Patients.HeldOut).Distinct().Count() > 1
+            && Sweeps.Any(sweep => sweep.Key.StartsWith("job.data", StringComparison.Ordinal)))
+            console.WriteLine("The settings are tested on different patients. If the queries return the same patients, "
+                + "let them return the column patient too.");
         if (rows.SelectMany(row => row.Models).Any(model => metrics.Exists(metric => IsPartial(metric, model.Runs))))
             console.WriteLine("'from N': only N runs have this metric. In the others, all test patients may have the "
                 + "same outcome. Use fewer folds.");

@@ -71,6 +71,8 @@ public sealed class NodeHealth : IDisposable
         if (kit.FaultOf(kit.NewestCertificate, kit.IsHub, _clock.GetUtcNow(), kit.Folder)
             is { Number: FaultNumber.CertificateOutOfDate } expired)
             faults.Add(expired);
+        if (kit.NeedsRestart is { } newKey)
+            faults.Add(newKey);
         var trouble = await StorageTroubleAsync(cancel);
         if (_node.Operators is { Palette: var hub })
             faults.AddRange(await CheckHubAsync(hub, trouble, cancel));

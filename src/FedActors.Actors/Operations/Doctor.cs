@@ -366,8 +366,12 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         catch (HubException trouble)
         {
             var fault = trouble.Fault;
-            // A hub that is away can come back by itself. A refusal needs a person.
-            var isAway = fault.Number == FaultNumber.HubUnreachable && trouble is { IsFinal: false, WasCut: false };
+            // A hub that is away can come back by itself. A refusal or an unknown name needs a person.
+            var isAway = fault.Number == FaultNumber.HubUnreachable && trouble is { IsFinal: false, WasCut: false }
+                && trouble.InnerException is not HttpRequestException
+                {
+                    HttpRequestError: HttpRequestError.NameResolutionError,
+                };
             Add("access to the hub", isAway ? Health.Warn : Health.Fail,
                 $"{hub}: {fault.What}", fault.Number, $"{fault.Fix} The hospital keeps trying.");
         }

@@ -98,8 +98,10 @@ public sealed partial class JobScheduler
     private void WriteResult(JobProtocol.JobFinished finished)
     {
         PrivateFile.MakeFolder(_results);
-        PrivateFile.WriteAllText(Path.Combine(_results, $"{finished.Job}.json"), ResultOf(
-            _plan!, _rounds, finished.Model, finished.Parameters).ToJsonString(Json));
+        var result = ResultOf(_plan!, _rounds, finished.Model, parameters: []);
+        // One node for all numbers. A node for each number would take seconds for a large model.
+        result["parameters"] = JsonValue.Create(finished.Parameters);
+        PrivateFile.WriteAllText(Path.Combine(_results, $"{finished.Job}.json"), result.ToJsonString(Json));
     }
 
     /// <summary>

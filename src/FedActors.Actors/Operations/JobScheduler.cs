@@ -177,7 +177,8 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
-    private static readonly JsonSerializerOptions Json = new() { WriteIndented = true };
+    private static readonly JsonSerializerOptions Json =
+        new(JsonSerializerOptions.Default) { WriteIndented = true };
 
     private static readonly ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> None =
         ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered>.Empty;

@@ -132,8 +132,7 @@ public sealed class Kit
     /// previous list stays in use. The revocations in a kit with a new key count all the same.</returns>
     public Fault? TakeUpMembers()
     {
-        var (trouble, fix) = ("",
-            "Copy the complete newest kit into this folder. Until then, no member is added or removed.");
+        string trouble;
         try
         {
             var newer = Open(Folder);
@@ -142,8 +141,10 @@ public sealed class Kit
             else if (newer.Manifest.Version < NewestRoster.Version)
                 trouble = $"it has version {newer.Manifest.Version}, which is older";
             else if (!Certificates.KeyOf(newer.Certificate).Equals(Certificates.KeyOf(Certificate)))
-                (trouble, fix, _next) = ("it holds a new key for this site",
-                    "Restart this node with its new key. Revoked members are refused already.", newer);
+            {
+                _next = newer;
+                return NeedsRestart;
+            }
             else
             {
                 (_lists, _next) = (newer._lists, null);
@@ -154,11 +155,17 @@ public sealed class Kit
         {
             trouble = refused.Faults[0].What.TrimEnd('.');
         }
-        return new Fault(FaultNumber.KitNotTakenUp,
-            $"The changed kit cannot be used: {trouble}. The node keeps the list of members of "
-                + $"version {Roster.Version}.",
-            Folder, fix);
+        return NotTakenUp(
+            trouble, "Copy the complete newest kit into this folder. Until then, no member is added or removed.");
     }
+
+    /// <summary>A fault if <see cref="TakeUpMembers"/> has found a new key for this site; else null.</summary>
+    public Fault? NeedsRestart => _next is null ? null : NotTakenUp("it holds a new key for this site",
+        "Restart this node with its new key. Revoked members are refused already.");
+
+    private Fault NotTakenUp(string trouble, string fix) => new(FaultNumber.KitNotTakenUp,
+        $"The changed kit cannot be used: {trouble}. The node keeps the list of members of version {Roster.Version}.",
+        Folder, fix);
 
     /// <summary>The problems with running this kit and this key now; empty if there are none.</summary>
     public IEnumerable<Fault> Faults(ECDsa? key, DateTimeOffset now)

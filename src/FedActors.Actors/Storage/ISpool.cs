@@ -33,9 +33,15 @@ public interface ISpool
 /// <param name="extension">The extension of the spool's files. It separates two spools in the same folder.</param>
 public sealed class FileSpool(string folder, bool isFlushed, string extension = "masked") : ISpool
 {
+    private bool _hasWritten;
+
     public void Write(Digest name, byte[] bytes)
     {
         PrivateFile.MakeFolder(folder);
+        // A crash during an earlier write leaves a file that can be as large as the model.
+        foreach (var unfinished in _hasWritten ? [] : Directory.GetFiles(folder, $"*.{extension}.tmp"))
+            File.Delete(unfinished);
+        _hasWritten = true;
         var temporary = PathOf(name) + ".tmp";
         try
         {

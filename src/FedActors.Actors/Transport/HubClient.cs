@@ -295,6 +295,9 @@ public sealed partial class HubClient : IHubClient
             } http when ProxyTo(hub) is { } proxy =>
                 Trouble(FaultNumber.HubUnreachable, $"The proxy {proxy} does not answer: {Cause(http)}.",
                     $"Check {_proxy.Setting}, and that the proxy runs."),
+            HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
+                Trouble(FaultNumber.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
+                    "Check the name. If only a proxy can reach the internet, set node.hospital.proxy."),
             // With TLS 1.3, a client hears of a refused certificate only in this way.
             HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
                 Trouble(FaultNumber.HubUnreachable, "The hub ended the connection without an answer.",

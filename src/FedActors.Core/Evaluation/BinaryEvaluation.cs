@@ -6,6 +6,7 @@
 
 using System.Globalization;
 using System.Numerics.Tensors;
+using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Evaluation;
 
@@ -21,7 +22,7 @@ public static class BinaryEvaluation
     /// <summary>The threshold that suits a share of positive patients: the share itself, to two digits, so that people
     /// can remember it. One half if no patient or every patient is positive.</summary>
     public static double ThresholdFor(double share) => share is > 0 and < 1
-        ? double.Parse(share.ToString("G2", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture)
+        ? double.Parse(NumberText.Of(share, digits: 2), CultureInfo.InvariantCulture)
         : 0.5;
 
     /// <summary>The metrics of one model on one set of patients.</summary>

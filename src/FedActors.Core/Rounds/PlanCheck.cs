@@ -21,7 +21,8 @@ public static class PlanCheck
     {
         if (plan.Cohort.Minimum > patients.Count)
             yield return new Fault(FaultNumber.ValueOutOfRange,
-                $"The job needs {plan.Cohort.Minimum} hospitals, but the patients belong to {patients.Count}.",
+                $"The job needs {plan.Cohort.Minimum} hospitals, but the patients belong to {patients.Count}. "
+                    + "A hospital does not count if all its patients are held out or left out.",
                 $"{file}: job.cohort.minimum", patients.Count < 2
                     ? "Check the column hospital. Training together needs at least 2 hospitals."
                     : patients.Count < 3 && plan.SecureAggregation.Enabled

@@ -24,7 +24,8 @@ public static class RoundWords
     {
         DropReason.Silent => ("It did not answer in time, or the hub could not reach it.",
             "See 'hospitals list'. If the hospital is suspended, run 'hospitals resume'. If it is away, check its "
-                + "process and its connection. If it is attached, its training takes longer than job.cohort.deadline."),
+                + "process and its connection. If it is attached, its training takes longer than job.cohort.deadline, "
+                + "or its upload takes longer than job.secure-aggregation.phase-deadline."),
         DropReason.Refused => ("Its own rules or its data do not fit this job.",
             "The detail begins with an error number. Look it up in docs/errors.md to see what to change."),
         DropReason.Diverged => ("Its training diverged: weights or loss were not finite.",
@@ -36,9 +37,9 @@ public static class RoundWords
                 + "an error number, look it up in docs/errors.md."),
         DropReason.WeightAboveCap => ("Its nominal-patients is above the limit of the plan for one hospital.",
             "Raise job.secure-aggregation.weight-cap and submit the job under another name."),
-        DropReason.Withdrew => ("It left the attempt. The detail begins with an error number.",
-            "Look the number up in docs/errors.md. If the hospital was restarted, there is nothing to do: the next "
-                + "round asks it again."),
+        DropReason.Withdrew => ("It left the attempt. Its own log says why.",
+            "SecretsLost means that the hospital was restarted, or cannot write to its disk. After a restart, there is "
+                + "nothing to do: the next round asks it again."),
         DropReason.PrivacyRefused => ("Its privacy policy or its ledger does not allow the job.",
             "Ask its data officer. 'fedactors policy test' and 'privacy status --ledger' there show the reason."),
         DropReason.StateNotKept => ("It could not save its state for this round, so it sent no update.",

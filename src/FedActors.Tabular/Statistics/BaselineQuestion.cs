@@ -50,8 +50,9 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     private const int EventsAt = 0, LeavingAt = Digits.OfCount, SpentAt = 2 * Digits.OfCount;
     private const int Width = SpentAt + Digits.OfReal;
 
-    // No real patient has e^30 times the usual hazard. Such a row would make the risks of all others nearly 0, so it
-    // is left out. A refusal would tell a hub that chooses the weights about single patients.
+    // A row with a larger score is left out. No real patient has e^30 times the usual hazard, and such a row would make
+    // the risks of all other patients nearly 0. The hospital must not refuse instead: the hub chooses the weights, so a
+    // refusal would tell the hub about one patient.
     private const double LargestScore = 30;
 
     private static readonly double[] Ends =

@@ -56,6 +56,15 @@ public sealed class DoctorTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task A_hospital_is_not_ready_if_the_name_of_its_hub_has_no_address()
+    {
+        var file = _federation.WriteHospital("berlin", section: "hub = [\"hub.invalid:443\"], proxy.address = none");
+        var unknown = Of(await Examine(file), "access to the hub");
+        Assert.That((unknown.Health, unknown.What),
+            Is.EqualTo((Health.Fail, "hub.invalid:443: This machine finds no address for the name hub.invalid.")));
+    }
+
+    [Test]
     public async Task A_hospital_is_told_that_its_hub_does_not_let_it_in()
     {
         await _federation.StartHub("");

@@ -106,15 +106,13 @@ public sealed class RoundReportTests
         var record = new RoundRecord(new RoundId("first", 3, 1), [Berlin, Paris], [], default, 4.25, null, 200, 0, 0, 0,
             TimeSpan.Zero, default, new Core.Evaluation.Metrics { Auroc = 0.8125, N = 60 })
         { Failed = 1 };
-        var job = Job("first", JobStage.Done);
-        job = job with { Plan = job.Plan! with { Model = job.Plan.Model with { Kind = Core.Jobs.ModelKind.External } } };
 
         var line = RoundReport.Line(record);
 
         Assert.That(line.Text, Does.Contain("training failed at 1 of 2 hospitals").And.Not.Contain("4.25")
             .And.Contain("AUROC 0.8125 of round 2's model on 60 test records"));
         Assert.That(((int)line.Document["failed"]!, (double)line.Document["byHospitals"]!["auroc"]!), Is.EqualTo((1, 0.8125)));
-        Assert.That(RoundReport.Warning(job, new JobProtocol.JobRecords([record], []))!.What,
+        Assert.That(TrainingCheck.Of([record], isOfPrograms: true)!.What,
             Does.Contain("the training program failed"));
     }
 

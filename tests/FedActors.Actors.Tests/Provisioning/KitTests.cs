@@ -249,6 +249,8 @@ public sealed class KitTests : IDisposable
         _office.Federation.Package("paris", paris.Folder);
 
         Assert.That(paris.TakeUpMembers()?.Fix, Does.StartWith("Restart this node"));
+        Assert.That((paris.NeedsRestart?.Number, Kit.Open(paris.Folder).NeedsRestart),
+            Is.EqualTo(((FaultNumber?)FaultNumber.KitNotTakenUp, (Fault?)null)));
     }
 
     [TestCase("damaged")]

@@ -52,5 +52,16 @@ public sealed class SpoolTests
         Assert.That(Directory.GetFiles(_folder), Is.Empty);
     }
 
+    [Test]
+    public void The_first_write_deletes_the_unfinished_file_of_a_crash()
+    {
+        Directory.CreateDirectory(_folder);
+        File.WriteAllBytes(Path.Combine(_folder, $"{Other}.masked.tmp"), [1]);
+
+        Spool(inMemory: false).Write(Name, [1, 2, 3]);
+
+        Assert.That(Directory.GetFiles(_folder).Select(Path.GetFileName), Is.EqualTo(new[] { $"{Name}.masked" }));
+    }
+
     private ISpool Spool(bool inMemory) => inMemory ? new MemorySpool() : new FileSpool(_folder, isFlushed: false);
 }

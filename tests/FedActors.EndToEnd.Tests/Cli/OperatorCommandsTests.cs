@@ -74,7 +74,7 @@ public sealed class OperatorCommandsTests
             Assert.That(Done("privacy", "status", "--node", at), Does.Contain("none"));
             Assert.That(Fedactors.Run("audit", "verify", "--node", at).ExitCode, Is.EqualTo(3), "It has not begun.");
             Assert.That(Done("job", "abort", "small", "--reason", "a trial", "--node", at),
-                Does.Contain("will end as soon as its open round is closed"));
+                Does.Contain("will end. If a round is open"));
             Assert.That(Done("rounds", "watch", "--node", at), Does.Contain("Job small: aborted, a trial"));
             var (exit, _, error) = Fedactors.Run("job", "show", "other", "--node", at);
             Assert.That(exit, Is.EqualTo(4));

@@ -140,7 +140,8 @@ public static partial class OperatorPalette
     private static async Task<string?> WarningAsync(
         OperatorHub hub, JobScheduler.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
     {
-        var warning = RoundReport.Warning(job, records)?.ToString();
+        var warning = TrainingCheck.Of(records.Committed, isOfPrograms: job.Plan?.Model.Kind == ModelKind.External)
+            ?.ToString();
         // The statistics before a job have its text, and stand before it.
         if (job.Plan?.Model.Kind is null or ModelKind.Statistics || (await hub.ViewAsync(cancel)).Jobs
             .TakeWhile(one => one.Job.Name != job.Job.Name).FirstOrDefault(one => one.Job.Text == job.Job.Text)

@@ -57,7 +57,8 @@ public static partial class OperatorPalette
                 $"The job has committed {records.Committed.Length} rounds. The next round is "
                     + $"{records.Committed.Length + 1}."));
         return RoundReport.Explain(
-            view, job, round, records, open, request.Hub.Clock.GetUtcNow(), isLast: request.Get("last") is not null);
+            view, job, round, records, open, request.Hub.Clock.GetUtcNow(), isLast: request.Get("last") is not null,
+            await WarningAsync(request.Hub, job, records, cancel));
     }
 
     private static async IAsyncEnumerable<OperatorReply> WatchAsync(

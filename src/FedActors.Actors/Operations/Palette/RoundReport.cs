@@ -53,14 +53,12 @@ internal static class RoundReport
     }
 
     /// <param name="isLast">Show only the last failed attempt.</param>
+    /// <param name="warning">What is wrong with the whole job; null if nothing is.</param>
     public static OperatorReply Explain(
         JobScheduler.View view, JobScheduler.JobView job, int round, JobProtocol.JobRecords records,
-            JobProtocol.RoundStatus? open, DateTimeOffset now, bool isLast)
+        JobProtocol.RoundStatus? open, DateTimeOffset now, bool isLast, string? warning = null)
     {
-        var lines = new List<string>();
-        var warning = Warning(job, records);
-        if (warning is not null)
-            lines.Add($"{warning}");
+        List<string> lines = warning is null ? [] : [warning];
         var failures = records.Failures.Where(failure => failure.Id.Round == round).ToArray();
         var record = round >= 1 && round <= records.Committed.Length ? records.Committed[round - 1] : null;
         var isOpen = open?.Id.Round == round;
@@ -116,14 +114,10 @@ internal static class RoundReport
                 ["committed"] = record is null ? null : Document(record),
                 ["open"] = isOpen ? Document(open!) : null,
                 ["failedAttempts"] = new JsonArray([.. failures.Select(Document)]),
-                ["warning"] = warning?.ToString(),
+                ["warning"] = warning,
             },
             string.Join('\n', lines));
     }
-
-    /// <summary>What is wrong with a job's training so far; null if nothing is.</summary>
-    public static Fault? Warning(JobScheduler.JobView job, JobProtocol.JobRecords records) =>
-        TrainingCheck.Of(records.Committed, isOfPrograms: job.Plan?.Model.Kind == ModelKind.External);
 
     /// <summary>The hospitals' evaluation in a round; empty if they did not evaluate. They test the model that the
     /// round starts from.</summary>
