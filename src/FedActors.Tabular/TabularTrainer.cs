@@ -74,7 +74,11 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             tables, programs, new PatientFolder(own.Train, own.Test, patients));
         return new LoadedTrainer(trainer, own.Train.Count, own.Test.Count)
         {
-            Notes = [.. cohort.Notes, .. ColumnChecks.Useless(own.Train), .. notes],
+            Notes =
+            [
+                .. cohort.Notes, .. cohort.HasPatientIds ? [] : HospitalChecks.RepeatedIds(table),
+                .. ColumnChecks.Useless(own.Train), .. notes,
+            ],
             Starts = starts,
             PatientId = cohort.HasPatientIds ? PatientRoles.Patient : null,
         };

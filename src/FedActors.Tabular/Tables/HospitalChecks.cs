@@ -49,6 +49,16 @@ public static partial class HospitalChecks
     /// <summary>Whether a column with this name usually tells whose row it is.</summary>
     public static bool IsPatientName(string column) => PatientName().IsMatch(column);
 
+    /// <summary>One sentence for each column that is named like the id of a patient, and repeats values.</summary>
+    /// <param name="table">Without a column that the query calls patient.</param>
+    public static IEnumerable<string> RepeatedIds(Table table) =>
+        from column in table.Columns
+        where IsPatientName(column.Name)
+        let ids = Enumerable.Range(0, table.Rows).Select(column.Text).OfType<string>().ToList()
+        where ids.Distinct().Count() is >= Enough and var different && different < ids.Count
+        select $"'{column.Name}' seems to tell which rows are of one patient. But each row counts as one patient, also "
+            + $"for differential privacy. Write in the query: {Sql.Name(column.Name)} AS patient.";
+
     /// <summary>Why a column seems to tell which rows are of one patient. Null if it does not.</summary>
     /// <param name="table">Without a column that the query calls patient.</param>
     /// <param name="rows">The rows to look at.</param>

@@ -8,6 +8,10 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Says what to do about a query that the database refused.</summary>
 internal static partial class QueryFaults
 {
+    /// <summary>The advice for a server whose texts are not in UTF-8.</summary>
+    public const string ServerEncoding = "A text in the database is not in UTF-8. For PostgreSQL and Western European "
+        + "letters, add to the connection-file: Client Encoding=LATIN1;Encoding=latin1.";
+
     // Servers that speak another language use these quotation marks.
     private const string Quotes = "»«„“”‘’「」";
 
@@ -64,8 +68,12 @@ internal static partial class QueryFaults
 
     private static string FixOf(string message, PatientSource source)
     {
+        var isServer = source.Database != PatientSource.Files;
         var fix = message switch
         {
+            _ when isServer && Has("byte sequence") => ServerEncoding,
+            _ when isServer && Has("permission denied") => "Ask the database's administrator to GRANT SELECT.",
+            _ when isServer && Has("does not exist") => "Check the name, and the types of the values beside it.",
             _ when Has("not utf-8", "byte sequence") =>
                 "The file is not in UTF-8. Name its encoding: read_csv('FILE', encoding = 'latin-1').",
             _ when Has("not latin-1") => "Leave out the encoding. FedActors then reads the file as Windows-1252.",

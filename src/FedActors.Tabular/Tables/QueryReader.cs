@@ -5,6 +5,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
+using System.Text;
 using Apache.Arrow;
 using Apache.Arrow.Types;
 using DuckDB.NET.Data;
@@ -47,8 +48,9 @@ internal static class QueryReader
                 {
                     throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                         $"The database's driver cannot read '{columns[i].Name}' in row {count + 1:#,0}.", source.Where,
-                        "Look for an impossible value, such as an infinite date. Or let the query convert the column "
-                            + "to a number or to text."));
+                        e is DecoderFallbackException ? QueryFaults.ServerEncoding
+                            : "Look for an impossible value, such as an infinite date. Or let the query convert the "
+                                + "column to a number or to text."));
                 }
             }
             if ((++count & 0xFFF) != 0)
@@ -76,7 +78,7 @@ internal static class QueryReader
     }
 
     private static bool IsUnreadable(Exception e) => e is InvalidCastException or InvalidOperationException
-        or NotSupportedException or OverflowException or ArgumentOutOfRangeException;
+        or NotSupportedException or OverflowException or ArgumentOutOfRangeException or DecoderFallbackException;
 
     // The database limits only its own memory. The result is in the memory of this program.
     private static void CheckSize(Reader[] columns, int rows, PatientSource source)
@@ -181,7 +183,7 @@ internal static class QueryReader
             if (twin.Count() > 1)
                 throw new FaultException(new Fault(FaultNumber.DuplicateName,
                     $"The query returns two columns named '{twin.Key}'.", where,
-                    $"Leave one out with EXCLUDE, or rename it: \"{twin.Key}\" AS other."));
+                    "Give each column a name of its own with AS. With files, EXCLUDE leaves a column out."));
         }
         return readers;
     }
@@ -212,7 +214,9 @@ internal static class QueryReader
             return new NumberReader(name, type);
         throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
             $"'{name}' is neither a number nor a word, but a {TypeName(type)}.", where,
-            $"Convert the column in the query, or leave it out. With files: SELECT * EXCLUDE (\"{name}\")."));
+            type == typeof(TimeSpan)
+                ? "Days: later::date - earlier::date. Years: extract(year FROM age(later, earlier))."
+                : $"Convert the column in the query, or leave it out. With files: SELECT * EXCLUDE (\"{name}\")."));
     }
 
     private static bool IsDate(Type type) => type == typeof(DateTime) || type == typeof(DateOnly)
@@ -224,7 +228,8 @@ internal static class QueryReader
         || type != typeof(string) && type.IsAssignableTo(typeof(System.Collections.IEnumerable));
 
     private static string TypeName(Type type) =>
-        IsBlob(type) ? "blob" : IsNested(type) ? "list or a structure" : type.Name;
+        IsBlob(type) ? "blob" : IsNested(type) ? "list or a structure"
+        : type == typeof(TimeSpan) ? "time interval" : type.Name;
 
     private abstract class Reader(string name)
     {

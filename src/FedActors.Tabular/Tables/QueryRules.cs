@@ -37,11 +37,16 @@ internal static partial class QueryRules
         connection.Open();
         var tree = Sql.TreeOf(connection, source.Query);
         // DuckDB itself refuses a text that is not SQL, with a message that names the line.
-        var found = !(bool)tree["error"]!
-            ? MixingSearch.Find(tree, AggregatesOf(connection, aggregates ?? []))
-            : source.Database == PatientSource.Files && tree.Text("error_type") == "parser" ? null
-            : $"something that this program cannot check ({tree.Text("error_message").TrimEnd('!', '.')})";
-        if (found is not null)
+        if (source.Database == PatientSource.Files && tree.Text("error_type") == "parser")
+            return;
+        if ((bool)tree["error"]!)
+            throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
+                "The query has a part that the privacy rules cannot check "
+                    + $"({tree.Text("error_message").TrimEnd('!', '.')}).",
+                source.Where,
+                "Write one SELECT in standard SQL. Write AS before each new name, put unusual names in double quotes, "
+                    + "and use functions instead of special operators."));
+        if (MixingSearch.Find(tree, AggregatesOf(connection, aggregates ?? [])) is { } found)
             throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
                 $"The query has {found}. With it, one patient can change the row of another, and the privacy ledger "
                     + "charges too little.", source.Where,

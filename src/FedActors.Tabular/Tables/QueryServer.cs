@@ -17,7 +17,8 @@ internal static partial class QueryServer
     private const string PostgreSqlDriver = "Npgsql.NpgsqlFactory, Npgsql";
 
     // The group "end" is a semicolon after the query. Texts and comments can contain other semicolons.
-    [GeneratedRegex("""'[^']*'|"[^"]*"|--.*|/\*[\s\S]*?\*/|(?<end>;)(?=(?>[\s;]|--.*|/\*[\s\S]*?\*/)*\z)""")]
+    [GeneratedRegex("""\b[Ee]'(\\.|''|[^'\\])*'|'[^']*'|"[^"]*"|\$(?<tag>\w*)\$[\s\S]*?\$\k<tag>\$"""
+        + @"|--.*|/\*[\s\S]*?\*/|(?<end>;)(?=(?>[\s;]|--.*|/\*[\s\S]*?\*/)*\z)")]
     private static partial Regex LastSemicolon();
 
     /// <exception cref="FaultException">FA-7130: the server cannot be reached.</exception>
@@ -38,21 +39,30 @@ internal static partial class QueryServer
             connection.ConnectionString = source.Connection.Trim();
             connection.Open();
             if (source.Database == PostgreSql)
-                Sql.Run(connection, "SET default_transaction_read_only = on");
+            {
+                // Never committed: even a read-only transaction can write large objects, or EXPLAIN ANALYZE a CREATE.
+                connection.BeginTransaction();
+                Sql.Run(connection, "SET TRANSACTION READ ONLY");
+            }
             return new OpenQuery(connection, source.Query, GuessesTypes: false);
         }
         catch (Exception e) when (e is DbException or ArgumentException or InvalidOperationException
             or FormatException)
         {
             connection.Dispose();
-            // The message of a faulty connection string can contain the password. If a semicolon is missing, the
-            // server's message can contain it too: role "reader Password=..." does not exist.
-            var mayQuote = e is DbException && !Fault.MayHoldPassword(e.Message);
+            // The message of a faulty connection string can contain the password. So can the names in the server's
+            // message: role "reader:secret" does not exist.
+            var cause = (e as DbException)?.SqlState switch
+            {
+                ['2', '8', ..] => ": the server refuses the user or the password.",
+                "3D000" => ": the server has no database with this name.",
+                _ => e is DbException && !Fault.MayHoldPassword(e.Message) ? $": {e.Message}" : ".",
+            };
             throw new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.DatabaseUnreachable,
-                "The database with the patients cannot be reached" + (mayQuote ? $": {e.Message}" : "."),
+                $"The database with the patients cannot be reached{cause}",
                 source.Where, "Check that the server runs, and check the connection-file beside the query. "
                     + (source.Database == PostgreSql
-                        ? "Its form is Host=db;Database=omop;Username=reader;Password=..., not a URL."
+                        ? "Its form is Host=db;Database=omop;Username=reader;Password=..., with semicolons, not a URL."
                         : "Its settings are separated by semicolons.")));
         }
     }

@@ -118,6 +118,42 @@ public sealed class PostgresQueryTests
         Assert.That($"{fault}", Does.Contain(says).And.Not.Contain("471"));
     }
 
+    [TestCase("EXPLAIN ANALYZE CREATE TABLE copied AS SELECT * FROM person", "pg_tables WHERE tablename = 'copied'")]
+    [TestCase("SELECT lo_from_bytea(0, 'abc')::int8 AS x", "pg_largeobject_metadata")]
+    public void A_query_leaves_nothing_in_the_database(string query, string place)
+    {
+        try
+        {
+            Read(query);
+        }
+        catch (FaultException)
+        {
+            // Newer servers refuse these queries.
+        }
+        Assert.That(Read($"SELECT count(*) AS n FROM {place}").Columns[0].Number(0), Is.Zero);
+    }
+
+    [Test]
+    public void A_last_semicolon_is_found_after_any_kind_of_text([Values("$$it's$$", @"E'it\'s'")] string text) =>
+        Assert.That(Read($"SELECT 1 / 2.0 AS half, {text} AS word; -- it's done").Columns[1].Text(0), Is.EqualTo("it's"));
+
+    [Test]
+    public void A_password_in_the_name_of_the_user_is_not_repeated()
+    {
+        var source = SourceOf(Query) with { Connection = _server.ConnectionString("omop") + ";Username=reader:secret" };
+        Assert.That(() => PatientQuery.Read(source, PatientRoles.IsName),
+            Throws.TypeOf<FaultException>().With.Message.Contain("refuses the user").And.Message.Not.Contain("secret"));
+    }
+
+    [Test]
+    public void A_node_names_ids_and_codes_of_OMOP_that_the_query_returns_as_numbers()
+    {
+        var table = Read("SELECT n / 2 AS person_id, 8515 + n % 2 AS race_concept_id FROM generate_series(1, 200) n");
+        Assert.That(HospitalChecks.RepeatedIds(table), Has.One.Contain("\"person_id\" AS patient"));
+        Assert.That(Cohort.Of(table, new("own"), new([1]), cleans: false, "query").Notes,
+            Has.One.Contain("race_concept_id::text"));
+    }
+
     [Test]
     public void A_query_that_takes_too_long_is_stopped() => Assert.That(
         () => Read("SELECT pg_sleep(600)::text AS x", limit: TimeSpan.FromMilliseconds(300)),
@@ -130,7 +166,7 @@ public sealed class PostgresQueryTests
         var refused = Assert.Throws<FaultException>(() => PatientQuery.Read(source, PatientRoles.IsName))!;
         Assert.That((refused.ExitCode, refused.Faults.Single().Number),
             Is.EqualTo((ExitCode.CannotConnect, FaultNumber.DatabaseUnreachable)));
-        Assert.That(refused.Message, Does.Contain("\"nowhere\" does not exist").And.Not.Contain(Postgres.Password));
+        Assert.That(refused.Message, Does.Contain("no database with this name").And.Not.Contain(Postgres.Password));
         // The first one lacks a semicolon, so the server repeats the password as a part of the database's name.
         foreach (var mistake in (string[])[
             $"{source.Connection};Database=omop Password={Postgres.Password}", $"Hots=a;Password={Postgres.Password}",
