@@ -50,6 +50,8 @@ internal static class DataCommands
                 terminal.ProgressText.WriteLine($"Counts as missing: {string.Join(", ", marks)}. In a query, write: "
                     + $"read_csv('FILE', nullstr = {Marks(marks)}).");
             }
+            foreach (var note in table.Notes)
+                terminal.ProgressText.WriteLine($"note: {note}");
             var profiles = table.Columns
                 .Select(column =>
                 {
@@ -217,6 +219,7 @@ internal static class DataCommands
             if (words.Length > 0 && AreRead("read_csv"))
                 table = ReadWith($"types = {AsText(words)}");
             List<string> notes = model.Caveat is { } caveat ? [caveat] : [];
+            notes.AddRange(table.Notes);
             if (model.Baseline is { } baseline)
                 notes.Add($"A prediction is the risk of the event until '{preparation.Target.Time}' is "
                     + $"{Core.Numerics.NumberText.Of(baseline.Horizon)}.");

@@ -187,7 +187,7 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
         if (rows.Where(row => row.Failure is null).Select(row => row.Runs[0].Patients.HeldOut).Distinct().Count() > 1
             && Sweeps.Any(sweep => sweep.Key.StartsWith("job.data", StringComparison.Ordinal)))
             console.WriteLine("The settings are tested on different patients. If the queries return the same patients, "
-                + "let them return the column patient too.");
+                + "add a column named patient to each query.");
         if (rows.SelectMany(row => row.Models).Any(model => metrics.Exists(metric => IsPartial(metric, model.Runs))))
             console.WriteLine("'from N': only N runs have this metric. In the others, all test patients may have the "
                 + "same outcome. Use fewer folds.");

@@ -89,7 +89,8 @@ internal sealed class DicomFile
     /// <summary>The value as text; empty if the file does not have it.</summary>
     public string Text(DicomTag tag) => TextOf(_values.GetValueOrDefault(tag));
 
-    /// <summary>A number that is stored as text; the first one of several.</summary>
+    /// <summary>A number that is stored as text; the first one of several. Null if it is missing, NaN if it is
+    /// not a number.</summary>
     public float? Number(DicomTag tag) => NumberOf(_values.GetValueOrDefault(tag));
 
     /// <summary>The number for each frame. PET often has another scale in each frame.</summary>
@@ -116,7 +117,7 @@ internal sealed class DicomFile
     private static float? NumberOf(ReadOnlyMemory<byte> value) =>
         TextOf(value).Replace(',', '.') is not [_, ..] text ? null
         : float.TryParse(text, CultureInfo.InvariantCulture, out var number) && float.IsFinite(number) ? number
-        : throw new InvalidDataException("The scale, the window or the number of frames is not a number.");
+        : float.NaN;
 
     private static byte[] Inflate(ReadOnlyMemory<byte> data)
     {
@@ -137,7 +138,7 @@ internal sealed class DicomFile
             return false;
         }
         var (kind, length) = ReadLength();
-        HasModalityLut |= tag == ModalityLut && depth == 0 && length > 0;
+        var start = _at;
         if (tag == PixelData)
         {
             var pixels = length == UnknownLength ? ReadFragments() : [Take(length)];
@@ -161,6 +162,8 @@ internal sealed class DicomFile
         }
         else
             Take(length);
+        // An empty sequence has at most the 8 bytes of its end.
+        HasModalityLut |= tag == ModalityLut && depth == 0 && _at - start > 8;
         return true;
     }
 

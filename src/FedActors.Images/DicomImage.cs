@@ -95,9 +95,11 @@ internal sealed class DicomImage
 
     private void ToGrey(Span<float> values, float slope, float intercept, GreyWindow? window)
     {
+        if (float.IsNaN(slope + intercept))
+            throw new InvalidDataException("The slope or the intercept is not a number.");
         TensorPrimitives.Multiply(values, slope, values);
         TensorPrimitives.Add(values, intercept, values);
-        // Such greys are ready for the screen, like those of a PNG file with 8 bits.
+        // Greys of 8 bits without slope or intercept need no window, as in a PNG file.
         var isPlain = _bits <= 8 && slope == 1 && intercept == 0;
         window = (isPlain ? null : window) ?? OwnWindow();
         if (window is not null && _file.HasModalityLut)
@@ -125,7 +127,7 @@ internal sealed class DicomImage
     private GreyWindow? OwnWindow()
     {
         var shape = _file.Text(DicomTag.VoiLutFunction);
-        return _file.Number(DicomTag.WindowCenter) is { } centre
+        return _file.Number(DicomTag.WindowCenter) is { } centre && !float.IsNaN(centre)
             && _file.Number(DicomTag.WindowWidth) is > 0 and var width
             ? new GreyWindow(centre, width, shape.Length > 0 ? shape : "LINEAR")
             : null;

@@ -88,9 +88,8 @@ internal static class ImageReader
             TensorPrimitives.Divide(values, ushort.MaxValue, values);
         else
             GreyWindow.Stretch(values);
-        return TensorPrimitives.IsFiniteAll<float>(values)
-            ? new Picture(image.Width, image.Height, channels, values)
-            : throw new InvalidDataException("A pixel is not a number.");
+        TensorPrimitives.MaxNumber(values, 0, values);                          // NaN becomes black
+        return new Picture(image.Width, image.Height, channels, values);
     }
 
     private static float[] WithoutOpacity(float[] values, int channels) =>

@@ -148,7 +148,7 @@ public sealed class DicomTests
 
     [Test]
     public void A_window_that_needs_a_modality_lookup_table_is_refused() => Assert.That(
-        () => Single(TestDicom.Row("MONOCHROME2", 1, 12, [50], (0x0028_3000, "SQ", Item([]))), new GreyWindow(0, 100)),
+        () => Single(TestDicom.Row("MONOCHROME2", 1, 12, [50], (0x0028_3000, "SQ", Item(TestDicom.Element(0x0028_3004, "LO", "HU")))), new GreyWindow(0, 100)),
         Throws.TypeOf<NotSupportedException>());
 
     [Test]

@@ -157,7 +157,7 @@ public sealed partial class ProgramTrainer : ITrainer
             _log($"{unreadable:#,0} of the {_patients.TrainedRows:#,0} training images cannot be read. "
                 + $"They are left out. The program's log names them: {LogFile}.");
         _unreadable = unreadable;
-        // Otherwise the hub would take this hospital for one that has trained.
+        // Otherwise the hub would think that this hospital has trained.
         return unreadable > 0 && result.Patients == 0
             ? throw new FaultException(new Fault(FaultNumber.NoImageEncoded, "No training image can be read.",
                 _program.Where, $"The program's log says why: {LogFile}."))

@@ -55,21 +55,21 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     /// <summary>Checks the texts of JSON or Parquet files.</summary>
     /// <param name="table">The call that reads the files.</param>
     /// <param name="types">The columns of this table.</param>
-    /// <exception cref="FaultException">FA-2005: the query would treat numbers as text, or would see quotes.</exception>
+    /// <exception cref="FaultException">FA-2005: the query would take numbers for text, or see quotes.</exception>
     public void CheckTexts(string table, IEnumerable<(string Name, string Type)> types)
     {
         foreach (var (name, type) in types)
         {
             var column = Sql.Name(name);
             if (type == "VARCHAR" && uses.IsRanked(name) && !uses.IsConverted(name) && HasOtherOrder(name, table))
-                throw OtherOrder(name, "Convert the column", $"{column}::text");
+                throw OtherOrder(name, "the file stores this column as text", "Convert the column", $"{column}::text");
             if (type == "JSON" && uses.SeesQuotesOf(name) && Sql.Run(connection, $"""
                 SELECT bool_or(kind = 'VARCHAR') AND NOT bool_or(kind IN ('OBJECT', 'ARRAY'))
                 FROM (SELECT json_type({column}) AS kind FROM {table})
                 """) is true)
                 throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                    $"The JSON field '{name}' has texts and other values, so its texts keep their quotes. Joins, "
-                        + "groups and comparisons with this field would be wrong.", where,
+                    $"'{name}' has the type JSON, for example because it has both numbers and texts. So its texts "
+                        + "keep their quotes. Joins, groups and comparisons with it would be wrong.", where,
                     $"For a text, write ({column} ->> '$'). For a number, write TRY_CAST({column} AS DOUBLE)."));
         }
     }
@@ -84,7 +84,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
             CheckWords(column);
         if (_columns.Find(one => IsPlainText(one) && uses.IsRanked(one.Name) && HasOtherOrder(one.Name, one.Spellings))
             is { } ranked)
-            throw OtherOrder(ranked.Name, "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or "
+            throw OtherOrder(ranked.Name, "decimal commas or words such as NA make this column text",
+                "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or "
                     + "read_csv('FILE', nullstr = ['', 'NA']). Or convert the column",
                 $"read_csv('FILE', types = {{{Sql.Text(ranked.Name)}: 'VARCHAR'}})");
         var namesakes = _columns.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase)
@@ -105,7 +106,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     // A query that converts the column has probably noticed the trouble.
     private bool IsPlainText(CsvColumn column) => column.IsGuessedText && !uses.IsConverted(column.Name);
 
-    // Whether most texts of the column are numbers, and their order as text is another one.
+    // Whether most texts of the column are numbers, and sort differently as text.
     private bool HasOtherOrder(string name, string table) => Sql.Run(connection, $"""
         SELECT 2 * count(number) > count(*)
             AND (count(number) < count(*) OR list(number ORDER BY word) <> list(number ORDER BY number))
@@ -113,10 +114,9 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
               FROM (SELECT DISTINCT {Sql.Name(name)} AS word FROM {table}) WHERE word IS NOT NULL)
         """) is true;
 
-    private FaultException OtherOrder(string name, string convert, string asCodes) => new(new Fault(
+    private FaultException OtherOrder(string name, string why, string convert, string asCodes) => new(new Fault(
         FaultNumber.ValueNotAllowed,
-        $"The query compares the values of '{name}', as max does. But decimal commas or words such as NA make this "
-            + "column text, and as text 9 is larger than 10.", where,
+        $"The query compares the values of '{name}', as max does. But {why}, and as text 9 is larger than 10.", where,
         $"{convert}, so that words become missing: TRY_CAST(replace({Sql.Name(name)}, ',', '.') AS DOUBLE). "
             + $"If the column holds codes, write: {asCodes}."));
 

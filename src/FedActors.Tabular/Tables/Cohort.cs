@@ -102,6 +102,11 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             .Select(column => (column.Name, Advice: ColumnChecks.PointsAdvice(column, table)))
             .Where(one => one.Advice is not null)
             .Select(one => $"The numbers of '{one.Name}' may be too small. {one.Advice}").ToList();
+        notes.AddRange(table.Notes);
+        if (table.Columns.Where(column => column.Name.EndsWith("_concept_id", StringComparison.OrdinalIgnoreCase)
+            && !column.IsText).Select(column => column.Name).ToList() is [var concept, ..] concepts)
+            notes.Add("These columns hold codes of OMOP, but count as numbers unless the job lists their values: "
+                + $"{HospitalChecks.Some(concepts)}. Write in the query: {concept}::text AS {concept}.");
         var hospitals = only is { } own ? [own] : HospitalsOf(roles.HospitalColumn!, notes, where);
         CheckNumbers(table, roles, where);
         if (cleans

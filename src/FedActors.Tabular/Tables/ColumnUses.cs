@@ -90,7 +90,8 @@ internal sealed class ColumnUses
 
     /// <summary>Whether the query computes with a JSON field, but never takes the value out of its quotes.</summary>
     public bool SeesQuotesOf(string field) => !NamesOf(field).Overlaps(_unquoted)
-        && (Has(NamesOf(field), Use.Number) || IsKey(field) || HasNaturalJoin || Comparisons.Any(has => has(field)));
+        && (IsConverted(field) || IsRanked(field) || IsKey(field) || HasNaturalJoin
+            || Comparisons.Any(has => has(field)));
 
     // As text, the column would mean something else in a calculation, under an alias, or in a join.
     private bool MayBeText(string column) => !Has([column, Any], Use.Number) && NamesOf(column).Count == 1

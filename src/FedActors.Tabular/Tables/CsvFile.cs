@@ -44,6 +44,10 @@ internal sealed partial class CsvFile(string path)
     [GeneratedRegex(@"\p{L}+|\d+")]
     private static partial Regex Runs();
 
+    // Read as Latin-1, Cyrillic and Greek words have only accented letters, and Polish words have signs inside.
+    [GeneratedRegex(@"[À-ÿ]{4}|\p{L}[³¹¿]\p{L}")]
+    private static partial Regex OtherAlphabet();
+
     /// <summary>A line near the end that is not a patient.</summary>
     /// <param name="Cells">Without quotes.</param>
     /// <param name="Columns">How many cells the other lines have.</param>
@@ -72,6 +76,13 @@ internal sealed partial class CsvFile(string path)
 
     /// <summary>Whether a cell of the header is a number, so that the first line is probably a patient.</summary>
     public bool BeginsWithPatient => Header.Any(IsNumber);
+
+    /// <summary>Whether the file has no line after the names of the columns.</summary>
+    public bool HasOnlyHeader => Header.Length > 1 && !BeginsWithPatient && _firstPart.Value.Length < PartBytes / 2
+        && !_firstPart.Value.AsSpan().Trim().ContainsAny('\r', '\n');
+
+    /// <summary>Whether the first lines make no sense in Western European letters.</summary>
+    public bool SuggestsOtherAlphabet => OtherAlphabet().IsMatch(_firstPart.Value);
 
     /// <summary>
     /// The options of read_csv for a header that the database does not find. Empty if it finds the header.
@@ -205,7 +216,8 @@ internal sealed partial class CsvFile(string path)
         if (Scan is { IsRegular: true } || UsualForm is not (not ' ' and var mark, > 1 and var cells))
             return null;
         var lines = Check(hasEscapes: false);
-        // \" is a quote inside a cell, or the end of a cell such as "C:\". The reading that fits longer is right.
+        // \" is a quote inside a cell, or the end of a cell such as "C:\". Try both readings, and keep the one
+        // whose first fault comes later.
         return lines is { HasBackslashQuote: true } && Check(hasEscapes: true) is { } escaped
             && escaped.FirstFault >= lines.FirstFault ? escaped : lines;
 

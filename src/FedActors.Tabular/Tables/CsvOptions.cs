@@ -14,7 +14,9 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Completes one call of read_csv.</summary>
 /// <param name="given">The names of the options that the query gives in this call.</param>
 /// <param name="copies">The folder for copies in UTF-8.</param>
-internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<string> given, Lazy<string> copies)
+/// <param name="notes">Receives what the user should know about the files.</param>
+internal sealed partial class CsvOptions(
+    PatientSource source, IReadOnlySet<string> given, Lazy<string> copies, ICollection<string> notes)
 {
     // A name in an alias, an exclusion or a text does not use the column.
     [GeneratedRegex("""(?i)\bAS\s+(\w+|"[^"]+")|\bEXCLUDE\s*\([^)]*\)|'[^']*'""")]
@@ -32,12 +34,29 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
             return (paths, SampleOf(paths.Length, forms: [null]));
         var (files, encoding) = InOneEncoding([.. paths.Select(path => new CsvFile(path))]);
         CheckLastLines(files);
+        NoteHeaders(files);
         return ([.. files.Select(file => file.FullName)], encoding + LineEndOf(files) + HeaderOf(files) + QuoteOf(files)
             + (HaveOtherOrder(files) ? ", union_by_name = true" : "")
             + SampleOf(files.Length, files.Select(file => Gives("decimal_separator") ? null : file.Scan?.Forms)));
     }
 
     private bool Gives(params string[] options) => given.Overlaps(options);
+
+    private void NoteHeaders(ImmutableArray<CsvFile> files)
+    {
+        if (Gives("skip", "header", "names", "column_names", "columns"))
+            return;
+        if (files.Where(file => file.HasOnlyHeader).Select(file => file.Name).ToList() is [_, ..] empty)
+            notes.Add($"These files have names of columns, but no patients: {HospitalChecks.Some(empty)}. "
+                + "If the export failed, repeat it.");
+        // A title can have the same word twice. Without a header, the first line is a patient.
+        if (files[0] is { BeginsWithPatient: false } first && first.HeaderOptions().Length == 0
+            && first.Header.Where(name => name.Length > 0).GroupBy(name => name, StringComparer.OrdinalIgnoreCase)
+                .FirstOrDefault(same => same.Count() > 1)?.ToList() is [var one, var other, ..])
+            notes.Add(source.MayQuote
+                ? $"{first.Name} has two columns named '{one}'. The query calls the second one '{other}_1'."
+                : $"{first.Name} has two columns with the same name. The query adds _1 to the second name.");
+    }
 
     // Such a line would count as a patient, make words of numbers, or hide all other lines.
     private void CheckLastLines(ImmutableArray<CsvFile> files)
@@ -74,10 +93,6 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
     {
         if (Gives("quote", "escape"))
             return "";
-        // The database then tries no other marks and quotes, which takes a second for a long file.
-        if (files.Select(file => file.Scan?.CertainMark).Distinct().ToList() is [{ } mark]
-            && !Gives("delim", "delimiter", "sep"))
-            return $", delim = '{mark}', quote = '\"', escape = '\"'";
         var all = files.AsParallel().AsOrdered().Select(file => (file.Name, Lines: file.Lines()!))
             .Where(file => file.Lines is not null).ToList();
         var stray = all.Find(file => file.Lines.StrayQuote > 0);
@@ -150,6 +165,10 @@ internal sealed partial class CsvOptions(PatientSource source, IReadOnlySet<stri
                 $"{files[mixed].Name} has lines in UTF-8 and lines in Latin-1, so the same word would "
                     + "have two forms.",
                 source.Where, "Export the file again. If it was joined from several files, save each in UTF-8 first."));
+        if (files.Where((file, k) => encodings[k] is "latin-1" or CsvFile.Windows && file.SuggestsOtherAlphabet)
+            .FirstOrDefault() is { } foreign)
+            notes.Add($"{foreign.Name} is not in UTF-8, so it is read with Western European letters. Its words seem to "
+                + "be in another alphabet, and would differ from those of other hospitals. Save the file in UTF-8.");
         if (encodings.Except([CsvFile.Plain]).ToList() is ["latin-1"])
             return (files, ", encoding = 'latin-1'");
         if (encodings.TrueForAll(encoding => encoding == "utf-16"))

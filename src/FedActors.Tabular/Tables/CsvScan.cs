@@ -12,7 +12,7 @@ using System.Text;
 
 namespace FedActors.Tabular.Tables;
 
-/// <summary>What is known about all lines of a CSV file whose numbers keep their forms.</summary>
+/// <summary>The result of one quick pass over a CSV file.</summary>
 internal sealed class CsvScan
 {
     private const int Block = 32, Decimals = 1, LeadingZero = 2;
@@ -37,10 +37,6 @@ internal sealed class CsvScan
 
     /// <summary>Whether each line has as many cells as the first one, and no quote needs a closer look.</summary>
     public bool IsRegular { get; private set; } = true;
-
-    /// <summary>The mark between the cells of a long, regular file with at least three columns; else null.</summary>
-    public char? CertainMark =>
-        IsRegular && _line > FirstLines && _marksOfFirstLine > 1 && _mark != ' ' ? (char)_mark : null;
 
     /// <param name="mark">Stands between the cells.</param>
     /// <returns>Null if a column's numbers change their form after the first lines. Also null if this pass cannot tell

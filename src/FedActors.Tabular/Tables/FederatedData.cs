@@ -52,8 +52,8 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
                 : "No patient is held out, so nothing can test the models.", where,
                 training.IsEmpty
                     ? "The target, or an input that may not be missing, is missing for all patients."
-                    : "Let the column held_out be true for some patients, or leave the column out. With "
-                        + "--folds, use fewer parts."));
+                    : "Let the column held_out be true for some patients, or leave the column out. If you use "
+                        + "--folds, choose a smaller number."));
         return new FederatedData(training, PatientTable.Concat(tests))
         {
             LeftOut = [.. leftOut],

@@ -41,7 +41,7 @@ public static class PatientQuery
             return table.Columns.IsEmpty || table.Rows == 0
                 ? throw new FaultException(new Fault(FaultNumber.EmptyHospital, "The query returns no row.",
                     source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))
-                : table;
+                : table with { Notes = query.Notes };
         }
         catch (Exception e) when (limit.IsCancellationRequested && !stop.IsCancellationRequested
             && e is DbException or OperationCanceledException)

@@ -24,6 +24,9 @@ internal sealed record OpenQuery(DbConnection Connection, string Text, bool Gues
 {
     /// <summary>Whether all files <see cref="CsvFile.SuggestsDecimalCommas">suggest decimal commas</see>.</summary>
     public bool SuggestsDecimalCommas { get; init; }
+
+    /// <inheritdoc cref="Table.Notes"/>
+    public ImmutableArray<string> Notes { get; init; } = [];
 }
 
 /// <summary>Opens a database that can read the files of one query.</summary>
@@ -44,7 +47,7 @@ internal static partial class QueryFiles
 
     // No alias follows a table.
     [GeneratedRegex(@"(?i)\G\s*($|[,;)]|(JOIN|LEFT|RIGHT|FULL|INNER|CROSS|NATURAL|SEMI|ANTI|ASOF|ON|USING|SELECT|WHERE"
-        + @"|POSITIONAL|GROUP|HAVING|QUALIFY|ORDER|LIMIT|UNION|EXCEPT|INTERSECT)\b)")]
+        + @"|POSITIONAL|GROUP|HAVING|QUALIFY|ORDER|LIMIT|OFFSET|WINDOW|TABLESAMPLE|UNION|EXCEPT|INTERSECT)\b)")]
     private static partial Regex NoAlias();
 
     // The files are the first argument: one name, or a list of names.
@@ -112,8 +115,9 @@ internal static partial class QueryFiles
         // A comment can stand between FROM and a file. Positions stay the same.
         var text = Texts().Replace(source.Query, match =>
             match.Groups["comment"].Success ? new string(' ', match.Length) : match.Value);
+        var notes = new List<string>();
         var readings = Texts().Matches(source.Query)
-            .ToDictionary(match => match.Index, match => Resolve(source, text, match, copies));
+            .ToDictionary(match => match.Index, match => Resolve(source, text, match, copies, notes));
         foreach (var (name, expected) in source.Sha256)
             Check(source, name, expected);
         var files = readings.Values.SelectMany(reading => reading?.Paths ?? []).Distinct();
@@ -156,6 +160,7 @@ internal static partial class QueryFiles
         {
             SuggestsDecimalCommas =
                 files.Any() && files.All(file => IsCsv(file) && new CsvFile(file).SuggestsDecimalCommas),
+            Notes = [.. notes.Distinct()],
         };
 
         string OfParquet(Reading reading, string own, CodeColumns codes)
@@ -171,7 +176,8 @@ internal static partial class QueryFiles
     }
 
     // Null if the text does not name files.
-    private static Reading? Resolve(PatientSource source, string query, Match match, Lazy<string> copies)
+    private static Reading? Resolve(
+        PatientSource source, string query, Match match, Lazy<string> copies, List<string> notes)
     {
         var (names, before) = (match.Groups["file"].Captures, query[..match.Index]);
         var isArgument = names.Count > 0 && FunctionBefore().IsMatch(before);
@@ -182,12 +188,13 @@ internal static partial class QueryFiles
         var reader = isArgument ? ReaderBefore(before) : FunctionFor(names[0].Value);
         var own = reader == "read_csv" && !found.All(IsCsv) ? null : isArgument ? ArgumentsAfter(match, query) : "";
         (found, var options) = reader == "read_csv" && own is not null
-            ? new CsvOptions(source, OptionsIn(own), copies).For(found)
+            ? new CsvOptions(source, OptionsIn(own), copies, notes).For(found)
             : (found, "");
         var list = found.Length == 1 ? Sql.Text(found[0]) : $"[{string.Join(", ", found.Select(Sql.Text))}]";
-        var table = Path.GetFileName(names[0].Value).Split('.')[0];
-        var isNamed = NoAlias().IsMatch(query, match.Index + match.Length) && table.Length > 0
-            && Regex.IsMatch(WithoutTexts(query), $@"(?i)\b{Regex.Escape(table)}""?\.");
+        var table = names[0].Value.AsSpan().ContainsAny('*', '?')
+            ? names[0].Value
+            : Path.GetFileName(names[0].Value).Split('.')[0];
+        var isNamed = NoAlias().IsMatch(query, match.Index + match.Length) && table.Length > 0;
         return new Reading(found, isArgument ? "" : FunctionFor(names[0].Value), list + options, own)
         {
             Alias = isNamed ? $" AS {Sql.Name(table)}" : "",

@@ -22,6 +22,9 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     /// <summary>Rows whose image cannot be read. Null if nobody has checked.</summary>
     public IReadOnlySet<int>? RowsWithoutImage { get; init; }
 
+    /// <summary>What the user should know about the query's files.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+
     /// <summary>The column that names a file for each row, such as an image; null if there is none.</summary>
     public Column? Files => Columns.FirstOrDefault(column => column.NamesFiles);
 

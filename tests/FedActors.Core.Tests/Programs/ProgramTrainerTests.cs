@@ -65,6 +65,15 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
+    public async Task A_network_without_a_readable_image_has_failed(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf("reads no image");
+        var job = Plan with { Model = Plan.Model with { Network = $"{new NetworkPlan()}" } };
+        Assert.That(async () => await trainer.TrainAsync(new TrainingTask(job, 1, BytesOf(1, 2, 3, 4), 7), new byte[32], stop),
+            Throws.TypeOf<FaultException>().With.Message.Contain("No training image can be read"));
+    }
+
+    [Test]
     public async Task A_closed_trainer_starts_no_program(CancellationToken stop)
     {
         var trainer = await TrainerOf("trains");

@@ -103,6 +103,8 @@ def train(line, lines, task):
             file.write(struct.pack("<Q", len(header)) + header + struct.pack("<4d", weights[3] / 10, 0.5, 1, 0))
     if manner == "claims too much":
         patients = 10 ** 15
+    if manner == "reads no image":
+        patients = 0
     said = {"type": "result", "task": task["task"], "patients": patients, "loss": 0.5}
     with open(result_file + ".json.part", "w") as file:
         json.dump(said, file)

@@ -181,6 +181,11 @@ public class CohortTests
             FaultNumber.EmptyHospital, "No patient is left to train on.");
     }
 
+    [Test]
+    public void Held_out_may_be_the_words_true_and_false() => Assert.That(
+        Cohort.Of(new Table([new Column("age", [50, 60]), MadeUpColumns.Words("held_out", "true", "False")], 2),
+            new("own"), Holdout, cleans: false, "query").Hospitals[0].Test.Rows, Is.EqualTo(new[] { 0 }));
+
     private static void AssertFault(Table table, FaultNumber number, string says)
     {
         var fault = Assert.Throws<FaultException>(() =>

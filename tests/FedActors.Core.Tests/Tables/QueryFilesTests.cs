@@ -121,6 +121,35 @@ public sealed class QueryFilesTests
         Assert.That(_files.Read("FROM '*.csv'").Rows, Is.EqualTo(4));
     }
 
+    [TestCase("name,age\n", "no patients: q.csv")]
+    [TestCase("name,age\nÈâàí,51\n", "q.csv is not in UTF-8")]
+    [TestCase("name,age\nMa³gorzata,51\n", "q.csv is not in UTF-8")]
+    [TestCase("name,age\nGrößer,51\n", null)]
+    public void A_file_without_patients_or_in_another_alphabet_is_named(string text, string? note)
+    {
+        _files.Write("q.csv", Encoding.Latin1.GetBytes(text));
+        Assert.That(_files.Read("FROM '*.csv'").Notes, note is null ? Is.Empty : Has.One.Contain(note));
+    }
+
+    [Test]
+    public void A_name_that_two_columns_have_is_mentioned()
+    {
+        _files.Write("q.csv", "crp,age,CRP\n1,51,2\n");
+        var table = _files.Read("FROM 'q.csv'");
+        Assert.That(table.Notes, Has.One.Contain("the second one 'CRP_1'"));
+        Assert.That(table.Find("CRP_1")!.Number(0), Is.EqualTo(2));
+    }
+
+    [TestCase("FROM 'a.csv' JOIN 'b.csv' USING (name)")]
+    [TestCase("FROM 'a*.csv' NATURAL JOIN 'b*.csv'")]
+    [TestCase("SELECT a.name, age, 1 AS crp FROM 'a.csv' OFFSET 0")]
+    public void Files_that_need_options_keep_their_names_in_the_query(string query)
+    {
+        _files.Write("a.csv", Encoding.Latin1.GetBytes("name,age\nJörg,51\n"));
+        _files.Write("b.csv", Encoding.Latin1.GetBytes("name,crp\nJörg,2\n"));
+        Assert.That(_files.Read(query).Columns.Select(column => column.Name), Is.EqualTo(new[] { "name", "age", "crp" }));
+    }
+
     [Test]
     public void A_file_in_UTF_16_without_a_byte_order_mark_is_named()
     {
@@ -673,6 +702,13 @@ public sealed class QueryFilesTests
         _files.Write("m.json", """[{"id":7,"crp":9}, {"id":"7","crp":"12"}, {"id":"I21","crp":"NA"}]""");
         Assert.That(FaultOf(query).What, Does.Contain("keep their quotes"));
         Assert.That(SumOf(query.Replace(wrong, right)), Is.EqualTo(result));
+    }
+
+    [Test]
+    public void A_query_may_count_a_JSON_field_with_numbers_and_texts_and_pass_it_on()
+    {
+        _files.Write("m.json", """[{"id":"I21"}, {"id":7}]""");
+        Assert.That(SumOf("SELECT count(id) AS age, any_value(id) AS one FROM 'm.json'"), Is.EqualTo(2));
     }
 
     [Test]

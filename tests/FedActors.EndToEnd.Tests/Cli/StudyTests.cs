@@ -28,6 +28,13 @@ public sealed class StudyTests
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
     [Test]
+    public void A_study_does_not_count_an_earlier_run_with_more_rounds()
+    {
+        Rows("--repeat", "2");
+        Assert.That(Simulate("--repeat", "2", "--rounds", "1").Error, Does.Contain("An earlier run has 3 rounds"));
+    }
+
+    [Test]
     public void Each_patient_tests_once_and_the_table_gives_the_mean_of_the_parts_with_its_interval()
     {
         var auroc = Rows("--folds", "3").Single()!["federated"]!["auroc"]!;
