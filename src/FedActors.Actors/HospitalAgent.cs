@@ -159,7 +159,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
                 UploadPlain(_aggregator, fromOffset: 0, credit: 1);
                 break;
             case OfferAnswer.Behind behind:
-                _log.Warning("{Hospital} leaves {Round} out: {Reason}", _site.Hospital, offer.Id, behind.Reason);
+                _log.Warning("{Hospital} leaves {RoundId} out: {Reason}", _site.Hospital, offer.Id, behind.Reason);
                 Sender.Tell(
                     new RoundProtocol.Declined(offer.Id, _site.Hospital, DropReason.Ahead, behind.Reason));
                 break;
@@ -281,7 +281,8 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
                 Decline(id, DropReason.PrivacyRefused, refused.Reason.ToString());
                 break;
             case TrainingWorker.StateNotKept failed:
-                _log.Error("{Hospital} cannot keep its state of {Round}: {Reason}", _site.Hospital, id, failed.Reason);
+                _log.Error("{Hospital} cannot keep its state of {RoundId}: {Reason}",
+                    _site.Hospital, id, failed.Reason);
                 Decline(id, DropReason.StateNotKept, "The hospital's own state of the round cannot be written.");
                 break;
             case TrainingWorker.Failed failed:
@@ -294,7 +295,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
     private void Send(TrainingWorker.Trained trained)
     {
         if (_log.IsInfoEnabled)
-            _log.Info("{Hospital} trained {Round}", _site.Hospital, trained.Offer.Id);
+            _log.Info("{Hospital} trained {RoundId}", _site.Hospital, trained.Offer.Id);
         _state = _state.Ready();
         _update = trained.Update;
         if (IsSecure)
@@ -369,7 +370,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
     {
         // Reasons differ by their number. The text after the number may change with every attempt.
         if (IsNews(id.Job, $"{reason} {PrivacyRefusal.NumberIn(detail)}"))
-            _log.Info("{Hospital} declines job {Job}, from {Round} on: {Reason}", _site.Hospital, id.Job, id, detail);
+            _log.Info("{Hospital} declines job {Job}, from {RoundId} on: {Reason}", _site.Hospital, id.Job, id, detail);
         EndSession();
         _state = _state.Decline(id);
         _declined = new RoundProtocol.Declined(id, _site.Hospital, reason, detail);

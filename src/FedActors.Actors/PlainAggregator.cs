@@ -145,7 +145,7 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
                 EndIfSettled();
                 break;
             case UploadStep.Refused refused:
-                _log.Warning("Round {Round}: the update of {Hospital} is refused: {Reason}",
+                _log.Warning("Round {RoundId}: the update of {Hospital} is refused: {Reason}",
                     chunk.Id, chunk.Hospital, refused.Reason);
                 _supervisor.Tell(new SupervisionProtocol.HospitalOut(
                     chunk.Id, chunk.Hospital, DropReason.Malformed, refused.Reason));

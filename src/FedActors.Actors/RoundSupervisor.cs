@@ -220,7 +220,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
                 _hub.Blobs.Tell(new BlobStore.Get(_state.Accumulator!.Value));
                 break;
             case RoundPhase.Aborted:
-                _log.Warning("Round {Round} ended without a sum: {Reason}", _id, _state.Abort!.Reason);
+                _log.Warning("Round {RoundId} ended without a sum: {Reason}", _id, _state.Abort!.Reason);
                 var (_, number, why, dropped) = _state.Abort;
                 _coordinator.Tell(new SupervisionProtocol.RoundFailed(_id, number, why, dropped)
                 {
@@ -232,7 +232,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
 
     private void OfferRound()
     {
-        _log.Info("Round {Round} is open for {Hospitals} hospitals until {Deadline}",
+        _log.Info("Round {RoundId} is open for {Hospitals} hospitals until {Deadline}",
             _id, _state.Cohort.Length, $"{_state.Deadline.ToUniversalTime():u}");
         var left = _state.Deadline - Now;
         Timers.StartSingleTimer(nameof(DeadlinePassed), DeadlinePassed.Instance,
@@ -359,7 +359,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
     {
         if (_state.Phase >= RoundPhase.Closed)
             return;
-        _log.Warning("Round {Round}: {What}, the session goes on here: {Reason}", _id, what, why);
+        _log.Warning("Round {RoundId}: {What}, the session goes on here: {Reason}", _id, what, why);
         (_isAggregatorLost, _aggregator, _collected) = (true, ActorRefs.Nobody, null);
         GoOn();
     }
@@ -392,7 +392,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
             return;
         // The connection's log says once that a hospital is away. Do not repeat it in every round.
         if (reason != DropReason.Silent)
-            _log.Warning("Round {Round}: {Hospital} is out: {Reason}, {Detail}", _id, hospital, reason, detail);
+            _log.Warning("Round {RoundId}: {Hospital} is out: {Reason}, {Detail}", _id, hospital, reason, detail);
         _state = _state.Drop(hospital, reason, detail);
         _aggregator.Tell(new SupervisionProtocol.GiveUp(_id, hospital));
         EndTrainingIfSettled();

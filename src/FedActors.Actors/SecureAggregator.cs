@@ -219,7 +219,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
             case AggregationPhase.Opened:
                 Broadcast();
                 if (!_session.Suspects.IsEmpty)
-                    _log.Warning("Round {Round}: the sum is correct, but {Shares}", _task.Id, WrongShares);
+                    _log.Warning("Round {RoundId}: the sum is correct, but {Shares}", _task.Id, WrongShares);
                 var sum = _session.Sum!;
                 var published = new RoundProtocol.SumPublished(_task.Id, sum.Residues);
                 foreach (var hospital in sum.Survivors)
@@ -359,7 +359,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
             return;
         // Late answers are normal. Hospitals send more signatures and shares than the quorum needs.
         if (why.Code is AbortCode.WrongPhase or AbortCode.DeadlinePassed)
-            _log.Debug("Round {Round}: {Refusal}", _task.Id, why);
+            _log.Debug("Round {RoundId}: {Refusal}", _task.Id, why);
         else
             _log.Warning("Refused: {Fault}", why.ToFault($"{_task.Id}"));
         TellDropouts();

@@ -251,22 +251,22 @@ public sealed class TrainingWorker : ReceiveActor
     {
         // The fault itself can quote a value of a patient.
         if (cause is FaultException known)
-            _log.Error("{Number}: the training of {Hospital} for {Round} failed",
+            _log.Error("{Number}: the training of {Hospital} for {RoundId} failed",
                 known.Faults[0].Code, _site.Hospital, id);
         else if (cause is not null)
-            _log.Error("{Number}: an exception ended the training of {Hospital} for {Round}: {Place}",
+            _log.Error("{Number}: an exception ended the training of {Hospital} for {RoundId}: {Place}",
                 FaultNumber.Unexpected.Code(), _site.Hospital, id, Unforeseen.PlaceOf(cause));
         else if (_log.IsInfoEnabled)
             _log.Info(
-                "{Number}: the training of {Hospital} for {Round} left the finite numbers. Check its inputs' units",
+                "{Number}: the training of {Hospital} for {RoundId} left the finite numbers. Check its inputs' units",
                 FaultNumber.NotFinite.Code(), _site.Hospital, id);
     }
 
     private void LogCharge(RoundProtocol.RoundOffered offer, PrivacyLedger ledger)
     {
         var (limit, grant) = (_site.Privacy!.Policy.Lifetime, ledger.Grants.Last(grant => grant.Job == offer.Id.Job));
-        _log.Info("{Hospital} charged {Round} to its privacy ledger. {Left} of {Releases} rounds of this job are left. "
-            + "All jobs together have spent epsilon {Spent} of {Limit}",
+        _log.Info("{Hospital} charged {RoundId} to its privacy ledger. {Left} of {Releases} rounds of this job are "
+            + "left. All jobs together have spent epsilon {Spent} of {Limit}",
             _site.Hospital, offer.Id, grant.Left, grant.Terms.Releases, NumberText.Above(ledger.Spent.Epsilon, 4),
             NumberText.Of(limit.Epsilon, 4));
         if (offer.Plan.Privacy.Declared)
@@ -286,7 +286,7 @@ public sealed class TrainingWorker : ReceiveActor
                 return;
             _next = now + (long)ProgressEvery.TotalMilliseconds;
             var left = TimeSpan.FromMilliseconds((double)(now - _start) / value.Done * (value.Total - value.Done));
-            log.Info("{Hospital} trains {Round}: {Done} of {Total} steps are done, about {Left} are left",
+            log.Info("{Hospital} trains {RoundId}: {Done} of {Total} steps are done, about {Left} are left",
                 hospital, id, value.Done, value.Total, $"{left:hh\\:mm\\:ss}");
         }
     }

@@ -74,7 +74,7 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
         _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
     }
 
-    // Without these nodes, this node would stay in a cluster of its own. A restarted hub could not remove it.
+    // Without a coordinating node, this node would stay in a cluster of its own. A restarted hub could not remove it.
     private void Follow(ClusterEvent.IMemberEvent change)
     {
         if (change is not ClusterEvent.MemberRemoved)

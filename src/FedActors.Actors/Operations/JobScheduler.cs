@@ -301,7 +301,8 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
             if (_progress.TryGetValue(record.Id.Job, out var progress))
                 _progress[record.Id.Job] = progress.After(record, _hub.Clock.GetUtcNow());
             // The loss comes from patients, so only 'rounds list' shows it.
-            _log.Info("Round {Round} is committed with {Hospitals} hospitals", record.Id.Round, record.Included.Length);
+            _log.Info("Round {Round} is committed with {Hospitals} hospitals, in job {Job}",
+                record.Id.Round, record.Included.Length, record.Id.Job);
             if (record.Failed > 0)
                 _log.Warning("{Number}: training failed at a hospital in round {Round}. Run 'rounds explain {Again}'",
                     FaultNumber.NotFinite.Code(), record.Id.Round, record.Id.Round);
@@ -309,7 +310,9 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         Command<JobProtocol.AttemptReported>(attempt =>
         {
             Rest(attempt.Id.Job);
-            NodeMetrics.CountFailure();
+            // An operator who pauses or aborts a job must not cause an alert.
+            if (attempt.Number != FaultNumber.JobAborted)
+                NodeMetrics.CountFailure();
             _log.Warning("{Number}: round {Round}, attempt {Attempt} ended without a sum: {Reason}",
                 attempt.Number.Code(), attempt.Id.Round, attempt.Id.Attempt, attempt.Reason);
         });

@@ -128,7 +128,7 @@ public sealed class AggregatorHost : ReceiveActor
             if (message is SupervisionProtocol.BeginSession task && _task is null)
             {
                 _task = task;
-                _log.Info("Round {Round}: its sum is opened here", task.Id);
+                _log.Info("Round {RoundId}: its sum is opened here", task.Id);
                 _aggregator = Context.ActorOf(SecureAggregator.Props(new HubServices(
                     new Relay(Self), ActorRefs.Nobody, new ModelCache(), TimeProvider.System, ActorRefs.Nobody,
                     _identity)));

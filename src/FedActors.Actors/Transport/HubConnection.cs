@@ -200,7 +200,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 break;
             case SessionProtocol.Broken when _wanted is null:
                 Log(new Fault(FaultNumber.HubUnreachable, "The hub does not accept this hospital's new session.", "",
-                    "If this does not end soon, the hub knows another key of this hospital. Ask the federation's "
+                    "If this continues, the hub probably has a different key for this hospital. Ask the federation's "
                         + "office for the newest kit."));
                 AskLater(NewSession());
                 return;

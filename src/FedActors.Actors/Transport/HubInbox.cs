@@ -152,7 +152,7 @@ internal sealed class HubInbox : ReceiveActor
             }
             catch (HubException trouble)
             {
-                _log.Warning("The update of {Round} did not reach the hub: {Fault}", request.Id, trouble.Fault);
+                _log.Warning("The update of {RoundId} did not reach the hub: {Fault}", request.Id, trouble.Fault);
             }
         });
 

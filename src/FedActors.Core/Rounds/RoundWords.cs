@@ -38,8 +38,8 @@ public static class RoundWords
         DropReason.WeightAboveCap => ("Its nominal-patients is above the limit of the plan for one hospital.",
             "Raise job.secure-aggregation.weight-cap and submit the job under another name."),
         DropReason.Withdrew => ("It left the attempt. Its own log says why.",
-            "SecretsLost means that the hospital was restarted, or cannot write to its disk. After a restart, there is "
-                + "nothing to do: the next round asks it again."),
+            "If the detail says SecretsLost, the hospital was restarted or cannot write to its disk. After a restart, "
+                + "there is nothing to do: the next round asks it again."),
         DropReason.PrivacyRefused => ("Its privacy policy or its ledger does not allow the job.",
             "Ask its data officer. 'fedactors policy test' and 'privacy status --ledger' there show the reason."),
         DropReason.StateNotKept => ("It could not save its state for this round, so it sent no update.",

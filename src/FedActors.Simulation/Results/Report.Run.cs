@@ -141,8 +141,9 @@ internal sealed partial class Report
             _ => throw new ArgumentOutOfRangeException(nameof(counted), counted.Outcome, "There is no such outcome."),
         };
 
-        static string Within(double? value, double? error) =>
-            $"{FigureText.Number(value)} (exact to within {FigureText.Number(error)})";
+        // The bound is rounded up to the four decimals that are shown.
+        static string Within(double? value, double? error) => $"{FigureText.Number(value)} (exact to within "
+            + $"{FigureText.Number(Math.Max(1, Math.Ceiling((error ?? double.NaN) * 1e4)) / 1e4)})";
     }
 
     private Html Participation()

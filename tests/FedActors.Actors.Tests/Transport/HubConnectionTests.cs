@@ -35,7 +35,8 @@ public sealed class HubConnectionTests : VirtualTimeTest
         Connect();
         var second = LedBy("second", epoch: 2);
         await _hub.Answer<Hello>(hello => second.Answer(hello));
-        await _hub.Answer<Posted>(posted => new Broken(posted.Messages[0].Session));
+        await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
+        await _hub.Answer<MailWanted, Broken>(wanted => new Broken(wanted.Session));
 
         // The first leader was cut off. It answers before the second one does.
         await IsRefused(hello => LedBy("first", epoch: 1).Answer(hello), "led the hub before");
@@ -43,6 +44,24 @@ public sealed class HubConnectionTests : VirtualTimeTest
 
         var posted = await _hub.Next<Posted>();
         Assert.That(posted.Messages[0].Session, Is.EqualTo(SessionOf(Berlin, challenge.Nonce, challenge.HubNonce)));
+    }
+
+    [Test]
+    public async Task A_hospital_whose_session_is_refused_warns_and_pauses_before_the_next_one()
+    {
+        Connect();
+        var warnings = CreateTestProbe();
+        Sys.EventStream.Subscribe(warnings, typeof(Warning));
+        await _hub.Answer<Hello>(LedBy("first", epoch: 1).Answer);
+
+        await _hub.Answer<Posted>(posted => new Broken(posted.Messages[0].Session));
+
+        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("does not accept"), Patience);
+        await Received(_connection);
+        var next = _hub.Next<Hello>();
+        Assert.That(next.IsCompleted, Is.False);
+        Advance(TimeSpan.FromSeconds(3));
+        await next;
     }
 
     [TestCase(-2)]
