@@ -50,11 +50,14 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
         });
         Receive<ClusterEvent.IMemberEvent>(change =>
         {
-            if (change is ClusterEvent.MemberUp && change.Member.UniqueAddress.Equals(_cluster.SelfUniqueAddress))
+            var isUp = change is ClusterEvent.MemberUp
+                && change.Member.UniqueAddress.Equals(_cluster.SelfUniqueAddress);
+            if (isUp)
                 Timers.CancelAll();
-            if (change.Member.HasRole(ClusterRole.Coordinating)
-                && !_cluster.SelfRoles.Contains(ClusterRole.Coordinating))
+            if (!_cluster.SelfRoles.Contains(ClusterRole.Coordinating))
                 Follow(change);
+            else if (isUp)
+                Context.Stop(Self);
         });
     }
 
@@ -77,6 +80,8 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
     // Without a coordinating node, this node would stay in a cluster of its own. A restarted hub could not remove it.
     private void Follow(ClusterEvent.IMemberEvent change)
     {
+        if (!change.Member.HasRole(ClusterRole.Coordinating))
+            return;
         if (change is not ClusterEvent.MemberRemoved)
             _coordinators.Add(change.Member.UniqueAddress);
         else if (_coordinators.Remove(change.Member.UniqueAddress) && _coordinators.Count == 0)
