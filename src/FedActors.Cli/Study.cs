@@ -183,7 +183,7 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
         console.Write(table);
         console.WriteLine("Each number is the mean over the runs, on held-out patients. If the runs differ, its 95 % "
             + "interval follows." + (Folds > 1 ? "" : " Without --folds, it shows only how much the seed matters."));
-        // Each setting has the same seeds and parts, in the same order.
+        // The first runs of all settings have the same seed and part, so they should test the same patients.
         if (rows.Where(row => row.Failure is null).Select(row => row.Runs[0].Patients.HeldOut).Distinct().Count() > 1
             && Sweeps.Any(sweep => sweep.Key.StartsWith("job.data", StringComparison.Ordinal)))
             console.WriteLine("The settings are tested on different patients. If the queries return the same patients, "

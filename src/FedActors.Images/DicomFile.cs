@@ -162,7 +162,7 @@ internal sealed class DicomFile
         }
         else
             Take(length);
-        // An empty sequence has at most the 8 bytes of its end.
+        // An empty sequence does not count. It has at most 8 bytes, which mark its end.
         HasModalityLut |= tag == ModalityLut && depth == 0 && _at - start > 8;
         return true;
     }

@@ -49,7 +49,7 @@ internal sealed partial class CsvOptions(
         if (files.Where(file => file.HasOnlyHeader).Select(file => file.Name).ToList() is [_, ..] empty)
             notes.Add($"These files have names of columns, but no patients: {HospitalChecks.Some(empty)}. "
                 + "If the export failed, repeat it.");
-        // A title can have the same word twice. Without a header, the first line is a patient.
+        // Check the first line only if it is the header. A title or a patient may have the same word twice.
         if (files[0] is { BeginsWithPatient: false } first && first.HeaderOptions().Length == 0
             && first.Header.Where(name => name.Length > 0).GroupBy(name => name, StringComparer.OrdinalIgnoreCase)
                 .FirstOrDefault(same => same.Count() > 1)?.ToList() is [var one, var other, ..])

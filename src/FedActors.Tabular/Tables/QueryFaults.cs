@@ -82,6 +82,8 @@ internal static partial class QueryFaults
             _ when Has("Schema mismatch") =>
                 "The files have different columns. If a column has another name in one file, correct the name. "
                 + "If it is missing there, write read_csv('FILES', union_by_name = true).",
+            _ when Has("Conversion Error: Malformed JSON") =>
+                "The query compares a text with a JSON field that has both numbers and texts. Write (FIELD ->> '$').",
             _ when Has("Conversion Error") && !Has("CSV") && OtherThanCsv().IsMatch(source.Query) =>
                 "A value does not fit the type that the query needs. To treat such values as missing, write: "
                 + "TRY_CAST(COLUMN AS DOUBLE).",

@@ -42,7 +42,8 @@ internal static partial class QueryFiles
 
     // A text is a table after JOIN, after FROM, and in the list after FROM. Other texts with a point are codes:
     // 'E11.5'.
-    [GeneratedRegex("""\b(JOIN|(UN)?PIVOT|FROM((\s*'[^']*'|\s+[\w."]+)(\s+(AS\s+)?\w+)?\s*,)*)\s*$""", RegexOptions.IgnoreCase)]
+    [GeneratedRegex("""\b(JOIN|(UN)?PIVOT|(?<!\b(IS|NOT)\s+DISTINCT\s+)FROM((\s*'[^']*'|\s+[\w."]+)(\s+(AS\s+)?\w+)?\s*,)*)\s*$""",
+        RegexOptions.IgnoreCase)]
     private static partial Regex TableBefore();
 
     // No alias follows a table.

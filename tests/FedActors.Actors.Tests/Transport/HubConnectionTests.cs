@@ -64,6 +64,25 @@ public sealed class HubConnectionTests : VirtualTimeTest
         await next;
     }
 
+    [Test]
+    public async Task A_hospital_does_not_repeat_a_refused_proxy_login_within_seconds()
+    {
+        Connect();
+        var warnings = CreateTestProbe();
+        Sys.EventStream.Subscribe(warnings, typeof(Warning));
+
+        (await _hub.Asked()).Reply.SetException(new HubException(new Fault(FaultNumber.ProxyLoginNeeded, "Refused.", "", "")));
+
+        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("Refused."), Patience);
+        await Received(_connection);
+        Advance(TimeSpan.FromSeconds(4));
+        await Received(_connection);
+        var next = _hub.Next<Hello>();
+        Assert.That(next.IsCompleted, Is.False);
+        Advance(TimeSpan.FromHours(1));
+        await next;
+    }
+
     [TestCase(-2)]
     [TestCase(2)]
     public async Task A_hospital_attaches_only_when_its_clock_and_the_hubs_agree(int hours)

@@ -705,6 +705,18 @@ public sealed class QueryFilesTests
     }
 
     [Test]
+    public void A_code_after_IS_DISTINCT_FROM_is_not_a_file([Values("IS", "IS NOT")] string verb) => Assert.That(
+        _files.Read($"SELECT name {verb} DISTINCT FROM 'E11.5' AS other FROM 'p.csv'").Rows, Is.EqualTo(2));
+
+    [Test]
+    public void A_word_that_is_compared_with_a_mixed_JSON_field_gets_advice_that_works()
+    {
+        _files.Write("m.json", """[{"sex":"F"}, {"sex":9}]""");
+        Assert.That(FaultOf("FROM 'm.json' WHERE sex = 'F'").Fix, Does.Contain("(FIELD ->> '$')"));
+        Assert.That(_files.Read("FROM 'm.json' WHERE (sex ->> '$') = 'F'").Rows, Is.EqualTo(1));
+    }
+
+    [Test]
     public void A_query_may_count_a_JSON_field_with_numbers_and_texts_and_pass_it_on()
     {
         _files.Write("m.json", """[{"id":"I21"}, {"id":7}]""");
