@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.Event;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
@@ -23,7 +22,6 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
     private static readonly ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> None =
         ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered>.Empty;
 
-    private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HubServices _hub;
     private FederationState _state = FederationState.Empty;
     private JobProtocol.StartJob? _job;
@@ -376,9 +374,6 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
 
     private void Fail(Fault fault)
     {
-        // An operator has paused or aborted the job, which is no error.
-        if (fault.Number != FaultNumber.JobAborted)
-            _log.Error("The job {Job} cannot go on: {Reason}", _job?.Plan.Name, fault.What);
         _submitter.Tell(new JobProtocol.JobFailed(_job?.Plan.Name ?? "", fault));
         // Only a recovery can show which events the journal holds.
         if (fault.Number == FaultNumber.JournalFailed)

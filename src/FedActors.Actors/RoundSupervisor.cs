@@ -220,8 +220,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
                 _hub.Blobs.Tell(new BlobStore.Get(_state.Accumulator!.Value));
                 break;
             case RoundPhase.Aborted:
-                _log.Warning("Round {RoundId} ended without a sum: {Reason}", _id, _state.Abort!.Reason);
-                var (_, number, why, dropped) = _state.Abort;
+                var (_, number, why, dropped) = _state.Abort!;
                 _coordinator.Tell(new SupervisionProtocol.RoundFailed(_id, number, why, dropped)
                 {
                     Ledgers = Shown,

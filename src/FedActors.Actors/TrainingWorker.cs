@@ -286,7 +286,7 @@ public sealed class TrainingWorker : ReceiveActor
                 return;
             _next = now + (long)ProgressEvery.TotalMilliseconds;
             var left = TimeSpan.FromMilliseconds((double)(now - _start) / value.Done * (value.Total - value.Done));
-            log.Info("{Hospital} trains {RoundId}: {Done} of {Total} steps are done, about {Left} are left",
+            log.Info("{Hospital} trains {RoundId}: {Done} of {Total} steps are done, about {TimeLeft} are left",
                 hospital, id, value.Done, value.Total, $"{left:hh\\:mm\\:ss}");
         }
     }

@@ -118,12 +118,12 @@ internal static class ProvisionCommands
         var command = new CommandWithExample(verb, description, example) { request, office, days };
         command.SetAction(parsed =>
         {
-            var name = CertificateAuthority.Open(parsed.GetValue(office)!, terminal.Clock)
+            var (name, hasNewKey) = CertificateAuthority.Open(parsed.GetValue(office)!, terminal.Clock)
                 .Sign(parsed.GetValue(request)!, isRotation, TimeSpan.FromDays(parsed.GetValue(days)));
             return Say(terminal, parsed.GetValue(json), new { Site = name, Days = parsed.GetValue(days) },
-                $"'{name}' has a certificate for {parsed.GetValue(days)} days. "
-                    + (isRotation ? "If its key is the same as before, package only its own kit. Otherwise" : "Now")
-                    + " package the kits of all sites again, because each kit holds the list of members.");
+                $"'{name}' has a certificate for {parsed.GetValue(days)} days. " + (hasNewKey
+                    ? "Its key is new. Package the kits of all sites again, because each kit holds the list of members."
+                    : "Its key is the same as before. Package only its own kit again."));
         });
         return command;
     }

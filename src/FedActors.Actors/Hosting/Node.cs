@@ -70,6 +70,7 @@ public sealed class Node : IAsyncDisposable
             if (missing.Count > 0 && identity.Kit.Manifest.Revoked.IsEmpty)
                 throw new FaultException(missing);
             node = new Node(identity, HoldFolder(plan.Data), plan.Log);
+            identity.Kit.RememberIn(plan.Data);
             if (plan.Hub is { } hub)
             {
                 await node.StartHubAsync(plan, hub, job, trainers, clock);

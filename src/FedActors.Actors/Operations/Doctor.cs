@@ -62,6 +62,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         Check("kit", () =>
         {
             kit = Kit.Open(plan.Kit);
+            if (kit.FaultIfOlder(plan.Data) is { } older)
+                throw new FaultException(older);
             return $"'{kit.Manifest.Site}' in '{kit.Manifest.Federation}', version {kit.Manifest.Version}, "
                 + $"{kit.Manifest.Hospitals.Length} hospitals";
         });

@@ -268,7 +268,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         Command<WitnessProtocol.LedgersRemembered>(OnLedgersRemembered);
         Command<LedgersDue>(_ =>
         {
-            _log.Warning("No answer from {Hospitals} about the other hospitals' privacy ledgers",
+            _log.Warning("No answer from {Names} about the other hospitals' privacy ledgers",
                 string.Join(", ", _askedHospitals));
             _askedHospitals.Clear();
             BeginIfAnswered();

@@ -93,9 +93,9 @@ public sealed class CertificateAuthority
     /// certificate.
     /// </summary>
     /// <param name="isRotation">Whether the site already has a certificate, which is then revoked.</param>
-    /// <returns>The site's name.</returns>
-    /// <exception cref="FaultException">FA-7025 to FA-7027.</exception>
-    public string Sign(string requestFile, bool isRotation, TimeSpan lifetime)
+    /// <returns>The site's name, and whether the list of members has changed.</returns>
+    /// <exception cref="FaultException">FA-7017, FA-7025 to FA-7027.</exception>
+    public (string Site, bool HasNewKey) Sign(string requestFile, bool isRotation, TimeSpan lifetime)
     {
         var request = ReadRequest(requestFile);
         var name = request.SubjectName.Name.StartsWith("CN=", StringComparison.Ordinal)
@@ -127,10 +127,14 @@ public sealed class CertificateAuthority
         if (_state.Members.Any(member => member.Key == key && member.Name != name))
             throw new FaultException(new Fault(FaultNumber.SiteNameTaken, "Another site already uses this key.",
                 requestFile, "Each site must make its own key. Run 'fedactors provision csr' at that site."));
-        if (known is null && KeyOfRevoked(name) == key)
+        var former = LastKeyOf(name) is { } last && (known is null || last != key)
+            ? _state.FormerKeys.Add(last)
+            : _state.FormerKeys;
+        if (former.Contains(key))
             throw new FaultException(new Fault(
-                FaultNumber.CertificateRevoked, $"The key of '{name}' is revoked.", requestFile,
-                "Move the old key away at the site, and make a new request there: 'fedactors provision csr'."));
+                FaultNumber.CertificateRevoked, "The key in this request is revoked, or was replaced.", requestFile,
+                $"Ask '{name}' for the request of its current key. If the site has no other key, it must move the old "
+                    + "key away and make a new request: 'fedactors provision csr'."));
         File.WriteAllText(IssuedFile(name), certificate.ExportCertificatePem() + "\n");
         var others = _state.Members.Where(member => member.Name != name);
         var member = new Member(name, key, certificate.SerialNumber);
@@ -139,14 +143,17 @@ public sealed class CertificateAuthority
             Version = _state.Version + 1,
             Members = [.. others.Append(member).OrderBy(one => one.Name, StringComparer.Ordinal)],
             Revoked = known is null ? _state.Revoked : _state.Revoked.Add(known.Serial),
+            FormerKeys = former,
         };
         Save();
-        return name;
+        return (name, known?.Key != key);
     }
 
-    // The last certificate of a site that is no longer a member.
-    private string? KeyOfRevoked(string name)
+    // Offices of earlier versions have no list of former keys. There, only the last certificate shows a revoked key.
+    private string? LastKeyOf(string name)
     {
+        if (_state.Members.FirstOrDefault(member => member.Name == name) is { } current)
+            return current.Key;
         if (!File.Exists(IssuedFile(name)))
             return null;
         using var last = X509CertificateLoader.LoadCertificateFromFile(IssuedFile(name));
@@ -164,6 +171,7 @@ public sealed class CertificateAuthority
             Version = _state.Version + 1,
             Members = _state.Members.Remove(member),
             Revoked = _state.Revoked.Add(member.Serial),
+            FormerKeys = _state.FormerKeys.Add(member.Key),
         };
         Save();
     }
@@ -264,12 +272,19 @@ public sealed class CertificateAuthority
         $"The request cannot be signed: {reason}.", file,
             "Ask the site to make a new request with 'fedactors provision csr'."));
 
-    private static Fault Unknown(string name, string where) => new(FaultNumber.UnknownSite,
-        $"No certificate was issued for '{name}'.", where,
+    private Fault Unknown(string name, string where) => File.Exists(IssuedFile(name))
+        ? new Fault(FaultNumber.UnknownSite, $"The certificate of '{name}' is revoked.", where,
+            "To admit the site again, sign a request with a new key: 'fedactors provision sign'.")
+        : new Fault(FaultNumber.UnknownSite, $"No certificate was issued for '{name}'.", where,
             "Sign the site's request first, with 'fedactors provision sign'.");
 
     private sealed record State(
-        string Federation, int Version, Place Hub, ImmutableArray<Member> Members, ImmutableArray<string> Revoked);
+        string Federation, int Version, Place Hub, ImmutableArray<Member> Members, ImmutableArray<string> Revoked)
+    {
+        /// <summary>Keys that were revoked or replaced. They may be stolen, so they never get a certificate again.
+        /// </summary>
+        public ImmutableSortedSet<string> FormerKeys { get; init; } = [];
+    }
 
     private sealed record Place(string Name, string Host, int Port);
 

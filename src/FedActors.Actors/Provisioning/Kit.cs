@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 
@@ -20,7 +21,11 @@ public sealed class Kit
     public const string SiteRootFile = "site-ca.crt";
     public const string CertificateFile = "site.crt";
 
+    // In a node's data folder: the fingerprint and the version of the newest kit that the node has used.
+    private const string NewestFile = "newest-kit";
+
     private volatile Lists _lists;
+    private string? _data;
 
     // A newer kit with a new key for this site. Only its revocations count before the next start.
     private volatile Kit? _next;
@@ -143,11 +148,13 @@ public sealed class Kit
             else if (!Certificates.KeyOf(newer.Certificate).Equals(Certificates.KeyOf(Certificate)))
             {
                 _next = newer;
+                Remember();
                 return NeedsRestart;
             }
             else
             {
                 (_lists, _next) = (newer._lists, null);
+                Remember();
                 return null;
             }
         }
@@ -157,6 +164,47 @@ public sealed class Kit
         }
         return NotTakenUp(
             trouble, "Copy the complete newest kit into this folder. Until then, no member is added or removed.");
+    }
+
+    /// <summary>Writes the kit's version into a node's data folder, now and for each newer kit.</summary>
+    public void RememberIn(string data)
+    {
+        _data = data;
+        Remember();
+    }
+
+    /// <summary>FA-7031 if the node with this data folder has used a newer kit; else null. An older kit would admit
+    /// revoked members again.</summary>
+    public Fault? FaultIfOlder(string data)
+    {
+        var file = Path.Combine(data, NewestFile);
+        try
+        {
+            return File.ReadAllText(file).Split(' ') is [var federation, var text] && federation == Fingerprint
+                && int.TryParse(text, CultureInfo.InvariantCulture, out var newest) && newest > Manifest.Version
+                ? new Fault(FaultNumber.KitNotTakenUp,
+                    $"The kit has version {Manifest.Version}, but this node has already used version {newest}. The "
+                        + "older kit may admit revoked members.", Folder,
+                    $"Copy the newest kit into this folder. If the office really has no newer kit, delete {file}.")
+                : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;                                                        // the node's first start
+        }
+    }
+
+    private void Remember()
+    {
+        try
+        {
+            if (_data is not null)
+                PrivateFile.WriteAllText(Path.Combine(_data, NewestFile), $"{Fingerprint} {NewestRoster.Version}");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A full disk must not delay a revocation.
+        }
     }
 
     /// <summary>A fault if <see cref="TakeUpMembers"/> has found a new key for this site; else null.</summary>

@@ -28,6 +28,8 @@ public sealed class NodeIdentity : IDisposable
                 $"The kit was made for a {(kit.IsHub ? "hub" : "hospital")}.",
                 $"{plan.File}: node.role",
                     "Set node.role to the kit's role, or give the path of this node's own kit."));
+        if (kit.FaultIfOlder(plan.Data) is { } older)
+            faults.Add(older);
         // After a boot, the clock can be wrong for a moment. A service manager may start the node again.
         if (faults is [{ Number: FaultNumber.CertificateOutOfDate }] && clock.GetUtcNow() < kit.Certificate.NotBefore)
             throw new FaultException(ExitCode.NotReady, faults);

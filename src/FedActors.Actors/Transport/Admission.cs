@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography.X509Certificates;
 using FedActors.Actors.Provisioning;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Transport;
@@ -24,7 +25,9 @@ public sealed record Admission(
         var hospitals = Hospitals();
         var asHub = IsHubWelcome && (hospitals.IsEmpty || name == Kit.Manifest.Hub.Name);
         if (Kit.FaultOf(certificate, asHub, Clock.GetUtcNow(), "") is { } fault)
-            return fault.ToString();
+            return fault.Number == FaultNumber.CertificateRevoked && hospitals.Any(one => $"{one}" == name)
+                ? $"{fault.Number.Code()}: '{name}' uses its former key. Restart its node with the new key and kit."
+                : fault.ToString();
         if (!asHub && (!HospitalId.IsPlain(name) || !hospitals.Contains(new HospitalId(name))))
             return $"'{name}' is not allowed to connect here";
         var expected = asHub ? Kit.Roster.Coordinator : Kit.Roster.KeyOf(new HospitalId(name));

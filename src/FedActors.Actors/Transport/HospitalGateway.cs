@@ -172,6 +172,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     {
         if (_acceptor!.Begin(piece, key, MessageBytes) is not { } end)
             return false;
+        if (box.End is not null && box.Losses.Add(piece.Hospital, _clock.GetUtcNow()) is { } twins)
+            _log.Warning("{Fault}", twins);
         box.Reply(new SessionProtocol.Mail([]));
         (box.End, box.IsAway) = (end, false);
         box.Ready.Clear();
@@ -312,7 +314,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
                 continue;
             _log.Warning(
                 "{Hospital} is not a member any more, or has another key. The hub ends its connections", hospital);
-            box.Reply(new SessionProtocol.NotLeading(""));
+            box.Reply(new SessionProtocol.Broken(box.End?.Session ?? default));
             _files.Forget(hospital);
         }
         // All hospitals learn the new list at once.
@@ -363,6 +365,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         public Queue<SessionProtocol.Envelope> Ready { get; } = new();
 
         public SessionEndpoint? End { get; set; }
+
+        public SessionLosses Losses { get; } = new();
 
         /// <summary>Waits for the next messages, until <see cref="Until"/>. Null if the hospital does not ask at the
         /// moment.</summary>

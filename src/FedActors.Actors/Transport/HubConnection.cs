@@ -67,6 +67,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private readonly CancellationTokenSource _stopped = new();
     private readonly Outbox _outbox = new(keepsLast: false, OutboxLimit);
     private readonly Queue<SessionProtocol.Envelope> _unsent = new();
+    private readonly SessionLosses _losses = new();
     private IActorRef _inbox;
     private SessionProtocol.Hello? _hello;
     private SessionProtocol.Posted? _posted;
@@ -205,7 +206,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 AskLater(NewSession());
                 return;
             case SessionProtocol.Broken:
-                Connect();
+                Reconnect();
                 return;
             default:
                 _log.Warning("The hub's answer does not fit the question: {Answer}", answered.Reply.GetType().Name);
@@ -216,6 +217,19 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         if (_logged is not null)
             _log.Info("{Hospital} is connected to its hub again", _settings.Hospital);
         (_pause, _logged) = (Pause, null);
+    }
+
+    private void Reconnect()
+    {
+        if (_losses.Add(_settings.Hospital, _settings.Clock.GetUtcNow()) is { } twins)
+            _log.Warning("{Fault}", twins);
+        if (_losses.AreFrequent)
+        {
+            _pause = LongestPause;
+            AskLater(NewSession());
+        }
+        else
+            Connect();
     }
 
     // Many hospitals lose their hub at the same moment. They must not all return at the same moment.

@@ -67,7 +67,7 @@ public sealed class KitWatch : ReceiveActor, IWithTimers
             return;
         var joined = now.Hospitals.Except(before.Hospitals).ToArray();
         var left = before.Hospitals.Except(now.Hospitals).ToArray();
-        _log.Info("The node now uses the kit of version {Version}. Joined: {Joined}. Left: {Left}",
+        _log.Info("The node now uses the kit of version {Version}. Joined: {Joined}. Left: {Departed}",
             now.Version, Names(joined), Names(left));
         if (!now.Coordinator.Equals(before.Coordinator) && HubCluster.Of(Context.System) is not null)
         {

@@ -82,7 +82,11 @@ public sealed class RemoteHospitals(
     internal void HearKit(HospitalId hospital, Digest roster, int version) => _kits[hospital] = (roster, version);
 
     /// <summary>The hospital's key has changed. The open round must not wait for its signatures.</summary>
-    internal void Forget(HospitalId hospital) => _heard[hospital] = (default, true);
+    internal void Forget(HospitalId hospital)
+    {
+        _heard[hospital] = (default, true);
+        _kits.TryRemove(hospital, out _);
+    }
 
     /// <summary>The hospital's connection has ended. The hospital may return at any moment.</summary>
     internal void Lose(HospitalId hospital)

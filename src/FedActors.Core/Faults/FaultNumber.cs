@@ -174,6 +174,7 @@ public enum FaultNumber
     CertificateExpiresSoon = 7030,
     KitNotTakenUp = 7031,
     KitsDiffer = 7040,
+    KeyUsedTwice = 7041,
     EndpointUnreachable = 7090,
     EndpointNotProtected = 7091,
     CommandNotUnderstood = 7092,

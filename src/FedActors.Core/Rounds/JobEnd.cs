@@ -32,7 +32,8 @@ public static class JobEnd
             return new Fault(FaultNumber.HubBehind,
                 $"{round} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
                     + "this hub's journal is older than what they remember.", "",
-                $"Submit the job under another name with start-from = {plan.Name}: it goes on from the newest model "
+                failed.Id.Round == 1 ? "Submit the job under another name. This hub has no model of it."
+                : $"Submit the job under another name with start-from = {plan.Name}: it goes on from the newest model "
                     + "that this hub has.");
         // Another attempt would use the same model, patients and batches. Only the noise would differ.
         if (plan.Privacy.Mode == PrivacyMode.Off && Lost(DropReason.Diverged) is [_, ..] diverged)

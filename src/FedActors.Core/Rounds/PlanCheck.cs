@@ -21,10 +21,10 @@ public static class PlanCheck
     {
         if (plan.Cohort.Minimum > patients.Count)
             yield return new Fault(FaultNumber.ValueOutOfRange,
-                $"The job needs {plan.Cohort.Minimum} hospitals, but the patients belong to {patients.Count}. "
-                    + "A hospital does not count if all its patients are held out or left out.",
+                $"The job needs {plan.Cohort.Minimum} hospitals, but there are only {patients.Count}. A revoked "
+                    + "hospital does not count. In a simulation, neither does a hospital without training patients.",
                 $"{file}: job.cohort.minimum", patients.Count < 2
-                    ? "Check the column hospital. Training together needs at least 2 hospitals."
+                    ? "Training together needs at least 2 hospitals. In a simulation, check the column hospital."
                     : patients.Count < 3 && plan.SecureAggregation.Enabled
                     ? "A secure sum needs 3 hospitals. For fewer, write cohort.minimum = 2 and "
                         + "secure-aggregation.enabled = off."

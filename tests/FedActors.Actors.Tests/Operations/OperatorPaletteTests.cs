@@ -15,7 +15,7 @@ namespace FedActors.Actors.Tests.Operations;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class OperatorPaletteTests : IAsyncDisposable
 {
-    private readonly SmallFederation _federation = new();
+    private SmallFederation _federation = new();
     private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(90));
 
     public async ValueTask DisposeAsync()
@@ -90,6 +90,32 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(told.Where(text => text.Contains(": done", StringComparison.Ordinal))
             .Select(text => text.Split(':')[0]), Is.EqualTo(new[] { "Job small.statistics", "Job small" }));
         Assert.That(told, Has.Exactly(1 + 3).Contains("is committed: 3 hospitals in, 0 out"));
+    }
+
+    [Test]
+    public async Task A_hospital_that_trains_but_missed_the_statistics_is_named()
+    {
+        await _federation.DisposeAsync();
+        _federation = new SmallFederation([.. SmallFederation.Hospitals, "rome"]);
+        var file = _federation.WriteJob(keys: "inputs { x { scale = auto } }, training { rounds = 100000 }");
+        var hub = await StartHub("patience = 5s");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+        await One(hub, "job submit", file);
+        await WatchUntil("3 hospitals in");
+        Assert.That((await One(hub, "job show", "small")).Text, Does.Not.Contain("missed"));
+
+        await _federation.StartHospital("rome");
+        await WatchUntil("4 hospitals in");
+
+        Assert.That((await One(hub, "job show", "small")).Text, Does.Contain("missed the job's statistics: rome."));
+
+        async Task WatchUntil(string words)
+        {
+            await foreach (var reply in Run(hub, "job watch", "small"))
+                if (reply.Text.Contains(words, StringComparison.Ordinal))
+                    return;
+        }
     }
 
     [Test]

@@ -25,6 +25,9 @@ public sealed class RoundReportTests
         Assert.That(RoundReport.Waiting(view, second, null), Does.Contain("behind job first"));
         Assert.That(RoundReport.Waiting(View([first], attached: false), first, null),
             Does.Contain("Away: berlin, paris"));
+        var away = View([first], attached: false);
+        away = away with { Hospitals = [away.Hospitals[0] with { Suspended = "audit" }, away.Hospitals[1]] };
+        Assert.That(RoundReport.Waiting(away, first, null), Does.EndWith("'hospitals resume': berlin. Away: paris"));
 
         var told = Job("first", JobStage.Waiting, "another set of hospitals");
         Assert.That(RoundReport.Waiting(View([told], attached: true), told, null),

@@ -174,7 +174,36 @@ public sealed class KitTests : IDisposable
             Refused(FaultNumber.CertificateRevoked));
 
         var other = CertificateAuthority.Request(_office.PathOf("new"), "paris");
-        Assert.That(_office.Federation.Sign(other, isRotation: false, TimeSpan.FromDays(1)), Is.EqualTo("paris"));
+        Assert.That(_office.Federation.Sign(other, isRotation: false, TimeSpan.FromDays(1)), Is.EqualTo(("paris", true)));
+        Assert.That(() => CertificateAuthority.Open(_office.PathOf("office"), TimeProvider.System)
+            .Sign(_office.PathOf("paris", "paris.csr"), isRotation: true, TimeSpan.FromDays(1)), Refused(FaultNumber.CertificateRevoked));
+    }
+
+    [Test]
+    public void A_replaced_key_gets_no_new_certificate_but_the_current_key_does()
+    {
+        var (old, current) = (_office.PathOf("paris", "paris.csr"), CertificateAuthority.Request(_office.PathOf("new"), "paris"));
+        bool Rotate(string request) => _office.Federation.Sign(request, isRotation: true, TimeSpan.FromDays(1)).HasNewKey;
+
+        Assert.That(new[] { old, current, current }.Select(Rotate), Is.EqualTo(new[] { false, true, false }));
+        Assert.That(() => Rotate(old), Refused(FaultNumber.CertificateRevoked));
+    }
+
+    [Test]
+    public void A_node_that_has_taken_up_a_revocation_refuses_the_kit_from_before()
+    {
+        var (running, before, data) = (Kit.Open(_office.KitOf("hub")), Kit.Open(_office.KitOf("hub")), _office.Folder);
+        running.RememberIn(data);
+        Assert.That(before.FaultIfOlder(data), Is.Null);
+        _office.Federation.Revoke("paris");
+        _office.Federation.Package("hub", running.Folder);
+
+        running.TakeUpMembers();
+
+        Assert.That(before.FaultIfOlder(data)?.Number, Is.EqualTo(FaultNumber.KitNotTakenUp));
+        Assert.That(Kit.Open(running.Folder).FaultIfOlder(data), Is.Null);
+        using var other = new Office("rome");
+        Assert.That(Kit.Open(other.KitOf("hub")).FaultIfOlder(data), Is.Null, "another federation counts its own versions");
     }
 
     [Test]

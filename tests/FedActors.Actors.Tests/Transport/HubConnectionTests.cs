@@ -65,6 +65,28 @@ public sealed class HubConnectionTests : VirtualTimeTest
     }
 
     [Test]
+    public async Task A_hospital_that_loses_its_session_again_and_again_warns_of_a_second_node_and_pauses()
+    {
+        Connect();
+        var warnings = CreateTestProbe();
+        Sys.EventStream.Subscribe(warnings, typeof(Warning));
+
+        for (var lost = 0; lost < 5; lost++)
+        {
+            await _hub.Answer<Hello>(LedBy("first", epoch: 1).Answer);
+            await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
+            await _hub.Answer<MailWanted, Broken>(wanted => new Broken(wanted.Session));
+        }
+
+        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("FA-7041"), Patience);
+        await Received(_connection);
+        var next = _hub.Next<Hello>();
+        Assert.That(next.IsCompleted, Is.False);
+        Advance(TimeSpan.FromSeconds(3));
+        await next;
+    }
+
+    [Test]
     public async Task A_hospital_does_not_repeat_a_refused_proxy_login_within_seconds()
     {
         Connect();

@@ -50,6 +50,8 @@ public sealed class JobEndTests
 
         Assert.That(fault.Number, Is.EqualTo(FaultNumber.HubBehind));
         Assert.That(fault.Fix, Does.Contain("start-from = job"));
+        var first = Failed(Hospitals, DropReason.Ahead) with { Id = new RoundId("job", 1, 1) };
+        Assert.That(JobEnd.After(Plan, Hospitals, first, attempts: 1)!.Fix, Does.Not.Contain("start-from"));
     }
 
     [Test]

@@ -273,8 +273,12 @@ internal static class RoundReport
             return job.Job.Reason.Length > 0 ? $"Job {name} waits: {job.Job.Reason}"
                 : $"Job {name} begins soon. If its inputs need statistics, the hospitals count their patients first.";
         var required = cohort?.Require is { IsEmpty: false } named ? $" and {List(named)}" : "";
+        ImmutableArray<HospitalId> suspended =
+            [.. view.Hospitals.Where(one => one.Suspended is not null).Select(one => one.Hospital)];
         return $"Job {name} waits for hospitals: {attached} are attached, but it needs "
-            + $"{cohort?.Minimum ?? 0}{required}. Away: {List(away)}";
+            + $"{cohort?.Minimum ?? 0}{required}."
+            + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {List(suspended)}.")
+            + (away.RemoveRange(suspended) is [_, ..] others ? $" Away: {List(others)}" : "");
     }
 
     /// <summary>
