@@ -62,10 +62,10 @@ public sealed record FixedPointCode
     public int Parties { get; }
 
     /// <summary>The largest weight of a party.</summary>
-    public int WeightCap { get; }
+    public int WeightCap { get; private init; }
 
     /// <summary>The largest absolute value of a coordinate.</summary>
-    public double Range { get; }
+    public double Range { get; private init; }
 
     /// <summary>d: the number of values in an update.</summary>
     public int Values { get; }
@@ -93,6 +93,14 @@ public sealed record FixedPointCode
 
     /// <summary>Number of bytes in an encoded update.</summary>
     public int Bytes => checked(Words * (RingBits / 8));
+
+    /// <summary>
+    /// The code for one party with this weight. The ring limits only weight times value, so a light party can have a
+    /// wider range. The scale and the layout stay the same, and this code decodes the sum.
+    /// </summary>
+    /// <param name="weight">1 to <see cref="WeightCap"/>.</param>
+    public FixedPointCode WidestFor(int weight) =>
+        this with { WeightCap = weight, Range = Range * (WeightCap / weight) };
 
     /// <summary>
     /// Moves a party's values into ±<see cref="Range"/>. The whole update is multiplied by one factor, so that its

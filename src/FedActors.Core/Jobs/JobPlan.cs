@@ -388,7 +388,8 @@ public sealed record SecureAggregationPlan(
     int RingBits,
     [Setting("Largest absolute value of an update's coordinate. A hospital shortens an update that is beyond it: one "
         + "factor for the whole update, so that its direction stays. The round's record says how many hospitals "
-        + "did so. The training loss is capped by itself.", Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
+        + "did so. The training loss is capped by itself. With newton, the limit is range times weight-cap, divided by "
+        + "the hospital's patients.", Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
     double Range,
     [Setting("Largest number of patients that one hospital counts for in a weighted mean.",
         Default = "4096", Minimum = 1, Maximum = 1 << 24)]

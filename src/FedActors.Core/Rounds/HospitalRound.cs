@@ -91,11 +91,13 @@ public sealed record HospitalRound(
         Span<double> values, TrainingResult result, ReadOnlySpan<long> counts, bool hasFailed, Span<byte> encoded)
     {
         values[^1] = double.IsFinite(result.Loss) ? result.Loss : double.PositiveInfinity;
-        var isShortened = Code.Shorten(values);
         // The cap limits the weight of a large hospital. A refusal would reveal its number of patients.
         var weight = (int)Math.Clamp(result.Patients, 1, Code.WeightCap);
+        // A small hospital with unusual patients has a large mean Hessian. A shortened one would bias the exact fit.
+        var code = Task.Job.Training.Algorithm == Algorithm.Newton ? Code.WidestFor(weight) : Code;
+        var isShortened = code.Shorten(values);
         if (Task.Job.Training.Robust is null)
-            Code.Encode(values, weight, encoded, counts, isShortened, hasFailed);
+            code.Encode(values, weight, encoded, counts, isShortened, hasFailed);
         else
             RoundCode.SingleOf(Code).Encode(values, weight, encoded, isShortened, hasFailed);
         // SCAFFOLD's control follows from the update as sent, which may have been shortened.

@@ -54,7 +54,8 @@ public static class TrainingCheck
                 $"In {shortened:#,0} of {rounds.Count:#,0} rounds an update was longer than "
                     + "job.secure-aggregation.range and was shortened.",
                 "job.training",
-                $"{Divergence.Checks} 4. Only if all three are right, raise job.secure-aggregation.range.");
+                $"{Divergence.Checks} 4. Only if all three are right, raise job.secure-aggregation.range. "
+                    + "With newton, skip step 3, and do not use the coefficients until this warning is gone.");
     }
 
     private static Fault RanAway(string what) =>

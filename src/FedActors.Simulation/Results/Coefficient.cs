@@ -27,6 +27,9 @@ public sealed record Coefficient(
     // Shares of the precision that come from the penalty.
     private const double Much = 0.25, NearlyAll = 0.99;
 
+    // Cluster-robust errors need so many patients with an input, and so many without it.
+    private const int EnoughPatients = 10;
+
     /// <summary>Whether the penalty shapes the estimate, because the patients say little about this input.</summary>
     [JsonIgnore]
     public bool LeansOnPenalty { get; private init; }
@@ -90,9 +93,18 @@ public sealed record Coefficient(
                 });
             }
         }
+        List<PatientTable> trained = [.. data.Hospitals.Select(at => at.Train)];
         if (!found.HasConverged)
             warnings?.Add("The training has not reached the best fit, so do not publish this model's coefficients. "
+                + (PredictsTooMany(regression, model.Parameters, trained)
+                    ? "The model also predicts too many cases, so its probabilities and decisions are wrong. " : "")
                 + "For the best fit, add: --set job.training.algorithm=newton.");
+        if (trained.Exists(patients => patients.Units < patients.Rows)
+            && all.Where((one, i) => !double.IsNaN(one.StandardError) && IsRare(i, trained))
+                .Select(one => $"'{one.Input}'").ToList() is [_, ..] rare)
+            warnings?.Add($"Fewer than {EnoughPatients} patients have these inputs, or lack them: "
+                + $"{HospitalChecks.Some(rare)}. Patients have several records, so the intervals and p values of these "
+                + "inputs can be far too small. Leave the inputs out.");
         if (hasRatio && all.Where((_, i) => found.PenaltyShares[i] > NearlyAll).Select(one => $"'{one.Input}'").ToList()
             is [_, ..] endless)
             warnings?.Add($"No ratio can be estimated for {string.Join(", ", endless.Take(3))}. Either all patients "
@@ -101,6 +113,34 @@ public sealed record Coefficient(
                 + (l2 > 1 ? ", or the penalty is too strong" : "")
                 + $". Leave the input out{(l2 == 1 ? "" : ", or set job.training.l2 to 1")}.");
         return [.. all.Where(one => !double.IsNaN(one.StandardError))];
+    }
+
+    // Training starts with a probability of one half. Gradient steps take long to reach that of a rare outcome.
+    private static bool PredictsTooMany(IModel model, ImmutableArray<double> parameters, List<PatientTable> trained) =>
+        model is LogisticRegression
+        && trained.Sum(patients => model.Predict(parameters.AsSpan(), patients).Answers.ToArray().Sum())
+            > 1.1 * trained.Sum(patients => patients.Positives);
+
+    // Whether an input is 0 or 1, and few patients have one of these values.
+    private static bool IsRare(int input, List<PatientTable> trained)
+    {
+        var patients = new int[2];
+        foreach (var table in trained)
+        {
+            int[] counted = [-1, -1];
+            for (var row = 0; row < table.Rows; row++)
+            {
+                var value = table.Row(row)[input];
+                if (value is < 0 or > 1)
+                    return false;
+                // The mean stands for a missing value.
+                if (value is not (0 or 1))
+                    continue;
+                patients[(int)value] += counted[(int)value] == table.UnitOf(row) ? 0 : 1;
+                counted[(int)value] = table.UnitOf(row);
+            }
+        }
+        return patients.Min() is > 0 and < EnoughPatients;
     }
 
     private static (double Value, Interval Interval) EffectOf(

@@ -34,6 +34,17 @@ public sealed class StudyTests
         Assert.That(Simulate("--repeat", "2", "--rounds", "1").Error, Does.Contain("An earlier run has 3 rounds"));
     }
 
+    [TestCase(2 * Patients, true)]
+    [TestCase(Patients, false)]
+    public void A_sweep_over_queries_says_if_they_test_different_patients(int others, bool differs)
+    {
+        static string Query(int patients, int limit) => "\"SELECT range AS patient, 'h' || range % 3 AS hospital, "
+            + $"range % 41 AS age, age + range % 23 > {limit} AS ill FROM range({patients})\"";
+        var (exit, output, error) = Simulate("--sweep", $"job.data.query={Query(Patients, 30)},{Query(others, 31)}");
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(output.Contains("tested on different patients", StringComparison.Ordinal), Is.EqualTo(differs));
+    }
+
     [Test]
     public void Each_patient_tests_once_and_the_table_gives_the_mean_of_the_parts_with_its_interval()
     {
@@ -164,6 +175,42 @@ public sealed class StudyTests
         var male = Summary("")["coefficients"]![0]!;
         // The ages 0 to 11 give the estimate 1 and the error sqrt(14 / 3). 2.228139 is the 97.5 % point for 10 degrees.
         Assert.That((double)male["interval"]![1]!, Is.EqualTo(1 + 2.228139 * Math.Sqrt(14 / 3.0)).Within(1e-4));
+    }
+
+    [Test]
+    public void Newton_finds_the_pooled_fit_although_one_small_hospital_has_unusual_patients()
+    {
+        const int All = 600;
+        static double X(int row) => row % 17 + (row < 12 ? 300 : 0);
+        static double Y(int row) => row % 5 + (row < 12 ? 2 : row % 17);
+        Simulate("--set", "job={ model.kind = linear-regression, target = y, inputs = [x] }",
+            "--set", "job.training={ algorithm = newton, l2 = 0 }",
+            "--set", "job.data.query=SELECT range AS patient, if(range < 12, 'renal', 'h' || range % 3) AS hospital, "
+                + "range % 17 + if(range < 12, 300, 0) AS x, range % 5 + if(range < 12, 2, range % 17) AS y, "
+                + $"range >= {All} AS held_out FROM range({All + 50})");
+
+        var rows = Enumerable.Range(0, All).ToList();
+        var mean = rows.Average(X);
+        var slope = rows.Sum(row => (X(row) - mean) * Y(row)) / rows.Sum(row => (X(row) - mean) * (X(row) - mean));
+        Assert.That((double)Summary("")["coefficients"]![0]!["estimate"]!, Is.EqualTo(slope).Within(1e-4).Percent);
+    }
+
+    [TestCase("range % 200 = 0", true)]
+    [TestCase("hash(range) % 2 = 0 OR range % 41 > 35", false)]
+    public void A_model_that_has_not_learnt_how_rare_its_outcome_is_says_so(string ill, bool warns)
+    {
+        Simulate("--set", "job.data.query=SELECT range AS patient, 'h' || range % 3 AS hospital, range % 41 AS age, "
+            + $"{ill} AS ill FROM range(3000)");
+        Assert.That(Summary("")["warnings"]!.ToJsonString().Contains("predicts too many cases"), Is.EqualTo(warns));
+    }
+
+    [TestCase(2, true)]
+    [TestCase(40, false)]
+    public void An_input_of_few_patients_with_several_records_has_no_reliable_interval(int treated, bool warns)
+    {
+        Simulate("--set", $"job.data.query=SELECT range // 8 AS patient, 'h' || patient % 3 AS hospital, patient % 41 AS age, "
+            + $"patient < {treated} AS drug, hash(range) % 2 = 0 AS ill, patient > 150 AS held_out FROM range(1600)");
+        Assert.That(Summary("")["warnings"]!.ToJsonString().Contains("Fewer than 10 patients"), Is.EqualTo(warns));
     }
 
     private (int Exit, string Output, string Error) Further(params string[] options) => Fedactors.RunHere(
