@@ -118,7 +118,8 @@ internal static partial class JobDraft
         // The name of an image can identify its patient. The job needs the name all the same.
         var free = profiles.Where(profile => profile != hospital && (profile != patient || profile == ofFiles)
             && !profile.Name.Equals("held_out", StringComparison.OrdinalIgnoreCase)).ToList();
-        var target = free.Where(profile => IsTwofold(profile) || IsClass(profile))
+        var target = free.Where(profile => (IsTwofold(profile) || IsClass(profile))
+                && profile.Name.ToLowerInvariant() is not ("sex" or "gender" or "male" or "female" or "geschlecht"))
             .OrderBy(profile => !IsTwofold(profile)).ThenBy(profile => PlaceIn(Targets, profile))
             .ThenByDescending(free.IndexOf).FirstOrDefault();
         // Classes with a name that tells an outcome are a better target than two values that say nothing.

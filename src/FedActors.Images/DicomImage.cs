@@ -51,7 +51,9 @@ internal sealed class DicomImage
             throw new NotSupportedException(OtherColours.Contains(_colours)
                 ? $"DICOM with the photometric interpretation '{_colours}'"
                 : "DICOM with an unknown or unsuitable photometric interpretation");
-        Frames = Math.Max(1, (int)(file.Number(DicomTag.NumberOfFrames) ?? 1));
+        Frames = file.Number(DicomTag.NumberOfFrames) is not float.NaN and var frames
+            ? Math.Max(1, (int)(frames ?? 1))
+            : throw new InvalidDataException("The number of frames is not a number.");
     }
 
     public int Frames { get; }

@@ -138,6 +138,11 @@ public sealed class DicomTests
             Is.EqualTo(new[] { 0, .2f, 1 }).Within(1e-6));
 
     [Test]
+    public void A_file_whose_number_of_frames_cannot_be_read_is_damaged() => Assert.That(
+        () => Single(TestDicom.Row("MONOCHROME2", 1, 8, [50], (0x0028_0008, "IS", "many"))),
+        Throws.TypeOf<InvalidDataException>().With.Message.Contain("number of frames"));
+
+    [Test]
     public void A_slope_may_have_a_decimal_comma_but_must_be_a_number()
     {
         static byte[] With(string slope) =>

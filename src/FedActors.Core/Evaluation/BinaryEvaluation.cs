@@ -20,9 +20,9 @@ public static class BinaryEvaluation
     public const double SmallestProbability = 1e-15;
 
     /// <summary>The threshold that suits a share of positive patients: the share itself, to two digits, so that people
-    /// can remember it. One half if no patient or every patient is positive.</summary>
+    /// can remember it. At most 0.99. One half if no patient or every patient is positive.</summary>
     public static double ThresholdFor(double share) => share is > 0 and < 1
-        ? double.Parse(NumberText.Of(share, digits: 2), CultureInfo.InvariantCulture)
+        ? Math.Min(0.99, double.Parse(NumberText.Of(share, digits: 2), CultureInfo.InvariantCulture))
         : 0.5;
 
     /// <summary>The metrics of one model on one set of patients.</summary>

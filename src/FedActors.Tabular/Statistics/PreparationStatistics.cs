@@ -138,7 +138,7 @@ public static class PreparationStatistics
             : null;
         if (outcome is not null && records.Rows.Length >= EnoughForOutcome
             && records.Rows.Select(outcome.Number).Where(double.IsFinite).Distinct().Take(2).Count() == 1)
-            yield return $"The target '{outcome.Name}' has the same value for all patients of this hospital.";
+            yield return $"The target '{outcome.Name}' has the same value for all training patients of this hospital.";
         // The target can have another unit too.
         var target = preparation.Target is { Kind: OutcomeKind.Real } real
             ? [new InputPlan(real.Column) { Kind = ColumnKind.Number, Centre = real.Centre, Scale = real.Scale }]

@@ -52,7 +52,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         return asText.Count == 0 ? "" : $", types = {{{string.Join(", ", asText)}}}";
     }
 
-    /// <summary>Checks the texts of JSON or Parquet files.</summary>
+    /// <summary>Checks the texts of JSON or Parquet files, and the mixed fields inside other fields.</summary>
     /// <param name="table">The call that reads the files.</param>
     /// <param name="types">The columns of this table.</param>
     /// <exception cref="FaultException">FA-2005: the query would take numbers for text, or see quotes.</exception>
@@ -71,6 +71,12 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                     $"'{name}' has the type JSON, for example because it has both numbers and texts. So its texts "
                         + "keep their quotes. Joins, groups and comparisons with it would be wrong.", where,
                     $"For a text, write ({column} ->> '$'). For a number, write TRY_CAST({column} AS DOUBLE)."));
+            if (!type.StartsWith("STRUCT(", StringComparison.Ordinal)
+                || !type.Contains(" JSON", StringComparison.Ordinal))
+                continue;
+            // unnest makes a row of each entry of a list, or a column of each field of a structure.
+            var inner = $"(SELECT unnest({column}) AS {column} FROM {table})";
+            CheckTexts(inner, Sql.TryTypesOf(connection, $"FROM {inner}"));
         }
     }
 

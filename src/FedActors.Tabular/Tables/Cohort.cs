@@ -106,7 +106,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         if (table.Columns.Where(column => column.Name.EndsWith("_concept_id", StringComparison.OrdinalIgnoreCase)
             && !column.IsText).Select(column => column.Name).ToList() is [var concept, ..] concepts)
             notes.Add("These columns hold codes of OMOP, but count as numbers unless the job lists their values: "
-                + $"{HospitalChecks.Some(concepts)}. Write in the query: {concept}::text AS {concept}.");
+                + $"{HospitalChecks.Some(concepts)}. In the query, write {concept}::text AS {concept}. "
+                + $"After a *, write: * REPLACE ({concept}::text AS {concept}).");
         var hospitals = only is { } own ? [own] : HospitalsOf(roles.HospitalColumn!, notes, where);
         CheckNumbers(table, roles, where);
         if (cleans

@@ -51,7 +51,8 @@ public static partial class ColumnChecks
     /// Null if they do not.</summary>
     public static string? PointsAdvice(Column column, Table table)
     {
-        if (column.IsText)
+        var texts = table.Columns.Where(other => other.IsText && !PatientRoles.IsRole(other.Name)).ToList();
+        if (column.IsText || texts is [])
             return null;
         // 191.500 has become 191.5.
         var (hasThreeDigits, isAny) = (column.HadPoints, false);
@@ -66,8 +67,8 @@ public static partial class ColumnChecks
             hasThreeDigits |= Math.Round(value, 2) != value;
         }
         // Most columns end above, so that the words of all other columns are rarely read.
-        return hasThreeDigits && isAny && table.Columns.Any(other => other.IsText && !PatientRoles.IsRole(other.Name)
-            && other.Words.Any(word => word.Contains(',', StringComparison.Ordinal)) && !other.HoldsWords)
+        return hasThreeDigits && isAny && texts.Exists(other =>
+            other.Words.Any(word => word.Contains(',', StringComparison.Ordinal)) && !other.HoldsWords)
             ? "Other columns have decimal commas, so points in this column probably separate thousands. Then write: "
                 + "read_csv('FILE', thousands = '.', decimal_separator = ',')."
             : null;

@@ -17,6 +17,7 @@ internal sealed class ColumnUses
     private readonly List<(string Column, string Alias)> _aliases = [];
     private readonly List<List<string>> _compared = [];
     private readonly List<string> _ranked = [];
+    private readonly List<string> _comparedWithText = [];
     private readonly List<string> _converted = [];
     private readonly List<string> _unquoted = [];
     private readonly JsonNode _outermost;
@@ -91,7 +92,7 @@ internal sealed class ColumnUses
     /// <summary>Whether the query computes with a JSON field, but never takes the value out of its quotes.</summary>
     public bool SeesQuotesOf(string field) => !NamesOf(field).Overlaps(_unquoted)
         && (IsConverted(field) || IsRanked(field) || IsKey(field) || HasNaturalJoin
-            || Comparisons.Any(has => has(field)));
+            || Comparisons.Any(has => has(field)) || NamesOf(field).Overlaps(_comparedWithText));
 
     // As text, the column would mean something else in a calculation, under an alias, or in a join.
     private bool MayBeText(string column) => !Has([column, Any], Use.Number) && NamesOf(column).Count == 1
@@ -183,6 +184,9 @@ internal sealed class ColumnUses
             _unquoted.AddRange(ColumnsIn(part.Items("children").FirstOrDefault()));
         else if (part.ContainsKey("cast_type") && !IsCastToText(part))
             _unquoted.AddRange(ColumnsIn(part["child"]));
+        JsonNode?[] sides = [part["left"], part["right"], part["input"], part["lower"], part["upper"]];
+        if (sides.Any(IsCode))
+            _comparedWithText.AddRange(sides.SelectMany(ColumnsIn));
         HasNaturalJoin |= $"{part["ref_type"]}" == "NATURAL";
         _compared.AddRange(part.Items("using_columns").Select(one => new List<string> { $"{one}" }));
         var operands = IsComparison(part) ? OperandsOf(part)
@@ -213,6 +217,7 @@ internal sealed class ColumnUses
         : $"{part["function_name"] ?? part["type"]}" switch
         {
             "OPERATOR_COALESCE" or "row" or "list_value" => part.Items("children").SelectMany(ColumnsIn),
+            "STRUCT_EXTRACT" => [$"{part.Items("children")[1]!["value"]!["value"]}"],
             "CASE_EXPR" => part.Items("case_checks").Select(check => check!["then_expr"]).Append(part["else_expr"])
                 .SelectMany(ColumnsIn),
             "nullif" or "any_value" or "first" or "last" or "min" or "max" or "mode" or "arg_min" or "arg_max"

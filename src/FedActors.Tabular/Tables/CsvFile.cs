@@ -45,7 +45,7 @@ internal sealed partial class CsvFile(string path)
     private static partial Regex Runs();
 
     // Read as Latin-1, Cyrillic and Greek words have only accented letters, and Polish words have signs inside.
-    [GeneratedRegex(@"[À-ÿ]{4}|\p{L}[³¹¿]\p{L}")]
+    [GeneratedRegex(@"[À-ÿ]{4}|\b[À-ÿ]{3}\b|\p{L}[³¹¿]\p{L}")]
     private static partial Regex OtherAlphabet();
 
     /// <summary>A line near the end that is not a patient.</summary>

@@ -53,9 +53,9 @@ internal sealed partial class CsvOptions(
         if (files[0] is { BeginsWithPatient: false } first && first.HeaderOptions().Length == 0
             && first.Header.Where(name => name.Length > 0).GroupBy(name => name, StringComparer.OrdinalIgnoreCase)
                 .FirstOrDefault(same => same.Count() > 1)?.ToList() is [var one, var other, ..])
-            notes.Add(source.MayQuote
+            notes.Add(source.MayQuote && !first.Header.Contains($"{other}_1", StringComparer.OrdinalIgnoreCase)
                 ? $"{first.Name} has two columns named '{one}'. The query calls the second one '{other}_1'."
-                : $"{first.Name} has two columns with the same name. The query adds _1 to the second name.");
+                : $"{first.Name} has two columns with the same name. The query adds a number to the second name.");
     }
 
     // Such a line would count as a patient, make words of numbers, or hide all other lines.

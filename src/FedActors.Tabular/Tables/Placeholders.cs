@@ -213,7 +213,8 @@ public static class Placeholders
         var deviation = Math.Sqrt(inner.Average(value => (value - mean) * (value - mean)));
         return Math.Max(inner[0] - values[0], values[^1] - inner[^1]) > 2 * Far * deviation
             ? $"'{column.Name}' has a value that lies far from all others. If it is a placeholder or a typing error, "
-                + "make it NULL in the query, or give the input a minimum and a maximum."
+                + "make it NULL in the query, or give the input a minimum and a maximum. If the values are "
+                + "right but skewed, as costs are, use their logarithm."
             : null;
     }
 }

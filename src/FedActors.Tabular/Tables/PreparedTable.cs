@@ -277,7 +277,9 @@ public static class PreparedTable
                     + $"{Sql.Replacing(column.Name, $"TRY_CAST({Sql.Name(column.Name)} AS DOUBLE)")}. "
                     + "If the words are classes, choose the model softmax."),
         OutcomeKind.Class => new Fault(FaultNumber.ValueNotAllowed,
-            $"The target '{column.Name}' has a value that is not one of the job's classes.", where,
+            $"The target '{column.Name}' has a value that is not one of the job's classes. If the job lists no "
+                + $"classes, a value needs {Statistics.WordSums.SmallestGroup} training patients at one hospital to "
+                + "become a class.", where,
             "'fedactors data describe' shows the values. In the query, correct misspelt ones, and make NULL of those "
                 + "that mean unknown. If a rare or very long value is a class, list all classes: "
                 + "target { column = ..., classes = [...] }."),

@@ -42,8 +42,8 @@ internal static partial class QueryFiles
 
     // A text is a table after JOIN, after FROM, and in the list after FROM. Other texts with a point are codes:
     // 'E11.5'.
-    [GeneratedRegex("""\b(JOIN|(UN)?PIVOT|(?<!\b(IS|NOT)\s+DISTINCT\s+)FROM((\s*'[^']*'|\s+[\w."]+)(\s+(AS\s+)?\w+)?\s*,)*)\s*$""",
-        RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"\b(JOIN|(UN)?PIVOT|(?<!\b(IS|NOT)\s+DISTINCT\s+)FROM"
+        + """((\s*'[^']*'|\s+[\w."]+)(\s+(AS\s+)?\w+)?\s*,)*)\s*$""", RegexOptions.IgnoreCase)]
     private static partial Regex TableBefore();
 
     // No alias follows a table.
@@ -192,15 +192,21 @@ internal static partial class QueryFiles
             ? new CsvOptions(source, OptionsIn(own), copies, notes).For(found)
             : (found, "");
         var list = found.Length == 1 ? Sql.Text(found[0]) : $"[{string.Join(", ", found.Select(Sql.Text))}]";
-        var table = names[0].Value.AsSpan().ContainsAny('*', '?')
-            ? names[0].Value
-            : Path.GetFileName(names[0].Value).Split('.')[0];
-        var isNamed = NoAlias().IsMatch(query, match.Index + match.Length) && table.Length > 0;
         return new Reading(found, isArgument ? "" : FunctionFor(names[0].Value), list + options, own)
         {
-            Alias = isNamed ? $" AS {Sql.Name(table)}" : "",
+            Alias = NoAlias().IsMatch(query, match.Index + match.Length)
+                ? $" AS {Sql.Name(AliasOf(names[0].Value, query))}"
+                : "",
             Reader = reader,
         };
+    }
+
+    // Two files can have the same short name. So a file gets this name only if the query uses it, as in labs.crp.
+    private static string AliasOf(string file, string query)
+    {
+        var name = Path.GetFileName(file).Split('.')[0];
+        var code = Texts().Replace(query, match => match.Value is ['"', ..] ? match.Value : " ");
+        return name.Length > 0 && Regex.IsMatch(code, $@"(?i)(?<!\w){Regex.Escape(name)}""?\s*\.") ? name : file;
     }
 
     private static string ReaderBefore(string before) =>

@@ -54,7 +54,9 @@ internal static partial class QueryServer
             // message: role "reader:secret" does not exist.
             var cause = (e as DbException)?.SqlState switch
             {
-                ['2', '8', ..] => ": the server refuses the user or the password.",
+                "28P01" => ": the server refuses the user or the password.",
+                "28000" => ": the server refuses the user. Either the user is unknown, or pg_hba.conf does not allow "
+                    + "this host, this database or a connection without TLS.",
                 "3D000" => ": the server has no database with this name.",
                 _ => e is DbException && !Fault.MayHoldPassword(e.Message) ? $": {e.Message}" : ".",
             };

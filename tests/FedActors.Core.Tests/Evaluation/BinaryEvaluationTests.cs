@@ -11,6 +11,13 @@ public class BinaryEvaluationTests
         Gen.Select(Gen.Int[0, 6].Select(k => k / 6.0), Gen.Bool.Select(b => b ? 1.0 : 0.0)).Array[1, 60]
             .Select(rows => (rows.Select(row => row.Item1).ToArray(), rows.Select(row => row.Item2).ToArray()));
 
+    [TestCase(0.00123, 0.0012)]
+    [TestCase(0.374, 0.37)]
+    [TestCase(0.997, 0.99)]
+    [TestCase(1, 0.5)]
+    public void The_threshold_is_the_share_of_positive_patients_and_never_1(double share, double threshold) =>
+        Assert.That(BinaryEvaluation.ThresholdFor(share), Is.EqualTo(threshold));
+
     [Test]
     public void Auroc_is_the_share_of_pairs_in_the_right_order_with_ties_half() => Judged.Sample((scores, labels) =>
     {

@@ -124,6 +124,7 @@ public sealed class QueryFilesTests
     [TestCase("name,age\n", "no patients: q.csv")]
     [TestCase("name,age\nÈâàí,51\n", "q.csv is not in UTF-8")]
     [TestCase("name,age\nMa³gorzata,51\n", "q.csv is not in UTF-8")]
+    [TestCase("name,age\níåò,51\n", "q.csv is not in UTF-8")]
     [TestCase("name,age\nGrößer,51\n", null)]
     public void A_file_without_patients_or_in_another_alphabet_is_named(string text, string? note)
     {
@@ -142,11 +143,15 @@ public sealed class QueryFilesTests
 
     [TestCase("FROM 'a.csv' JOIN 'b.csv' USING (name)")]
     [TestCase("FROM 'a*.csv' NATURAL JOIN 'b*.csv'")]
+    [TestCase("FROM 'a.csv' JOIN 'x/a.csv' USING (name)")]
+    [TestCase("WITH a AS (SELECT 'Jörg' AS name, 2 AS crp) FROM 'a.csv' JOIN a USING (name)")]
+    [TestCase("SELECT b.name, b.age, a.crp FROM '*/a.csv' JOIN 'a.csv' b ON a.name = b.name")]
     [TestCase("SELECT a.name, age, 1 AS crp FROM 'a.csv' OFFSET 0")]
     public void Files_that_need_options_keep_their_names_in_the_query(string query)
     {
         _files.Write("a.csv", Encoding.Latin1.GetBytes("name,age\nJörg,51\n"));
         _files.Write("b.csv", Encoding.Latin1.GetBytes("name,crp\nJörg,2\n"));
+        _files.Write("x/a.csv", Encoding.Latin1.GetBytes("name,crp\nJörg,2\n"));
         Assert.That(_files.Read(query).Columns.Select(column => column.Name), Is.EqualTo(new[] { "name", "age", "crp" }));
     }
 
@@ -695,6 +700,8 @@ public sealed class QueryFilesTests
 
     [TestCase("SELECT sum((id LIKE 'I%')::INT) AS age FROM 'm.json'", "id LIKE", "(id ->> '$') LIKE", 1)]
     [TestCase("SELECT count(*) AS age FROM (SELECT DISTINCT id FROM 'm.json')", "DISTINCT id", "DISTINCT id ->> '$'", 2)]
+    [TestCase("SELECT count(*) AS age FROM 'm.json' WHERE crp < '2'", "crp <", "(crp ->> '$') <", 1)]
+    [TestCase("SELECT count(*) AS age FROM 'm.json' WHERE crp BETWEEN '1' AND '2'", "crp B", "(crp ->> '$') B", 1)]
     [TestCase("SELECT max(crp) AS age FROM 'm.json'", "(crp)", "(TRY_CAST(crp AS DOUBLE))", 12)]
     public void A_query_that_would_see_the_quotes_in_a_JSON_field_is_refused_and_the_advice_works(
         string query, string wrong, string right, double result)
@@ -702,6 +709,21 @@ public sealed class QueryFilesTests
         _files.Write("m.json", """[{"id":7,"crp":9}, {"id":"7","crp":"12"}, {"id":"I21","crp":"NA"}]""");
         Assert.That(FaultOf(query).What, Does.Contain("keep their quotes"));
         Assert.That(SumOf(query.Replace(wrong, right)), Is.EqualTo(result));
+    }
+
+    [TestCase("subject.code")]
+    [TestCase("visits[1].cause.code")]
+    [TestCase("unnest(visits).cause.code")]
+    public void A_query_that_would_see_the_quotes_in_a_nested_JSON_field_is_refused_and_the_advice_works(string field)
+    {
+        _files.Write("m.json", """
+            [{"subject":{"code":7},"visits":[{"cause":{"code":7}}]},
+             {"subject":{"code":"I21"},"visits":[{"cause":{"code":"I21"}}]}]
+            """);
+        var query = $"SELECT sum((word LIKE 'I%')::INT) AS age FROM (SELECT {field} AS word FROM 'm.json')";
+        Assert.That(FaultOf(query).What, Does.Contain("'code' has the type JSON"));
+        Assert.That(SumOf(query.Replace(" AS word", " ->> '$' AS word")), Is.EqualTo(1));
+        Assert.That(SumOf("SELECT sum(len(visits)) AS age FROM 'm.json'"), Is.EqualTo(2), "other fields stay usable");
     }
 
     [Test]

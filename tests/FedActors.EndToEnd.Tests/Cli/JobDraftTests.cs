@@ -29,6 +29,11 @@ public sealed class JobDraftTests
     }
 
     [Test]
+    public void The_patients_sex_is_never_the_target() => Assert.That(
+        Draft(Words("ward", "x,y,z"), Words("smokes", "yes,no,no"), Words("sex", "f,m,m"), Numbers("age")),
+        Does.Contain("target = smokes"));
+
+    [Test]
     public void One_odd_name_among_images_still_gives_a_network_that_finds_the_disease() => Assert.That(
         Draft(Words("file", "a.jpg,b.PNG,IM0001"), Numbers("age"), Words("label", "NORMAL,PNEUMONIA,PNEUMONIA")),
         Does.Contain("kind = cnn").And.Contain("= 'PNEUMONIA'").And.Contain("'made-up-'"));
