@@ -32,8 +32,8 @@ public sealed partial class ProgramTrainer : ITrainer
     private readonly PatientFolder _all;
     private readonly Action<string> _log;
     private readonly string _folder;
-    private readonly Timer _idle;
-    private readonly Timer _unused;
+    private readonly ITimer _idle;
+    private readonly ITimer _unused;
     private readonly SemaphoreSlim _turn = new(1);                              // for a task, or to delete or close
     private readonly CancellationTokenSource _closing = new();
     private PatientFolder _patients;                                            // those of the job
@@ -51,12 +51,16 @@ public sealed partial class ProgramTrainer : ITrainer
     /// <param name="folder">For the program, its tasks and the patients. No other trainer uses it. Ignored if the
     /// hospital starts the program itself: then <see cref="TrainerProgram.Meets"/> is the folder.</param>
     /// <param name="log">Hears what happens to the program, in sentences without a value of a patient.</param>
-    public ProgramTrainer(TrainerProgram program, PatientFolder patients, string folder, Action<string> log)
+    /// <param name="clock">Ends an idle program, and later deletes its patients. Null: the system's clock.</param>
+    public ProgramTrainer(
+        TrainerProgram program, PatientFolder patients, string folder, Action<string> log, TimeProvider? clock = null)
     {
+        clock ??= TimeProvider.System;
         (_program, _all, _patients, _log) = (program, patients, patients, log);
         _folder = Path.GetFullPath(IsAttached ? program.Meets : folder);
-        _idle = new Timer(_ => End("There is no further task."));
-        _unused = new Timer(_ => _ = RestAsync(), null, TimeLeft(), Timeout.InfiniteTimeSpan);
+        _idle = clock.CreateTimer(
+            _ => End("There is no further task."), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _unused = clock.CreateTimer(_ => _ = RestAsync(), null, TimeLeft(), Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>What this machine does not enforce for the program, one sentence each. Empty if the program is fully

@@ -33,6 +33,11 @@ public sealed class JobFileTests
         Assert.That(plan.SecureAggregation.RingBits, Is.EqualTo(32));
     }
 
+    [TestCase("target = \"\"")]
+    [TestCase("target { column = \"\" }")]
+    public void A_target_without_a_name_is_refused(string target) => Assert.That(
+        Read($"name = small, {target}").Faults.Select(fault => fault.What), Has.Some.EqualTo("The name of the column is empty."));
+
     [TestCase(ModelKind.LogisticRegression, 30, 0.5)]
     [TestCase(ModelKind.LogisticRegression, 512, 0.03125)]
     [TestCase(ModelKind.LinearRegression, 4, 0.5)]

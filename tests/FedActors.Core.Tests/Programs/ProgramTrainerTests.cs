@@ -12,6 +12,7 @@ using FedActors.Core.Tests.Tables;
 using FedActors.Tabular;
 using FedActors.Tabular.Programs;
 using FedActors.Tabular.Tables;
+using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Core.Tests.Programs;
 
@@ -62,6 +63,22 @@ public sealed class ProgramTrainerTests
 
         Assert.That(Files(), Has.None.EndsWith("patients.csv").And.None.EndsWith(".safetensors"));
         Assert.That(await TrainAsync(trainer, 2, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+    }
+
+    [TestCase(23, true)]
+    [TestCase(24, false)]
+    public async Task The_copy_of_the_patients_is_deleted_a_day_after_the_last_task(
+        int hours, bool isKept, CancellationToken stop)
+    {
+        var (clock, folder) = (new FakeTimeProvider(), Path.Combine(_disk.Folder, "trainer"));
+        await using (var trainer =
+            new ProgramTrainer(ProgramOf([Python, "trainer.py", "trains"]), Patients(), folder, _ => { }, clock))
+        {
+            await PrepareAsync(trainer);
+            await TrainAsync(trainer, 1, stop);
+            clock.Advance(TimeSpan.FromHours(hours));
+        }
+        Assert.That(Directory.GetFiles(folder, "patients.csv", SearchOption.AllDirectories).Length > 0, Is.EqualTo(isKept));
     }
 
     [Test]
@@ -377,6 +394,17 @@ public sealed class ProgramTrainerTests
         await using (trainer)
             Assert.That((await trainer.PrepareAsync(job, default)).Fault, Is.Null);
         Assert.That(_log, Has.Some.StartsWith("Trainer trusted"));
+    }
+
+    [Test]
+    public async Task A_hospital_without_the_jobs_trainer_names_it([Values] bool hasOthers)
+    {
+        var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Trainer = "unknown" } };
+        var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
+        var (trainer, _, _) = HospitalTrainers.Open(new TabularTrainer(none, none),
+            new HospitalPrograms(hasOthers ? [ProgramOf([Python, "trainer.py"])] : [], _disk.Folder, _log.Add), Patients());
+        await using (trainer)
+            Assert.That((await trainer.PrepareAsync(job, default)).Fault!.What, Does.Contain("has no trainer 'unknown'"));
     }
 
     [TestCase("trainer.py", false)]

@@ -176,6 +176,16 @@ public sealed class LedgerCommandsTests
     }
 
     [Test]
+    public async Task A_damaged_ledger_is_charged_all_that_the_head_had_spent_after_the_last_shared_record()
+    {
+        var spent = Charged(2).Spent.Epsilon;
+        File.WriteAllBytes(Ledger, File.ReadAllBytes(Ledger)[..^5]);
+        var head = string.Create(CultureInfo.InvariantCulture, $"9:{Digest.Of([9])}:{spent:R}:0");
+        Assert.That(await Reconcile("--witness", head, "--shared-up-to", "0"), Is.Zero, $"{_progress}");
+        Assert.That(LedgerReading.Of(Ledger).Ledger!.Spent.Epsilon, Is.EqualTo(2 * spent).Within(1e-12));
+    }
+
+    [Test]
     public async Task A_restored_ledger_is_charged_what_the_witnessed_head_had_spent()
     {
         Charged(1);
