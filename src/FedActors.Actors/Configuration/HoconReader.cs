@@ -231,21 +231,6 @@ public sealed class HoconReader
     }
 
     /// <summary>
-    /// A list of sections. Their paths are <c>key[0]</c>, <c>key[1]</c>, ... A missing list reads as empty.
-    /// </summary>
-    public IReadOnlyList<HoconReader> Sections(string key)
-    {
-        if (!Find(key, true, out var value))
-            return [];
-        if (IsList(value) && value.GetArray().All(item => item.IsObject()))
-            return [.. value.GetArray()
-                .Select((item, index) => new HoconReader(item, _file, $"{PathOf(key)}[{index}]", _faults))];
-        Report(FaultNumber.WrongType, $"'{Show(value)}' is not a list of sections.",
-            key, "Write [ { ... }, { ... } ], with one section per line.");
-        return [];
-    }
-
-    /// <summary>
     /// Whether this key has a fault. Then its value is only a default, and no further fault should be reported.
     /// </summary>
     public bool IsFaulty(string key) => _faults.Any(fault => fault.Where == $"{_file}: {PathOf(key)}");

@@ -25,9 +25,6 @@ public sealed class ModularSum : IUpdateSink
         (RingBits, _words) = (ringBits, words);
     }
 
-    /// <summary>Continues from a stored sum. Its bytes are copied.</summary>
-    public static ModularSum From(int ringBits, ReadOnlySpan<byte> stored) => new(ringBits, stored.ToArray());
-
     /// <summary>w: 32 or 64.</summary>
     public int RingBits { get; }
 

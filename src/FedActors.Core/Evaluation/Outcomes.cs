@@ -64,9 +64,6 @@ public sealed class Outcomes
             : throw new ArgumentException("A time is not a finite number from 0 on.", nameof(times));
     }
 
-    /// <summary>The same kind of outcomes without patients.</summary>
-    public Outcomes OfNobody() => new(Kind, Classes, Unit, [], [], []);
-
     public OutcomeKind Kind { get; }
 
     /// <summary>The number of classes: 2 if binary, 1 if there are no classes.</summary>

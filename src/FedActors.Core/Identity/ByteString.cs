@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace FedActors.Core.Identity;
 
 /// <summary>
@@ -27,9 +25,6 @@ public readonly struct ByteString : IEquatable<ByteString>
 
     /// <summary>Uses a part of an array without a copy. Do not change the array afterwards.</summary>
     public static ByteString Own(ReadOnlyMemory<byte> owned) => new(owned);
-
-    /// <summary>Shares the array's memory.</summary>
-    public static ByteString From(ImmutableArray<byte> bytes) => new(bytes.IsDefault ? default : bytes.AsMemory());
 
     public bool Equals(ByteString other) => Span.SequenceEqual(other.Span);
 

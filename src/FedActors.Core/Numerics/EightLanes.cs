@@ -48,12 +48,6 @@ internal static class EightLanes
         return Vector512.Create(low, high);
     }
 
-    /// <summary>The same numbers, rounded to single precision.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static Vector256<float> Narrow(Vector512<double> lanes) => Avx512F.IsSupported
-        ? Avx512F.ConvertToVector256Single(lanes)
-        : Vector256.Narrow(lanes.GetLower(), lanes.GetUpper());
-
     /// <summary>Converts whole numbers from doubles to integers.</summary>
     /// <param name="lanes">Each whole, between -2^51 and 2^51.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

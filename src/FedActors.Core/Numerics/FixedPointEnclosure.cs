@@ -36,8 +36,5 @@ internal readonly record struct FixedPointEnclosure(BigInteger Low, BigInteger H
     public FixedPointEnclosure Times(FixedPointEnclosure other, int bits) =>
         new(Low * other.Low >> bits, (High * other.High >> bits) + 1);
 
-    public FixedPointEnclosure Times(Rational factor) =>
-        new(Low * factor.Numerator / factor.Denominator, High * factor.Numerator / factor.Denominator + 1);
-
     public FixedPointEnclosure Plus(FixedPointEnclosure other) => new(Low + other.Low, High + other.High);
 }

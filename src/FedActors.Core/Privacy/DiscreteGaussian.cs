@@ -81,22 +81,6 @@ public sealed class DiscreteGaussian
         Fill(words, noise);
     }
 
-    /// <summary>Adds independent random numbers to <paramref name="sum"/>.</summary>
-    /// <exception cref="OverflowException">A sum does not fit in 64 bits.</exception>
-    public void Add(IRandomSource random, Span<long> sum)
-    {
-        using var words = new RandomWords(random, sum.Length);
-        Span<long> block = stackalloc long[GaussianBlock.Size];
-        for (; !sum.IsEmpty; sum = sum[Math.Min(block.Length, sum.Length)..])
-        {
-            var noise = block[..Math.Min(block.Length, sum.Length)];
-            Fill(words, noise);
-            for (var i = 0; i < noise.Length; i++)
-                sum[i] = checked(sum[i] + noise[i]);
-        }
-        block.Clear();
-    }
-
     internal void Fill(RandomWords words, Span<long> noise) => Fill(words, noise, GaussianBlock.IsAccelerated);
 
     internal void Fill(RandomWords words, Span<long> noise, bool accelerated)

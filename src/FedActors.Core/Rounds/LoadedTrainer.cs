@@ -47,8 +47,4 @@ public delegate LoadedTrainer TrainerFactory(PatientSource patients, HospitalPro
 
 /// <param name="Folder">Where the programs work, below the node's data folder.</param>
 /// <param name="Log">Hears what happens to the programs.</param>
-public sealed record HospitalPrograms(ImmutableArray<TrainerProgram> All, string Folder, Action<string> Log)
-{
-    /// <summary>No program.</summary>
-    public static HospitalPrograms None { get; } = new([], "", _ => { });
-}
+public sealed record HospitalPrograms(ImmutableArray<TrainerProgram> All, string Folder, Action<string> Log);

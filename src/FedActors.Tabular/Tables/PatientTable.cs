@@ -51,9 +51,6 @@ public sealed class PatientTable
             (_unitOfRow, _unitStarts) = (unitOfRow, StartsOf(unitOfRow, outcomes.Rows));
     }
 
-    /// <summary>The same table without rows.</summary>
-    public PatientTable OfNobody() => new(FeatureNames, [], Outcomes.OfNobody());
-
     public ImmutableArray<string> FeatureNames { get; }
 
     /// <summary>The features that are 0 or 1, each with its share of 1 at all hospitals together.</summary>

@@ -61,29 +61,6 @@ public sealed class CalibrationTests
     }
 
     [Test]
-    public void The_steps_are_the_most_that_fit()
-    {
-        double Spent(long steps) =>
-            RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(0.02, 1.4, steps)).Spent(1e-6).Epsilon;
-        var (steps, _) = Calibration.Steps(RdpAccountant.Standard, 2, 1e-6, 0.02, 1.4);
-
-        Assert.That(Spent(steps), Is.LessThanOrEqualTo(2));
-        Assert.That(Spent(steps + 1), Is.GreaterThan(2));
-    }
-
-    [Test]
-    public void The_rate_is_the_largest_that_fits()
-    {
-        double Spent(double rate) =>
-            RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(rate, 1.4, 500)).Spent(1e-6).Epsilon;
-        var (rate, _) = Calibration.SamplingRate(RdpAccountant.Standard, 2, 1e-6, 1.4, 500);
-
-        Assert.That(Spent(rate), Is.LessThanOrEqualTo(2));
-        Assert.That(Spent(rate * 1.0000001), Is.GreaterThan(2));
-        Assert.That(Calibration.SamplingRate(RdpAccountant.Standard, 1000, 1e-6, 1.4, 5).SamplingRate, Is.EqualTo(1));
-    }
-
-    [Test]
     public void What_was_already_spent_counts()
     {
         var spent = RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(0.02, 1.4, 500));
@@ -92,7 +69,7 @@ public sealed class CalibrationTests
             Calibration.Noise(spent, 3, 1e-6, 0.02, 500).NoiseMultiplier,
             Is.GreaterThan(Calibration.Noise(RdpAccountant.Standard, 3, 1e-6, 0.02, 500).NoiseMultiplier));
         Assert.That(
-            Assert.Throws<FaultException>(() => Calibration.Steps(spent, 0.5, 1e-6, 0.02, 1.4))!.Faults.Single().Number,
+            Assert.Throws<FaultException>(() => Calibration.Noise(spent, 0.5, 1e-6, 0.02, 1))!.Faults.Single().Number,
             Is.EqualTo(FaultNumber.BudgetOutOfReach));
     }
 

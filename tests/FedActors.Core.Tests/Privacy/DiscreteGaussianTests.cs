@@ -70,19 +70,6 @@ public sealed class DiscreteGaussianTests
         }
     }
 
-    [Test]
-    public void Noise_is_added_to_what_is_there_and_never_past_the_range_of_64_bits()
-    {
-        var gaussian = DiscreteGaussian.OfSigma(Rational.Of(100));
-        var (noise, sum) = (new long[50], Enumerable.Range(0, 50).Select(i => 1000L * i).ToArray());
-        gaussian.Fill(new SeededSource(5), noise);
-        gaussian.Add(new SeededSource(5), sum);
-
-        Assert.That(sum, Is.EqualTo(noise.Select((x, i) => x + 1000L * i)));
-        Assert.Throws<OverflowException>(() =>
-            gaussian.Add(new SeededSource(5), Enumerable.Repeat(long.MaxValue, 50).ToArray()));
-    }
-
     /// <summary>
     /// Of 65,536 words each value has the whole part of its share, by look-up of all of them, so that what is left for
     /// the exact rest is what is missing: a wrong entry of the table would give a value too many words.

@@ -81,7 +81,7 @@ public class SecureAggregationProtocolTests
     {
         Assert.That(new ByteString([1, 2]), Is.EqualTo(ByteString.Own([1, 2])).And.Not.EqualTo(ByteString.Own([1, 3])));
         Assert.That(new ByteString([1, 2]).GetHashCode(), Is.EqualTo(ByteString.Own([1, 2]).GetHashCode()));
-        Assert.That(default(ByteString), Is.EqualTo(ByteString.From([])));
+        Assert.That(default(ByteString), Is.EqualTo(new ByteString([])));
         Assert.That(new MaskedChunk(default, default, 0, new ByteString([1])),
             Is.EqualTo(new MaskedChunk(default, default, 0, ByteString.Own([1]))));
     }
