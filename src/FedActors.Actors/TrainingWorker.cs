@@ -155,8 +155,11 @@ public sealed class TrainingWorker : ReceiveActor
         // The hub holds heads of this ledger. If the records do not lead to one of them, every charge stops.
         if (_site.Security is { Key.Public: var own })
         {
-            foreach (var head in offer.Ledgers)
-                ledger.Witness(head, own, privacy.Clock.GetUtcNow());
+            foreach (var head in offer.Ledgers.Where(head => head.Hospital == _site.Hospital))
+            {
+                if (ledger.Witness(head, own, privacy.Clock.GetUtcNow()) is LedgerDecision.Refused disputed)
+                    return disputed.Reason;
+            }
         }
         var request = new ChargeRequest(id.Job, offer.PlanHash, id.Round, id.Attempt, JobPrivacy.Terms(plan, cohort));
         var charge = ledger.Charge(request, privacy.Policy.Lifetime, privacy.Clock.GetUtcNow());

@@ -6,7 +6,6 @@ using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Simulation.Results;
 
@@ -261,9 +260,6 @@ internal static class LedgerCommands
             "--witness", "Write number:hash:epsilon:delta, as 'fedactors privacy status' prints it."));
     }
 
-    private static string Text(LedgerHead head) =>
-        $"{head.Sequence}:{head.Hash}:{NumberText.Of(head.Spent.Epsilon)}:{NumberText.Of(head.Spent.Delta)}";
-
     private static void Show(
         Terminal terminal, bool isJson, PrivacyLedger ledger, PrivacyBudget? policy, PrivacyRefusal? refusal = null)
     {
@@ -283,7 +279,7 @@ internal static class LedgerCommands
         ["roundsLeft"] = ledger.Grants.Any() ? ledger.Grants.Sum(grant => grant.Left) : null,
         ["headHash"] = ledger.Head.Hash.ToString(),
         ["headSequence"] = ledger.Head.Sequence,
-        ["head"] = Text(ledger.Head),
+        ["head"] = $"{ledger.Head}",
         ["composition"] = ledger.Rule.RenyiOrder is { } order ? $"renyi order {order}" : "basic",
         ["jobs"] = new JsonArray([.. ledger.Grants.Select(grant => new JsonObject
         {
@@ -323,7 +319,7 @@ internal static class LedgerCommands
         Line("rounds left", ledger.Grants.Any()
             ? ledger.Grants.Sum(grant => grant.Left).ToString(CultureInfo.InvariantCulture)
             : "no job has used this ledger yet");
-        Line("head", Text(ledger.Head));
+        Line("head", $"{ledger.Head}");
         foreach (var grant in ledger.Grants)
         {
             var cost = !grant.Counts ? "given back"

@@ -104,7 +104,8 @@ internal static class PolicyCommands
                     .Where(verdict => verdict.Refusal is not null && !verdicts.Contains(verdict))
                     .Select(verdict => verdict with { Asked = $"{verdict.Asked}, in {statistics.Name}" }).ToList());
             if (terms is not null)
-                verdicts.Add(Budget(rules, plan, terms, parsed.GetValue(ledger), terminal.Clock.GetUtcNow()));
+                verdicts.Add(
+                    Budget(rules, plan, terms, size is not null, parsed.GetValue(ledger), terminal.Clock.GetUtcNow()));
             var isAllowed = verdicts.All(verdict => verdict.Refusal is null);
             if (parsed.GetValue(json))
                 terminal.OutputText.WriteLine(
@@ -122,12 +123,16 @@ internal static class PolicyCommands
 
     // The ledger's answer to the job's first round.
     private static RuleVerdict Budget(
-        HospitalPolicy rules, JobPlan plan, PrivacyTerms terms, string? path, DateTimeOffset now)
+        HospitalPolicy rules, JobPlan plan, PrivacyTerms terms, bool knowsHospitals, string? path, DateTimeOffset now)
     {
         var reading = path is not null
             ? LedgerReading.Of(path)
             : new LedgerReading(
                 PrivacyLedger.From(PrivacyLedger.Open(rules.Scope, rules.Rule, rules.Lifetime, now)), null, 0);
+        // Shared noise depends on the number of hospitals. An earlier grant of this job knows that number.
+        if (!knowsHospitals
+            && reading.Ledger?.Grants.LastOrDefault(grant => grant.PlanHash == PlanHash.Of(plan)) is { } granted)
+            terms = granted.Terms;
         var decision = reading.Damage is not null || reading.Ledger!.Scope != rules.Scope
             ? new LedgerDecision.Refused(reading.Damage
                 ?? new PrivacyRefusal.LedgerOfAnotherScope(rules.Scope, reading.Ledger!.Scope))

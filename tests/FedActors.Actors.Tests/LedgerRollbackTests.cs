@@ -3,6 +3,7 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 
@@ -41,6 +42,21 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         Assert.That(Committed("fourth").Included, Is.EqualTo(Cohort));
         Assert.That(Ledgers[Restored].Ledger.Spent.Epsilon, Is.EqualTo(3 * cost).Within(1e-9),
             "what was forgotten is charged");
+    }
+
+    [Test]
+    public void A_restored_ledger_is_not_charged_if_the_hub_knows_a_later_head_under_a_former_key()
+    {
+        using var former = SiteKey.Create(SecureRandomSource.Instance);
+        var (before, lost) = (Ledgers[Restored].Ledger.Head, new LedgerHead(9, Digest.Of([9]), new PrivacyBudget(0.1, 0)));
+        using var present = SiteKey.Create(SecureRandomSource.Instance);
+        var head = SignedLedgerHead.By(former, Restored, "ward", lost);
+        LedgerDecision Witness() => Ledgers[Restored].Witness(head, present.Public, DateTimeOffset.UnixEpoch);
+
+        Assert.That(((LedgerDecision.Refused)Witness()).Reason.What, Does.Contain($"{lost}"));
+        Assert.That(Ledgers[Restored].Ledger.Head, Is.EqualTo(before), "a forged head must not stop the ledger");
+        Ledgers[Restored].Reconcile("Dr. Ode", "restored after a fire", lost, 0, default, DateTimeOffset.UnixEpoch);
+        Assert.That(Witness(), Is.InstanceOf<LedgerDecision.Accepted>());
     }
 
     [Test]

@@ -141,18 +141,23 @@ public sealed class PrivacyLedgerFile : IDisposable
         Append(ledger => ledger.Close(job, planHash, now));
 
     /// <summary>
-    /// Compares the ledger with a head that a hub or another hospital remembers. A head without this hospital's
-    /// signature is ignored. If the head is not part of this ledger's records, the ledger refuses everything until an
-    /// operator reconciles it.
+    /// Compares the ledger with a head that a hub or another hospital remembers. If the head is not part of this
+    /// ledger's records, the ledger refuses everything until an operator reconciles it.
+    /// <para>A head without this hospital's signature may be forged, or signed with a former key. It never changes the
+    /// ledger. If it does not match, the answer is a refusal, and the caller must not charge. Otherwise the charges
+    /// would raise the ledger's number above that of the head, and hide a restore.</para>
     /// </summary>
     /// <param name="own">The hospital's own public key.</param>
     public LedgerDecision Witness(SignedLedgerHead held, SitePublicKey own, DateTimeOffset now) => Append(ledger =>
     {
-        if (held.Scope != ledger.Scope || !held.IsSignedBy(own))
+        if (held.Scope != ledger.Scope)
             return new LedgerDecision.Accepted([], ledger);
         var sequence = held.Head.Sequence;
         var hash = sequence == ledger.Head.Sequence ? ledger.Head.Hash : LedgerAfter(sequence)?.Head.Hash;
-        return ledger.Witness(held.Head, hash, now);
+        var decision = ledger.Witness(held.Head, hash, now);
+        return decision is LedgerDecision.Accepted { Records.IsEmpty: false } && !held.IsSignedBy(own)
+            ? new LedgerDecision.Refused(new PrivacyRefusal.LedgerDisputed(held.Head))
+            : decision;
     });
 
     /// <summary>

@@ -1,4 +1,5 @@
 using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Privacy;
 
@@ -7,7 +8,12 @@ namespace FedActors.Core.Privacy;
 /// <param name="Sequence">Number of the last record, from 0.</param>
 /// <param name="Hash">SHA-256 of the last record. It also covers all earlier records, because they are chained.</param>
 /// <param name="Spent">Total of all jobs that were ever granted.</param>
-public readonly record struct LedgerHead(long Sequence, Digest Hash, PrivacyBudget Spent);
+public readonly record struct LedgerHead(long Sequence, Digest Hash, PrivacyBudget Spent)
+{
+    /// <summary>The form that <c>privacy reconcile --witness</c> reads.</summary>
+    public override string ToString() =>
+        $"{Sequence}:{Hash}:{NumberText.Of(Spent.Epsilon)}:{NumberText.Of(Spent.Delta)}";
+}
 
 /// <summary>The head of a hospital's ledger, signed by the hospital.</summary>
 public sealed record SignedLedgerHead(HospitalId Hospital, string Scope, LedgerHead Head, Signature Signature)

@@ -39,7 +39,8 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// <summary>The release differs from the one that was granted for this name and plan hash.</summary>
     public sealed record PlanChanged(string Job) : PrivacyRefusal(
         FaultNumber.PlanChanged, $"The job '{Job}' asks for a release that differs from the approved one.",
-        "Submit the job again. If the error returns, report it.");
+        "With shared noise, this happens if the number of hospitals changes. Submit the job under another name, with "
+            + "start-from. The new job needs a new grant.");
 
     /// <summary>The ledger cannot be written. The hospital releases nothing that it cannot record.</summary>
     public sealed record LedgerUnavailable(string Reason) : PrivacyRefusal(
@@ -60,9 +61,20 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// <param name="Own">The head that the hospital shows, or null if it shows none.</param>
     public sealed record LedgerRollback(LedgerHead? Own, LedgerHead Witnessed) : PrivacyRefusal(
         FaultNumber.LedgerRollback,
-        (Own is { } own ? $"The ledger ends at record {own.Sequence}" : "The hospital shows no ledger")
-            + $", but it had already signed record {Witnessed.Sequence}. The ledger was restored or replaced.",
+        (Own is not { } own ? $"The hospital shows no ledger, but it had already signed record {Witnessed.Sequence}."
+            : own.Sequence < Witnessed.Sequence
+                ? $"The ledger ends at record {own.Sequence}, but it had already signed record {Witnessed.Sequence}."
+            : $"The ledger's record {Witnessed.Sequence} differs from the one that it had signed.")
+            + " The ledger was restored or replaced.",
         "Find the cause. Then run 'fedactors privacy reconcile', which charges the difference.");
+
+    /// <summary>The hub has a head that does not match the ledger, and that the hospital's present key has not signed.
+    /// </summary>
+    public sealed record LedgerDisputed(LedgerHead Claimed) : PrivacyRefusal(
+        FaultNumber.LedgerRollback,
+        $"The hub knows a head that this ledger lacks: {Claimed}. The hospital's present key has not signed it. If the "
+            + "hospital has a new key and a restored ledger, give this head to 'privacy reconcile --witness'.",
+        "If the ledger was never restored or replaced, the head is false. Tell the hub's operator.");
 
     /// <summary>The ledger file was changed by another program.</summary>
     public sealed record LedgerReplaced() : PrivacyRefusal(
@@ -78,7 +90,8 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// <summary>The ledger belongs to other patients.</summary>
     public sealed record LedgerOfAnotherScope(string Asked, string Found) : PrivacyRefusal(
         FaultNumber.LedgerOfAnotherScope, $"The ledger belongs to '{Found}', not to '{Asked}'.",
-        "Use a separate ledger for each group of patients, and name it in the policy.");
+        "If these are the same patients, put the former scope back into the policy. Only other patients get another "
+            + "ledger.");
 
     /// <summary>The job breaks a rule of the hospital's policy.</summary>
     /// <param name="Rule">The policy's key.</param>

@@ -24,8 +24,8 @@ public static class JobEnd
         var round = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
         if (Lost(DropReason.PrivacyRefused) is [_, ..] refused)
             return Refused(refused,
-                "The policy and the ledger of each hospital decide, not the hub. Ask for less in the job, or ask the "
-                    + "data officers of these hospitals.");
+                "The policy and the ledger of each hospital decide, not the hub. Ask the data officers of these "
+                    + "hospitals, and read the number's page in docs/errors.md. If a limit is the cause, ask for less.");
         if (Lost(DropReason.Refused) is [_, ..] unfit)
             return Refused(unfit, Again);
         if (Lost(DropReason.Ahead) is [_, ..] ahead)
