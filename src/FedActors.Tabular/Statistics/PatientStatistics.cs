@@ -336,14 +336,18 @@ public sealed record PatientStatistics(
         var edges = Enumerable.Range(0, Bins + 1).Select(k => middle + (k - Bins / 2) * width);
         if (Math.Abs(middle) <= Bins / 2 * width)
             edges = edges.Append(0).Concat(Enumerable.Range(0, Bins).Select(k => 2 * width * Math.Pow(Growth, -k)));
-        // By Chebyshev's inequality, fewer than 5 values lie beyond the last of these edges.
-        var tail = Enumerable.Range(1, Bins).Select(k => HalfWidth * Math.Pow(TailGrowth, k))
-            .TakeWhile(far => 5 * far * far < TailGrowth * TailGrowth * summary.Known)
+        var tail = TailOf(summary)
             .SelectMany(far => new[] { middle - far * summary.Deviation, middle + far * summary.Deviation });
         var wholes = WholeNumbers(Math.Floor(middle - Bins / 2 * width), Math.Ceiling(middle + Bins / 2 * width))
             .Where(whole => Math.Abs(whole - middle) < Bins * width);
         return [.. edges.Concat(tail).Concat(BinsOf(wholes)).Distinct().Order()];
     }
+
+    // Distances from the mean, in standard deviations. By Chebyshev's inequality, fewer than 5 values lie beyond the
+    // last one.
+    private static IEnumerable<double> TailOf(ColumnSummary summary) =>
+        Enumerable.Range(1, Bins).Select(k => HalfWidth * Math.Pow(TailGrowth, k))
+            .TakeWhile(far => 5 * far * far < TailGrowth * TailGrowth * summary.Known);
 
     // A value that most records share lies between these two edges.
     private static ImmutableArray<double> UsualOf(ColumnSummary summary) =>
@@ -365,7 +369,8 @@ public sealed record PatientStatistics(
                 $"The time '{column}' is 0 for all patients.", "job.target.time",
                 "Check how the query makes the time."));
         // Short intervals first: most events and departures are early if a few patients are followed for long.
-        var edges = Enumerable.Range(1, Bins).Select(k => last * k * k / (Bins * Bins));
+        var edges = Enumerable.Range(1, Bins).Select(k => last * k * k / (Bins * Bins))
+            .Concat(TailOf(summary).Select(far => summary.Mean + far * summary.Deviation));
         return new Axis(new InputPlan(column) { Kind = ColumnKind.Number },
             [.. edges.Concat(BinsOf(WholeNumbers(0, Math.Floor(last)).Append(0))).Distinct().Order()]);
     }

@@ -55,28 +55,33 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     /// <summary>Checks the texts of JSON or Parquet files, and the mixed fields inside other fields.</summary>
     /// <param name="table">The call that reads the files.</param>
     /// <param name="types">The columns of this table.</param>
+    /// <param name="parent">The field that contains these columns; null for the columns of a file.</param>
     /// <exception cref="FaultException">FA-2005: the query would take numbers for text, or see quotes.</exception>
-    public void CheckTexts(string table, IEnumerable<(string Name, string Type)> types)
+    public void CheckTexts(string table, IEnumerable<(string Name, string Type)> types, string? parent = null)
     {
         foreach (var (name, type) in types)
         {
             var column = Sql.Name(name);
-            if (type == "VARCHAR" && uses.IsRanked(name) && !uses.IsConverted(name) && HasOtherOrder(name, table))
+            var (path, written) = parent is null ? (name, column) : ($"{parent}.{name}", "FIELD");
+            if (type == "VARCHAR" && parent is null && uses.IsRanked(name) && !uses.IsConverted(name)
+                && HasOtherOrder(name, table))
                 throw OtherOrder(name, "the file stores this column as text", "Convert the column", $"{column}::text");
-            if (type == "JSON" && uses.SeesQuotesOf(name) && Sql.Run(connection, $"""
+            var seesQuotes = type == "JSON"
+                && (parent is null ? uses.SeesQuotesOf(name) : uses.SeesQuotesOf(parent, name));
+            if (seesQuotes && Sql.Run(connection, $"""
                 SELECT bool_or(kind = 'VARCHAR') AND NOT bool_or(kind IN ('OBJECT', 'ARRAY'))
                 FROM (SELECT json_type({column}) AS kind FROM {table})
                 """) is true)
                 throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                    $"'{name}' has the type JSON, for example because it has both numbers and texts. So its texts "
+                    $"'{path}' has the type JSON, for example because it has both numbers and texts. So its texts "
                         + "keep their quotes. Joins, groups and comparisons with it would be wrong.", where,
-                    $"For a text, write ({column} ->> '$'). For a number, write TRY_CAST({column} AS DOUBLE)."));
+                    $"For a text, write ({written} ->> '$'). For a number, write TRY_CAST({written} AS DOUBLE)."));
             if (!type.StartsWith("STRUCT(", StringComparison.Ordinal)
                 || !type.Contains(" JSON", StringComparison.Ordinal))
                 continue;
             // unnest makes a row of each entry of a list, or a column of each field of a structure.
             var inner = $"(SELECT unnest({column}) AS {column} FROM {table})";
-            CheckTexts(inner, Sql.TryTypesOf(connection, $"FROM {inner}"));
+            CheckTexts(inner, Sql.TryTypesOf(connection, $"FROM {inner}"), name);
         }
     }
 

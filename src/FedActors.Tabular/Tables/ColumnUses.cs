@@ -21,6 +21,7 @@ internal sealed class ColumnUses
     private readonly List<string> _converted = [];
     private readonly List<string> _unquoted = [];
     private readonly JsonNode _outermost;
+    private ColumnUses? _ofFields;
     private bool _sortsByPosition;
 
     private enum Use
@@ -93,6 +94,34 @@ internal sealed class ColumnUses
     public bool SeesQuotesOf(string field) => !NamesOf(field).Overlaps(_unquoted)
         && (IsConverted(field) || IsRanked(field) || IsKey(field) || HasNaturalJoin
             || Comparisons.Any(has => has(field)) || NamesOf(field).Overlaps(_comparedWithText));
+
+    /// <summary>The same for a field inside another field, such as lab.value.</summary>
+    public bool SeesQuotesOf(string parent, string field)
+    {
+        _ofFields ??= new ColumnUses(JoinPaths(_outermost.Parent!.DeepClone()));
+        return NamesOf(parent).Any(name => _ofFields.SeesQuotesOf($"{name}.{field}"));
+    }
+
+    // Replaces lab.value, lab['value'] and lab[1].value by a column with the name "lab.value".
+    private static JsonNode JoinPaths(JsonNode node)
+    {
+        if (node is JsonObject part && PathOf(part) is [.., var parent, var field])
+        {
+            var alias = part.Text("alias") is { Length: > 0 } own ? own : field;
+            part.Clear();
+            (part["class"], part["alias"], part["column_names"]) =
+                ("COLUMN_REF", alias, new JsonArray($"{parent}.{field}"));
+        }
+        foreach (var child in node.Children())
+            JoinPaths(child);
+        return node;
+    }
+
+    private static List<string> PathOf(JsonNode part) =>
+        $"{part["function_name"] ?? part["type"]}".ToUpperInvariant() is "STRUCT_EXTRACT" or "ARRAY_EXTRACT" or "UNNEST"
+        && part.Items("children") is [{ } inner, ..] children
+            ? [.. PathOf(inner), .. children.Skip(1).Select(TextOf).OfType<string>()]
+            : part.Names("column_names");
 
     // As text, the column would mean something else in a calculation, under an alias, or in a join.
     private bool MayBeText(string column) => !Has([column, Any], Use.Number) && NamesOf(column).Count == 1
@@ -217,7 +246,6 @@ internal sealed class ColumnUses
         : $"{part["function_name"] ?? part["type"]}" switch
         {
             "OPERATOR_COALESCE" or "row" or "list_value" => part.Items("children").SelectMany(ColumnsIn),
-            "STRUCT_EXTRACT" => [$"{part.Items("children")[1]!["value"]!["value"]}"],
             "CASE_EXPR" => part.Items("case_checks").Select(check => check!["then_expr"]).Append(part["else_expr"])
                 .SelectMany(ColumnsIn),
             "nullif" or "any_value" or "first" or "last" or "min" or "max" or "mode" or "arg_min" or "arg_max"

@@ -206,7 +206,7 @@ internal static partial class QueryFiles
     {
         var name = Path.GetFileName(file).Split('.')[0];
         var code = Texts().Replace(query, match => match.Value is ['"', ..] ? match.Value : " ");
-        return name.Length > 0 && Regex.IsMatch(code, $@"(?i)(?<!\w){Regex.Escape(name)}""?\s*\.") ? name : file;
+        return name.Length > 0 && Regex.IsMatch(code, $@"(?i)(?<!\w){Regex.Escape(name)}""?\s*[.\[)]") ? name : file;
     }
 
     private static string ReaderBefore(string before) =>

@@ -144,6 +144,7 @@ public sealed class QueryFilesTests
     [TestCase("FROM 'a.csv' JOIN 'b.csv' USING (name)")]
     [TestCase("FROM 'a*.csv' NATURAL JOIN 'b*.csv'")]
     [TestCase("FROM 'a.csv' JOIN 'x/a.csv' USING (name)")]
+    [TestCase("SELECT unnest(a), 1 AS crp FROM 'a.csv'")]
     [TestCase("WITH a AS (SELECT 'Jörg' AS name, 2 AS crp) FROM 'a.csv' JOIN a USING (name)")]
     [TestCase("SELECT b.name, b.age, a.crp FROM '*/a.csv' JOIN 'a.csv' b ON a.name = b.name")]
     [TestCase("SELECT a.name, age, 1 AS crp FROM 'a.csv' OFFSET 0")]
@@ -712,18 +713,22 @@ public sealed class QueryFilesTests
     }
 
     [TestCase("subject.code")]
+    [TestCase("subject['code']")]
+    [TestCase("struct_extract(subject, 'code')")]
     [TestCase("visits[1].cause.code")]
     [TestCase("unnest(visits).cause.code")]
     public void A_query_that_would_see_the_quotes_in_a_nested_JSON_field_is_refused_and_the_advice_works(string field)
     {
         _files.Write("m.json", """
-            [{"subject":{"code":7},"visits":[{"cause":{"code":7}}]},
-             {"subject":{"code":"I21"},"visits":[{"cause":{"code":"I21"}}]}]
+            [{"ward":{"code":1},"subject":{"code":7},"visits":[{"cause":{"code":7}}]},
+             {"ward":{"code":2},"subject":{"code":"I21"},"visits":[{"cause":{"code":"I21"}}]}]
             """);
         var query = $"SELECT sum((word LIKE 'I%')::INT) AS age FROM (SELECT {field} AS word FROM 'm.json')";
-        Assert.That(FaultOf(query).What, Does.Contain("'code' has the type JSON"));
+        Assert.That(FaultOf(query).What, Does.Contain(".code' has the type JSON"));
         Assert.That(SumOf(query.Replace(" AS word", " ->> '$' AS word")), Is.EqualTo(1));
         Assert.That(SumOf("SELECT sum(len(visits)) AS age FROM 'm.json'"), Is.EqualTo(2), "other fields stay usable");
+        Assert.That(SumOf($"SELECT ward.code * 2 AS age, {field} IS NULL AS gap FROM 'm.json'"), Is.EqualTo(6),
+            "so does a field with the same name");
     }
 
     [Test]
