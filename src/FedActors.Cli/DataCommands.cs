@@ -142,7 +142,7 @@ internal static class DataCommands
         var (job, predicts, makesUpHospitals) = JobDraft.Of(HospitalId.IsPlain(name) ? name : "job", from, table,
             profiles, fileNames, isCsv ? [] : points) ?? throw new FaultException(
                 new Fault(FaultNumber.OneClassOnly,
-                    "No column has exactly two values, so none can be the target of a first job.",
+                    "No column looks like an outcome with two values, so none can be the target of a first job.",
                     path, "Write a condition in a query: --query \"SELECT *, stage > 2 AS late FROM 'FILE'\"."));
         try
         {
@@ -218,7 +218,7 @@ internal static class DataCommands
                 .Select(column => column.Name)];
             if (words.Length > 0 && AreRead("read_csv"))
                 table = ReadWith($"types = {AsText(words)}");
-            List<string> notes = model.Caveat is { } caveat ? [caveat] : [];
+            List<string> notes = [.. new[] { model.Warning, model.Caveat }.OfType<string>()];
             notes.AddRange(table.Notes);
             if (model.Baseline is { } baseline)
                 notes.Add($"A prediction is the risk of the event until '{preparation.Target.Time}' is "

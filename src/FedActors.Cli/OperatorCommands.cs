@@ -148,8 +148,8 @@ internal static class OperatorCommands
                 "The folder holds the results of a simulation.", folder, "Give another folder with --out."));
         var model = TrainedModel.Of(await AnswerAsync(node, "job", "export", values, cancel));
         new ResultFolder(folder).WriteModel(model);
-        if (model.Caveat is { } caveat)
-            terminal.ProgressText.WriteLine($"note: {caveat}");
+        foreach (var note in new[] { model.Warning, model.Caveat }.OfType<string>())
+            terminal.ProgressText.WriteLine($"note: {note}");
         terminal.OutputText.WriteLine(isJson
             ? new JsonObject { ["job"] = model.Job, ["modelSha256"] = model.Sha256, ["folder"] = folder }.ToJsonString()
             : $"The model of {model.Job} is in {folder}.");

@@ -34,6 +34,9 @@ public sealed partial class JobScheduler
             End(JobStage.Failed, $"{e.Faults[0]} To count the patients again, give the job another name.");
             return;
         }
+        // The warning can quote the loss, which comes from patients. So the log gets only its number.
+        if (TrainingCheck.Of(_plan, _rounds) is { } doubt)
+            _log.Warning("{Number}: the model of job {Job} may be wrong. Run 'job show'", doubt.Code, finished.Job);
         End(JobStage.Done, $"its model is {finished.Model}", next);
     }
 
@@ -98,7 +101,7 @@ public sealed partial class JobScheduler
     private void WriteResult(JobProtocol.JobFinished finished)
     {
         PrivateFile.MakeFolder(_results);
-        var result = ResultOf(_plan!, _rounds, finished.Model, parameters: []);
+        var result = ResultOf(_plan!, _rounds.Count, finished.Model, parameters: [], _rounds);
         // One node for all numbers. A node for each number would take seconds for a large model.
         result["parameters"] = JsonValue.Create(finished.Parameters);
         PrivateFile.WriteAllText(Path.Combine(_results, $"{finished.Job}.json"), result.ToJsonString(Json));
@@ -107,7 +110,8 @@ public sealed partial class JobScheduler
     /// <summary>
     /// The content of a job's result file. <c>fedactors predict</c> and <c>fedactors stats</c> read it.
     /// </summary>
-    internal static JsonObject ResultOf(JobPlan plan, int rounds, Digest model, ImmutableArray<double> parameters)
+    internal static JsonObject ResultOf(
+        JobPlan plan, int rounds, Digest model, ImmutableArray<double> parameters, IReadOnlyList<RoundRecord> committed)
     {
         var result = new JsonObject
         {
@@ -139,6 +143,8 @@ public sealed partial class JobScheduler
             result["threshold"] = threshold;
         if (plan.Evaluation.Horizon is { } horizon)
             result["wantedHorizon"] = horizon;
+        if (TrainingCheck.Of(plan, committed) is { } doubt)
+            result["warning"] = $"{doubt}";
         return result;
     }
 
@@ -166,7 +172,7 @@ public sealed partial class JobScheduler
             if (_plan?.Name == job.Name)
                 (_plan, _isRunning, _isBeginning, _pause, _remembered) = (null, false, false, FirstPause, None);
             if (stage == JobStage.Done)
-                _log.Info("Job {Job} is done after {Rounds} rounds: {Reason}", job.Name, _rounds, reason);
+                _log.Info("Job {Job} is done after {Rounds} rounds: {Reason}", job.Name, _rounds.Count, reason);
             else if (stage == JobStage.Aborted)
                 _log.Warning("Job {Job} is aborted: {Reason}", job.Name, reason);
             else

@@ -208,7 +208,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private Digest? _start;                                                     // hash of the first model
     private bool _isRunning;
     private bool _isBeginning;                                                  // waits for answers before it trains
-    private int _rounds;
+    private List<RoundRecord> _rounds = [];
     private TimeSpan _pause = FirstPause;
     private Ended? _ended;
 
@@ -288,15 +288,16 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
             TryAgain($"The model to start from could not be read: {failed.Reason}"));
         Command<JobProtocol.JobStarted>(started =>
         {
-            _rounds = started.Committed.Length;
+            _rounds = [.. started.Committed];
             _waits.Remove(started.Job);
             _leftOut.Remove(started.Job);
             _progress[started.Job] = ProgressOf(started.Committed);
         });
         Command<JobProtocol.RoundReported>(reported =>
         {
-            (_rounds, _pause) = (_rounds + 1, FirstPause);
             var record = reported.Record;
+            _rounds.Add(record);
+            _pause = FirstPause;
             NodeMetrics.Count(record);
             if (_progress.TryGetValue(record.Id.Job, out var progress))
                 _progress[record.Id.Job] = progress.After(record, _hub.Clock.GetUtcNow());

@@ -3,6 +3,9 @@
 //      the number of all patients. The step solves (Ω H + l2 D) step = -(Ω g + l2 D w). D is 1 for penalised
 //      coordinates and 0 for a bias. This is exactly the Newton step for all patients together, with the objective sum
 //      of losses + (l2/2)|w|².
+//  Cox:      a rare or skewed input with a strong effect makes a step far too long. The next step would be worse. If
+//            Newton's method along the line from 0 to the weights would go back more than half the way, the weights
+//            are halved instead. This needs no earlier round, and leaves the minimum as it is.
 //  Source:   Nocedal, Wright, "Numerical Optimization", 2006, ch. 3.3; Cholesky by MathNet.Numerics.
 //  Fails:    if the matrix is not positive definite (l2 = 0 and some features depend on each other).
 
@@ -54,6 +57,8 @@ public sealed class FederatedNewton(ImmutableArray<ModelTensor> views, double l2
                 right[i] -= l2 * parameters[i];
             }
         }
+        if (IsCox && HasOvershot(Vector<double>.Build.Dense(parameters.ToArray()), matrix, right))
+            return [.. parameters.ToArray().Select(weight => weight / 2)];
         // An input that is 0 for all patients keeps its weight. Such an input stands for rare words of which no
         // hospital could tell.
         var largest = matrix.Diagonal().Maximum();
@@ -66,6 +71,13 @@ public sealed class FederatedNewton(ImmutableArray<ModelTensor> views, double l2
         TensorPrimitives.Add(next, parameters, next);
         return NextModel.Finite(next);
     }
+
+    // Of the models for Newton's method, only Cox regression has no bias.
+    private bool IsCox => views is [_];
+
+    // The slope is in units of the log likelihood. A slope below 1 is near enough to the minimum.
+    private static bool HasOvershot(Vector<double> weights, Matrix<double> curvature, Vector<double> descent) =>
+        -(weights * descent) > Math.Max(1, weights * curvature * weights / 2);
 
     private Vector<double> Solve(Matrix<double> matrix, Vector<double> right)
     {
@@ -89,8 +101,7 @@ public sealed class FederatedNewton(ImmutableArray<ModelTensor> views, double l2
             "job.training.l2",
             "Leave out inputs that follow from other inputs, such as 'female' beside 'sex', or set job.training.l2 "
                 + "above 0. If the job gives scales, check them."
-                // Of the models for Newton's method, only Cox regression has no bias.
-                + (views is [_] ? " Cox regression compares patients within a hospital. So leave out an input that is "
+                + (IsCox ? " Cox regression compares patients within a hospital. So leave out an input that is "
                     + "the same for all patients of a hospital." : "")));
     }
 

@@ -70,6 +70,7 @@ public enum FaultNumber
     HospitalUnfit = 4010,
     TrainingRanAway = 4030,
     UpdatesShortened = 4031,
+    WeightCapped = 4032,
     SameHospitalsOnly = 4020,
     MembersChanged = 4021,
     TrainerMissing = 4050,

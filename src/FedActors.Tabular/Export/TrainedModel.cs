@@ -40,6 +40,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     /// <summary>The horizon that the job asked for; null if it left the choice open.</summary>
     public double? WantedHorizon { get; init; }
 
+    /// <summary>A hub's warning about the training, such as FA-4030; null if there is none.</summary>
+    public string? Warning { get; init; }
+
     /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
     public string? Caveat => Model.Outcome == OutcomeKind.Survival && Baseline is null
         ? "This model has no baseline hazard, so it predicts relative hazards instead of risks. "
@@ -97,6 +100,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             file["threshold"] = threshold;
         if (WantedHorizon is { } wanted)
             file["wantedHorizon"] = wanted;
+        if (Warning is not null)
+            file["warning"] = Warning;
         if (Baseline is { } baseline)
             file["baseline"] = baseline.ToJson();
         return JsonSerializer.SerializeToUtf8Bytes(file, Json);
@@ -157,6 +162,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             {
                 Threshold = (double?)json["threshold"] ?? Preparation.Of(model).Target.Share,
                 WantedHorizon = (double?)json["wantedHorizon"],
+                Warning = (string?)json["warning"],
                 Baseline = json["baseline"] is { } baseline
                     ? new Baseline([.. Numbers<double>(baseline["times"])],
                         [.. Numbers<double>(baseline["cumulativeHazard"])], (double)baseline["horizon"]!)

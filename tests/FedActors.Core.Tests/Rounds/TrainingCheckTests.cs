@@ -1,4 +1,8 @@
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.Tests.Training;
 using static FedActors.Core.Rounds.TrainingCheck;
 
 namespace FedActors.Core.Tests.Rounds;
@@ -59,6 +63,25 @@ public sealed class TrainingCheckTests
             Does.Match("scale.*999999.*learning-rate.*Only if.*raise job.secure-aggregation.range"));
         Assert.That(Of([.. Rounds(falling[..3], shortened: 1), .. Rounds(falling[3..])]), Is.Null,
             "The first rounds only.");
+    }
+
+    [TestCase(Algorithm.FedAvg, 6_000, false, true)]
+    [TestCase(Algorithm.FedAvg, 26_000, false, false)]
+    [TestCase(Algorithm.FedAvg, 6_000, true, false)]
+    [TestCase(Algorithm.Newton, 6_000, false, false)]
+    public void A_job_whose_complete_rounds_count_too_few_patients_names_the_weight_cap(
+        Algorithm algorithm, long counted, bool hasDropout, bool warns)
+    {
+        var plan = PrivatePlans.Of(3) with { Patients = 26_000, Privacy = new PrivacyPlan(PrivacyMode.Off) };
+        plan = plan with
+        {
+            Training = plan.Training with { Algorithm = algorithm },
+            SecureAggregation = plan.SecureAggregation with { WeightCap = 4096 },
+        };
+        var round = new RoundRecord(new RoundId("job", 1, 1), [],
+            hasDropout ? [new Dropout(new HospitalId("a"), RoundPhase.Training, DropReason.Silent, "")] : [],
+            default, 0.69, null, counted, 0, 0, 0, TimeSpan.Zero, default);
+        Assert.That(Of(plan, [round])?.Number, Is.EqualTo(warns ? FaultNumber.WeightCapped : null));
     }
 
     private static Course[] Rounds(double[] losses, int shortened = 0) =>

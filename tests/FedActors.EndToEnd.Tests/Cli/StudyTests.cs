@@ -195,6 +195,18 @@ public sealed class StudyTests
         Assert.That((double)Summary("")["coefficients"]![0]!["estimate"]!, Is.EqualTo(slope).Within(1e-4).Percent);
     }
 
+    [Test]
+    public void Newton_finds_the_hazard_ratio_of_a_rare_input_with_a_strong_effect()
+    {
+        var (exit, _, error) = Simulate("--set", "job={ model.kind = cox, target { time = days, event = died } }",
+            "--set", "job.training={ algorithm = newton, l2 = 0, rounds = 15 }",
+            "--set", "job.data.query=SELECT range AS patient, 'h' || range % 3 AS hospital, range % 37 = 0 AS shock, "
+                + "-ln((hash(range) % 9973 + 1) / 9974) * if(shock, 5, 100) AS days, range % 4 > 0 AS died FROM range(3000)");
+        Assert.That(exit, Is.Zero, error);
+        Assert.That((double)Summary("")["coefficients"]![0]!["estimate"]!, Is.EqualTo(Math.Log(20)).Within(0.4));
+        Assert.That(Summary("")["warnings"]!.AsArray(), Is.Empty);
+    }
+
     [TestCase("range % 200 = 0", true)]
     [TestCase("hash(range) % 2 = 0 OR range % 41 > 35", false)]
     public void A_model_that_has_not_learnt_how_rare_its_outcome_is_says_so(string ill, bool warns)

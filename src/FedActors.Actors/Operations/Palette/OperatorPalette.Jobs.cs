@@ -140,8 +140,7 @@ public static partial class OperatorPalette
     private static async Task<string?> WarningAsync(
         OperatorHub hub, JobScheduler.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
     {
-        var warning = TrainingCheck.Of(records.Committed, isOfPrograms: job.Plan?.Model.Kind == ModelKind.External)
-            ?.ToString();
+        var warning = TrainingCheck.Of(job.Plan, records.Committed)?.ToString();
         // The statistics before a job have its text, and stand before it.
         if (job.Plan?.Model.Kind is null or ModelKind.Statistics || (await hub.ViewAsync(cancel)).Jobs
             .TakeWhile(one => one.Job.Name != job.Job.Name).FirstOrDefault(one => one.Job.Text == job.Job.Text)
@@ -175,7 +174,7 @@ public static partial class OperatorPalette
         // While the job runs, the newest model may belong to a later round than the records above.
         round = kept ?? (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed
             .Last(record => record.Model == model.Hash).Id.Round;
-        var document = JobScheduler.ResultOf(plan, round, model.Hash, [.. model.Parameters]);
+        var document = JobScheduler.ResultOf(plan, round, model.Hash, [.. model.Parameters], committed);
         if (request.Hub.Trainers is { } trainers && trainers.After(plan, [.. model.Parameters]) is { } after
             && (await request.Hub.ViewAsync(cancel)).Jobs.FirstOrDefault(one => one.Job.Name == after.Name
                 && one.Job.Text == job.Job.Text) is { Stage: JobStage.Done } done)
