@@ -10,6 +10,7 @@
 //            not begin with I. A query that computes with such a field is refused, unless it removes the quotes.
 
 using System.Data.Common;
+using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
 
 namespace FedActors.Tabular.Tables;
@@ -55,19 +56,27 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     /// <summary>Checks the texts of JSON or Parquet files, and the mixed fields inside other fields.</summary>
     /// <param name="table">The call that reads the files.</param>
     /// <param name="types">The columns of this table.</param>
-    /// <param name="parent">The field that contains these columns; null for the columns of a file.</param>
     /// <exception cref="FaultException">FA-2005: the query would take numbers for text, or see quotes.</exception>
-    public void CheckTexts(string table, IEnumerable<(string Name, string Type)> types, string? parent = null)
+    public void CheckTexts(string table, List<(string Name, string Type)> types)
     {
+        var all = string.Join(", ", types.Select(column => $"{column.Name} {column.Type}"));
+        CheckTexts(table, types, [], name => Regex.IsMatch(all, $@"(?i)(?<!\w){Regex.Escape(name)}""? STRUCT\("));
+    }
+
+    // parents: the fields that contain these columns, the outermost first.
+    private void CheckTexts(
+        string table, List<(string Name, string Type)> types, string[] parents, Predicate<string> isStructure)
+    {
+        var parent = parents.LastOrDefault();
         foreach (var (name, type) in types)
         {
             var column = Sql.Name(name);
-            var (path, written) = parent is null ? (name, column) : ($"{parent}.{name}", "FIELD");
+            var (path, written) = (string.Join('.', [.. parents, name]), parent is null ? column : "FIELD");
             if (type == "VARCHAR" && parent is null && uses.IsRanked(name) && !uses.IsConverted(name)
                 && HasOtherOrder(name, table))
                 throw OtherOrder(name, "the file stores this column as text", "Convert the column", $"{column}::text");
             var seesQuotes = type == "JSON"
-                && (parent is null ? uses.SeesQuotesOf(name) : uses.SeesQuotesOf(parent, name));
+                && (parent is null ? uses.SeesQuotesOf(name) : uses.SeesQuotesOf(parent, name, isStructure));
             if (seesQuotes && Sql.Run(connection, $"""
                 SELECT bool_or(kind = 'VARCHAR') AND NOT bool_or(kind IN ('OBJECT', 'ARRAY'))
                 FROM (SELECT json_type({column}) AS kind FROM {table})
@@ -81,7 +90,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                 continue;
             // unnest makes a row of each entry of a list, or a column of each field of a structure.
             var inner = $"(SELECT unnest({column}) AS {column} FROM {table})";
-            CheckTexts(inner, Sql.TryTypesOf(connection, $"FROM {inner}"), name);
+            CheckTexts(inner, Sql.TryTypesOf(connection, $"FROM {inner}"), [.. parents, name], isStructure);
         }
     }
 

@@ -20,6 +20,7 @@ internal sealed class ColumnUses
     private readonly List<string> _comparedWithText = [];
     private readonly List<string> _converted = [];
     private readonly List<string> _unquoted = [];
+    private readonly List<string> _expanded = [];                               // lab, of lab.*
     private readonly JsonNode _outermost;
     private ColumnUses? _ofFields;
     private bool _sortsByPosition;
@@ -93,13 +94,18 @@ internal sealed class ColumnUses
     /// <summary>Whether the query computes with a JSON field, but never takes the value out of its quotes.</summary>
     public bool SeesQuotesOf(string field) => !NamesOf(field).Overlaps(_unquoted)
         && (IsConverted(field) || IsRanked(field) || IsKey(field) || HasNaturalJoin
-            || Comparisons.Any(has => has(field)) || NamesOf(field).Overlaps(_comparedWithText));
+            || Comparisons.Any(has => has(field)) || NamesOf(field).Overlaps(_comparedWithText)
+            || Has(NamesOf(field), Use.ComparedWithWord));
 
     /// <summary>The same for a field inside another field, such as lab.value.</summary>
-    public bool SeesQuotesOf(string parent, string field)
+    /// <param name="isStructure">Whether the file has a structure with this name. Any other name may be an alias of
+    /// the parent.</param>
+    public bool SeesQuotesOf(string parent, string field, Predicate<string> isStructure)
     {
         _ofFields ??= new ColumnUses(JoinPaths(_outermost.Parent!.DeepClone()));
-        return NamesOf(parent).Any(name => _ofFields.SeesQuotesOf($"{name}.{field}"));
+        return _expanded.Exists(name => Same(name, parent)) && _ofFields.SeesQuotesOf(field)
+            || _ofFields._uses.Exists(use => use.Column.Split('.', 2) is [var owner, var name] && Same(name, field)
+                && (Same(owner, parent) || !isStructure(owner)) && _ofFields.SeesQuotesOf(use.Column));
     }
 
     // Replaces lab.value, lab['value'] and lab[1].value by a column with the name "lab.value".
@@ -120,7 +126,7 @@ internal sealed class ColumnUses
     private static List<string> PathOf(JsonNode part) =>
         $"{part["function_name"] ?? part["type"]}".ToUpperInvariant() is "STRUCT_EXTRACT" or "ARRAY_EXTRACT" or "UNNEST"
         && part.Items("children") is [{ } inner, ..] children
-            ? [.. PathOf(inner), .. children.Skip(1).Select(TextOf).OfType<string>()]
+            ? [.. PathOf(inner).DefaultIfEmpty(Any), .. children.Skip(1).Select(TextOf).OfType<string>()]
             : part.Names("column_names");
 
     // As text, the column would mean something else in a calculation, under an alias, or in a join.
@@ -216,6 +222,8 @@ internal sealed class ColumnUses
         JsonNode?[] sides = [part["left"], part["right"], part["input"], part["lower"], part["upper"]];
         if (sides.Any(IsCode))
             _comparedWithText.AddRange(sides.SelectMany(ColumnsIn));
+        if (part.Text("type") == "STAR")
+            _expanded.Add(part.Text("relation_name"));
         HasNaturalJoin |= $"{part["ref_type"]}" == "NATURAL";
         _compared.AddRange(part.Items("using_columns").Select(one => new List<string> { $"{one}" }));
         var operands = IsComparison(part) ? OperandsOf(part)

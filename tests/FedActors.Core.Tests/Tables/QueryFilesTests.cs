@@ -731,6 +731,21 @@ public sealed class QueryFilesTests
             "so does a field with the same name");
     }
 
+    [TestCase("SELECT e.c LIKE 'I%' AS ill FROM 'm.json', unnest(l) AS t(e)")]
+    [TestCase("SELECT len(list_filter(l, e -> e.c LIKE 'I%')) AS ill FROM 'm.json'")]
+    [TestCase("SELECT e.c LIKE 'I%' AS ill FROM (SELECT l[1] AS e FROM 'm.json')")]
+    [TestCase("SELECT list_extract(l, 1).c LIKE 'I%' AS ill FROM 'm.json'")]
+    [TestCase("SELECT code LIKE 'I%' AS ill FROM (SELECT dx.* FROM 'm.json')")]
+    [TestCase("SELECT dx.code::text = 'I21' AS ill FROM 'm.json'")]
+    [TestCase("SELECT id::text = 'I21' AS ill FROM 'm.json'")]
+    public void A_mixed_JSON_field_is_found_behind_aliases_functions_and_casts(string query)
+    {
+        _files.Write("m.json", """
+            [{"id":7,"dx":{"code":7},"l":[{"c":7}]}, {"id":"I21","dx":{"code":"I21"},"l":[{"c":"I21"}]}]
+            """);
+        Assert.That(FaultOf(query).What, Does.Contain("keep their quotes"));
+    }
+
     [Test]
     public void A_code_after_IS_DISTINCT_FROM_is_not_a_file([Values("IS", "IS NOT")] string verb) => Assert.That(
         _files.Read($"SELECT name {verb} DISTINCT FROM 'E11.5' AS other FROM 'p.csv'").Rows, Is.EqualTo(2));
