@@ -71,6 +71,7 @@ public enum FaultNumber
     TrainingRanAway = 4030,
     UpdatesShortened = 4031,
     WeightCapped = 4032,
+    NotConverged = 4033,
     SameHospitalsOnly = 4020,
     MembersChanged = 4021,
     TrainerMissing = 4050,

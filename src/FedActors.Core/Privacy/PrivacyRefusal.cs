@@ -72,8 +72,8 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// </summary>
     public sealed record LedgerDisputed(LedgerHead Claimed) : PrivacyRefusal(
         FaultNumber.LedgerRollback,
-        $"The hub knows a head that this ledger lacks: {Claimed}. The hospital's present key has not signed it. If the "
-            + "hospital has a new key and a restored ledger, give this head to 'privacy reconcile --witness'.",
+        $"The hub knows a head that this ledger lacks: '{Claimed}'. The hospital's present key has not signed it. If "
+            + "the hospital has a new key and a restored ledger, give this head to 'privacy reconcile --witness'.",
         "If the ledger was never restored or replaced, the head is false. Tell the hub's operator.");
 
     /// <summary>The ledger file was changed by another program.</summary>

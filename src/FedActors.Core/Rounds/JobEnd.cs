@@ -25,7 +25,7 @@ public static class JobEnd
         if (Lost(DropReason.PrivacyRefused) is [_, ..] refused)
             return Refused(refused,
                 "The policy and the ledger of each hospital decide, not the hub. Ask the data officers of these "
-                    + "hospitals, and read the number's page in docs/errors.md. If a limit is the cause, ask for less.");
+                    + "hospitals. If a limit is the cause, ask for less in the job.");
         if (Lost(DropReason.Refused) is [_, ..] unfit)
             return Refused(unfit, Again);
         if (Lost(DropReason.Ahead) is [_, ..] ahead)

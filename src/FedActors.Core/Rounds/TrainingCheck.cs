@@ -6,6 +6,7 @@
 //            more than half of the gain is lost.
 //  FA-4031:  in more than half of the rounds, a hospital's update was longer than the range.
 //  FA-4032:  a round without dropouts counted fewer patients than the job has, probably because of the weight cap.
+//  FA-4033:  the loss of Newton's method still changed in the last round.
 
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
@@ -19,6 +20,9 @@ public static class TrainingCheck
     private const int FewestRounds = 3;
     private const int LastRounds = 5;
 
+    // A share of the loss.
+    private const double Settled = 1e-5;
+
     // A smaller cap is not the default, so the job wants it.
     private const int UsualCap = 4096;
 
@@ -27,7 +31,7 @@ public static class TrainingCheck
     /// <param name="Failed">The number of hospitals whose training failed: weights or loss were not finite.</param>
     public readonly record struct Course(double Loss, int Shortened, int Failed);
 
-    /// <summary>FA-4004, or FA-4030 to FA-4032. Null if training goes well, or if noise hides the losses.</summary>
+    /// <summary>FA-4004, or FA-4030 to FA-4033. Null if training goes well, or if noise hides the losses.</summary>
     /// <param name="plan">Null if it is not known.</param>
     /// <param name="rounds">The committed rounds, from the first on.</param>
     public static Fault? Of(JobPlan? plan, IReadOnlyList<RoundRecord> rounds) =>
@@ -38,7 +42,7 @@ public static class TrainingCheck
                     + "A hospital without a result sends an update of zeros.",
             }
             : Of([.. rounds.Select(record => new Course(record.Loss, record.Shortened, record.Failed))])
-                ?? Capped(plan, rounds);
+                ?? Capped(plan, rounds) ?? Unsettled(plan, rounds);
 
     /// <summary>The same check for rounds that a result file describes.</summary>
     public static Fault? Of(IReadOnlyList<Course> rounds)
@@ -79,6 +83,18 @@ public static class TrainingCheck
                 "Submit the job under another name, with ring-bits = 64 and a weight-cap above the largest hospital.")
             : null;
     }
+
+    // One step solves a linear regression. The losses of different hospitals cannot be compared.
+    private static Fault? Unsettled(JobPlan? plan, IReadOnlyList<RoundRecord> rounds) =>
+        plan is { Training.Algorithm: Algorithm.Newton, Model.Kind: not ModelKind.LinearRegression }
+        && rounds.Count >= plan.Training.Rounds
+        && (rounds is not [.., var before, var last] || before.Included.SequenceEqual(last.Included)
+            && Math.Abs(before.Loss - last.Loss) > Settled * last.Loss)
+            ? new Fault(FaultNumber.NotConverged,
+                "The loss of Newton's method still changed in the last round, so the coefficients may be far off.",
+                "job.training.rounds", "Train at least 15 rounds. If the loss goes up and down, give skewed inputs "
+                    + "transform = log, or use the algorithm fedavg.")
+            : null;
 
     private static Fault RanAway(string what) =>
         new(FaultNumber.TrainingRanAway, $"Training ran away. {what}", "job.training", Divergence.Checks);

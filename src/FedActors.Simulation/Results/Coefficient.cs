@@ -98,7 +98,8 @@ public sealed record Coefficient(
             warnings?.Add("The training has not reached the best fit, so do not publish this model's coefficients. "
                 + (PredictsTooMany(regression, model.Parameters, trained)
                     ? "The model also predicts too many cases, so its probabilities and decisions are wrong. " : "")
-                + "For the best fit, add: --set job.training.algorithm=newton. With newton, train more rounds.");
+                + "For the best fit, add: --set job.training.algorithm=newton. If the job uses newton, train more "
+                + "rounds, and give skewed inputs transform = log.");
         if (trained.Exists(patients => patients.Units < patients.Rows)
             && all.Where((one, i) => !double.IsNaN(one.StandardError) && IsRare(i, trained))
                 .Select(one => $"'{one.Input}'").ToList() is [_, ..] rare)
