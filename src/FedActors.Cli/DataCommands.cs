@@ -218,8 +218,7 @@ internal static class DataCommands
                 .Select(column => column.Name)];
             if (words.Length > 0 && AreRead("read_csv"))
                 table = ReadWith($"types = {AsText(words)}");
-            List<string> notes = [.. new[] { model.Warning, model.Caveat }.OfType<string>()];
-            notes.AddRange(table.Notes);
+            List<string> notes = [.. model.Notes, .. table.Notes];
             if (model.Baseline is { } baseline)
                 notes.Add($"A prediction is the risk of the event until '{preparation.Target.Time}' is "
                     + $"{Core.Numerics.NumberText.Of(baseline.Horizon)}.");

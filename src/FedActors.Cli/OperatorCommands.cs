@@ -148,7 +148,7 @@ internal static class OperatorCommands
                 "The folder holds the results of a simulation.", folder, "Give another folder with --out."));
         var model = TrainedModel.Of(await AnswerAsync(node, "job", "export", values, cancel));
         new ResultFolder(folder).WriteModel(model);
-        foreach (var note in new[] { model.Warning, model.Caveat }.OfType<string>())
+        foreach (var note in model.Notes)
             terminal.ProgressText.WriteLine($"note: {note}");
         terminal.OutputText.WriteLine(isJson
             ? new JsonObject { ["job"] = model.Job, ["modelSha256"] = model.Sha256, ["folder"] = folder }.ToJsonString()

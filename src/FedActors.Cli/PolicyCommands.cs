@@ -129,14 +129,14 @@ internal static class PolicyCommands
             ? LedgerReading.Of(path)
             : new LedgerReading(
                 PrivacyLedger.From(PrivacyLedger.Open(rules.Scope, rules.Rule, rules.Lifetime, now)), null, 0);
-        // Shared noise depends on the number of hospitals. An earlier grant of this job knows that number.
-        if (!knowsHospitals
-            && reading.Ledger?.Grants.LastOrDefault(grant => grant.PlanHash == PlanHash.Of(plan)) is { } granted)
+        var hash = PlanHash.Of(plan);
+        // Shared noise depends on the number of hospitals. An earlier grant of this job was made for the true number.
+        if (!knowsHospitals && reading.Ledger?.Grants.LastOrDefault(grant => grant.PlanHash == hash) is { } granted)
             terms = granted.Terms;
         var decision = reading.Damage is not null || reading.Ledger!.Scope != rules.Scope
             ? new LedgerDecision.Refused(reading.Damage
                 ?? new PrivacyRefusal.LedgerOfAnotherScope(rules.Scope, reading.Ledger!.Scope))
-            : reading.Ledger!.Charge(new ChargeRequest(plan.Name, PlanHash.Of(plan), 1, 1, terms), rules.Lifetime, now);
+            : reading.Ledger!.Charge(new ChargeRequest(plan.Name, hash, 1, 1, terms), rules.Lifetime, now);
         return new RuleVerdict(
             "epsilon-lifetime",
             $"{terms.Cost}; already spent: {reading.Ledger?.Spent.ToString() ?? "unknown"}",

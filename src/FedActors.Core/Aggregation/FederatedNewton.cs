@@ -3,9 +3,10 @@
 //      the number of all patients. The step solves (Ω H + l2 D) step = -(Ω g + l2 D w). D is 1 for penalised
 //      coordinates and 0 for a bias. This is exactly the Newton step for all patients together, with the objective sum
 //      of losses + (l2/2)|w|².
-//  Cox:      a rare or skewed input with a strong effect makes a step far too long. The next step would be worse. If
-//            Newton's method along the line from 0 to the weights would go back more than half the way, the weights
-//            are halved instead. This needs no earlier round, and leaves the minimum as it is.
+//  Cox:      a rare or skewed input with a strong effect can make a step far too long. To notice this, the strategy
+//            computes a Newton step along the line from the weights to 0. If that step covers more than half of the
+//            line, the strategy only halves the weights. The rule needs no earlier round, and does not move the
+//            minimum.
 //  Source:   Nocedal, Wright, "Numerical Optimization", 2006, ch. 3.3; Cholesky by MathNet.Numerics.
 //  Fails:    if the matrix is not positive definite (l2 = 0 and some features depend on each other).
 

@@ -95,8 +95,8 @@ public sealed record FixedPointCode
     public int Bytes => checked(Words * (RingBits / 8));
 
     /// <summary>
-    /// The code for one party with this weight. The ring limits only weight times value, so a light party can have a
-    /// wider range. The scale and the layout stay the same, and this code decodes the sum.
+    /// The code for one party with this weight. The ring limits only weight times value, so a party with a small
+    /// weight can have a wider range. The scale and the layout stay the same, so the original code decodes the sum.
     /// </summary>
     /// <param name="weight">1 to <see cref="WeightCap"/>.</param>
     public FixedPointCode WidestFor(int weight) =>

@@ -20,10 +20,10 @@ public static class TrainingCheck
     private const int FewestRounds = 3;
     private const int LastRounds = 5;
 
-    // A share of the loss.
+    // The loss has settled if one round changes it by less than this share.
     private const double Settled = 1e-5;
 
-    // A smaller cap is not the default, so the job wants it.
+    // The default weight cap. A job with a smaller cap limits large hospitals on purpose.
     private const int UsualCap = 4096;
 
     /// <param name="Loss">The loss of the model at the start of the round; NaN if hospitals do not report it.</param>
@@ -84,7 +84,7 @@ public static class TrainingCheck
             : null;
     }
 
-    // One step solves a linear regression. The losses of different hospitals cannot be compared.
+    // One step solves a linear regression. Two losses can be compared only if the same hospitals took part.
     private static Fault? Unsettled(JobPlan? plan, IReadOnlyList<RoundRecord> rounds) =>
         plan is { Training.Algorithm: Algorithm.Newton, Model.Kind: not ModelKind.LinearRegression }
         && rounds.Count >= plan.Training.Rounds

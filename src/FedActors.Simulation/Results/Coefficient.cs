@@ -27,7 +27,7 @@ public sealed record Coefficient(
     // Shares of the precision that come from the penalty.
     private const double Much = 0.25, NearlyAll = 0.99;
 
-    // Cluster-robust errors need so many patients with an input, and so many without it.
+    // Cluster-robust errors need at least this many patients with an input, and as many without it.
     private const int EnoughPatients = 10;
 
     /// <summary>Whether the penalty shapes the estimate, because the patients say little about this input.</summary>
@@ -61,10 +61,11 @@ public sealed record Coefficient(
     public static ImmutableArray<Coefficient> Of(
         TrainedModel model, FederatedData data, Table table, double l2, ICollection<string>? warnings = null)
     {
+        List<PatientTable> trained = [.. data.Hospitals.Select(at => at.Train)];
         if (model.Model.Kind == ModelKind.External
             || ModelCatalog.Create(model.Model) is not ISecondOrderModel regression
             || regression.Layout.Length > MostInputs
-            || StandardErrors.Of(regression, model.Parameters.AsSpan(), [.. data.Hospitals.Select(at => at.Train)], l2)
+            || StandardErrors.Of(regression, model.Parameters.AsSpan(), trained, l2)
                 is not { Errors: var errors } found)
             return [];
         var (preparation, all) = (model.Preparation, ImmutableArray.CreateBuilder<Coefficient>());
@@ -93,7 +94,6 @@ public sealed record Coefficient(
                 });
             }
         }
-        List<PatientTable> trained = [.. data.Hospitals.Select(at => at.Train)];
         if (!found.HasConverged)
             warnings?.Add("The training has not reached the best fit, so do not publish this model's coefficients. "
                 + (PredictsTooMany(regression, model.Parameters, trained)
@@ -116,7 +116,7 @@ public sealed record Coefficient(
         return [.. all.Where(one => !double.IsNaN(one.StandardError))];
     }
 
-    // Training starts with a probability of one half. Gradient steps take long to reach that of a rare outcome.
+    // Training starts by predicting 50 % for everybody. For a rare outcome, it needs many steps to predict less.
     private static bool PredictsTooMany(IModel model, ImmutableArray<double> parameters, List<PatientTable> trained) =>
         model is LogisticRegression
         && trained.Sum(patients => model.Predict(parameters.AsSpan(), patients).Answers.ToArray().Sum())

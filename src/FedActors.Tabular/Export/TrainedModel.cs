@@ -53,6 +53,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             + $"so long. The model predicts the risk until time {NumberText.Of(Baseline.Horizon)} instead."
         : null;
 
+    /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
+    public IEnumerable<string> Notes => new[] { Warning, Caveat }.OfType<string>();
+
     public Preparation Preparation => Preparation.Of(Model);
 
     /// <summary>The parameters by tensor.</summary>
