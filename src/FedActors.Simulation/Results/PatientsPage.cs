@@ -235,9 +235,10 @@ internal sealed class PatientsPage(DescribedPatients patients)
                 : "Each hospital counted its own patients and sent its counts. The coordinator could read the counts of each "
                     + "hospital.")}</li>
             {(patients.Minimum > 1 ? Html.Of($"""
-                <li>Counts below {patients.Minimum:#,0} are hidden, because they could tell something about a single patient. Numbers that
-                would give away a hidden count are hidden, too. There are two exceptions: the number of missing values, and single
-                steps of a survival curve.</li>
+                <li>Counts below {patients.Minimum:#,0} are hidden, because they could tell something about a single patient. Other counts
+                are hidden if they would give away a hidden count. There are two exceptions: the number of missing values, and single
+                steps of a survival curve.{(patients.Noise.Length > 0 ? "" : " A mean and its deviation can still reveal the value of one "
+                    + "extreme patient, or a small count in a column with few values.")}</li>
                 """) : Html.Empty)}
             <li>{(patients.Noise.Length > 0 ? patients.Noise : "No random noise was added to the counts.")}</li>
             <li>Medians and middle halves are close estimates. The hospitals count how many values lie in narrow ranges, and never

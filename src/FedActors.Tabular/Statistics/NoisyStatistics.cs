@@ -7,8 +7,8 @@
 //            A time of survival needs a maximum too, so the job must list it among the inputs. Patients with a later
 //            time stay at risk.
 //  Error:    a mean is off by up to half a group, and by the noise. Sums include negative counts, so that the noise has
-//            the mean 0. The negative counts also tell the size of the noise. A mean or a deviation is left out if the
-//            noise makes it unreliable.
+//            the mean 0. The negative counts also tell the size of the noise. A mean, a deviation or the median of a
+//            group is left out if the noise makes it unreliable.
 
 using System.Collections.Immutable;
 using FedActors.Core.Jobs;
@@ -157,7 +157,7 @@ internal static class NoisyStatistics
                 [.. axis.Input.Values.Append(axis.Input.Others).Select((word, group) => new WordCount(
                     word, Math.Max(0, noisy[group]), [.. by.Select(side => Math.Max(0, side[group]))]))])
             {
-                KnownByTarget = [.. by.Select(side => side[..^1].Sum(count => Math.Max(0, count)))],
+                KnownByTarget = [.. by.Select(side => Math.Max(0, side[..^1].Sum()))],
             };
         // The first group lies below the minimum, so it holds only noise. The last but one holds the maximum.
         var limit = 3 * noise * Math.Sqrt(Parts);
@@ -175,10 +175,22 @@ internal static class NoisyStatistics
         var (mean, meanError) = MeanOf(middle => middle);
         var (variance, varianceError) = MeanOf(middle => (middle - mean) * (middle - mean));
         var quantiles = PatientStatistics.QuantilesOf(axis, noisy);
+        var spread = quantiles[3] - quantiles[1];
         return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing,
-            total > 0 && meanError < (quantiles[3] - quantiles[1]) / 4 ? mean : double.NaN,
+            total > 0 && meanError < spread / 4 ? mean : double.NaN,
             total > 0 && varianceError < variance / 2 ? Math.Sqrt(variance) : double.NaN,
-            quantiles, [.. by.Select(side => PatientStatistics.Quantile(axis, side, .5))], []);
+            quantiles, [.. by.Select(MedianOf)], []);
+
+        // The noise shifts the share of a group that lies below a value. The median is reliable if two deviations of
+        // this shift move it by less than half the distance between the quartiles of all patients.
+        double MedianOf(ImmutableArray<long> side)
+        {
+            var shift = noise * Math.Sqrt((double)Parts / by.Length) / Math.Max(1, side[..^1].Sum());
+            var (low, median, high) = (At(.5 - shift), At(.5), At(.5 + shift));
+            return shift < .25 && Math.Max(median - low, high - median) < spread / 2 ? median : double.NaN;
+
+            double At(double share) => PatientStatistics.Quantile(axis, side, share);
+        }
 
         // The counts of 0 and of 1, if the column has no other values.
         static long Ends(ImmutableArray<long> counts) => Math.Max(0, counts[1]) + Math.Max(0, counts[^2]);

@@ -48,7 +48,7 @@ public sealed record ColumnDescription(
     [JsonIgnore]
     public ImmutableArray<double> Effective { get; init; } = [];
 
-    /// <summary>For numbers of which most lie in one bin: the patients with other values. Else 0. Mean and
+    /// <summary>For numbers of which most lie close together: the patients with other values. Else 0. Mean and
     /// deviation tell the values of these patients.</summary>
     [JsonIgnore]
     public long Unusual { get; init; }
@@ -335,11 +335,17 @@ public sealed record PatientStatistics(
         var (middle, width) = (summary.Mean, Math.Max(summary.Deviation, 1e-12) * 2 * HalfWidth / Bins);
         var edges = Enumerable.Range(0, Bins + 1).Select(k => middle + (k - Bins / 2) * width);
         if (Math.Abs(middle) <= Bins / 2 * width)
-            edges = edges.Append(0).Concat(Enumerable.Range(0, Bins).Select(k => 2 * width * Math.Pow(Growth, -k)));
+        {
+            var fine = Enumerable.Range(0, Bins).Select(k => 2 * width * Math.Pow(Growth, -k)).ToList();
+            edges = edges.Append(0).Concat(fine).Concat(middle < 0 ? fine.Select(edge => -edge) : []);
+        }
         var tail = TailOf(summary)
             .SelectMany(far => new[] { middle - far * summary.Deviation, middle + far * summary.Deviation });
-        var wholes = WholeNumbers(Math.Floor(middle - Bins / 2 * width), Math.Ceiling(middle + Bins / 2 * width))
-            .Where(whole => Math.Abs(whole - middle) < Bins * width);
+        var (first, last) = (Math.Floor(middle - Bins / 2 * width), Math.Ceiling(middle + Bins / 2 * width));
+        // A score from 0 to 100 can have a deviation of 50.
+        if (last - first > 2 * Bins && middle is > 0 and < 2 * Bins)
+            (first, last) = (0, 2 * Bins);
+        var wholes = WholeNumbers(first, last).Where(whole => Math.Abs(whole - middle) < Bins * width);
         return [.. edges.Concat(tail).Concat(BinsOf(wholes)).Distinct().Order()];
     }
 
@@ -398,7 +404,7 @@ public sealed record PatientStatistics(
                 Mean = summary.Mean,
                 Deviation = summary.Deviation * Correction(summary.Known),
                 Quantiles = QuantilesOf(axis, records),
-                Unusual = UnusualOf(records[..^1], all),
+                Unusual = UnusualOf(axis, summary, records[..^1], all),
                 Effective = [.. byTarget.Append(all).Select(line => line.Effective)],
                 MediansByTarget = [.. recordsByTarget.Select(counts => Quantile(axis, counts, .5))],
             };
@@ -417,9 +423,14 @@ public sealed record PatientStatistics(
 
     // One patient can have many unusual records. So if patients have several records, the cross-table counts the
     // patients below and above the usual values.
-    private static long UnusualOf(ImmutableArray<long> bins, CrossTableLine patients)
+    private static long UnusualOf(Axis axis, ColumnSummary summary, ImmutableArray<long> bins, CrossTableLine patients)
     {
-        var records = 2 * bins.Max() > bins.Sum() ? bins.Sum() - bins.Max() : 0;
+        // Fine bins divide the usual values. So count the records in each range that is as wide as an equal bin.
+        var (edges, width) = (axis.Edges, 1.001 * summary.Deviation * 2 * HalfWidth / Bins);
+        var usual = Enumerable.Range(0, edges.Length).Select(first => Enumerable.Range(first, edges.Length - first)
+            .Skip(1).TakeWhile(last => edges[last] - edges[first] <= width).Sum(last => bins[last]))
+            .Append(bins.Max()).Max();
+        var records = 2 * usual > bins.Sum() ? bins.Sum() - usual : 0;
         return patients.Values is [var below, _, var above] ? Math.Min(records, Math.Max(1, below + above)) : records;
     }
 

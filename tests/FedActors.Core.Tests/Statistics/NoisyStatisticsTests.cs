@@ -69,6 +69,36 @@ public class NoisyStatisticsTests
         Assert.That(statistics.Columns[0].Quantiles[2], Is.EqualTo(15).Within(2));
     }
 
+    [TestCase(4, false)]
+    [TestCase(400, true)]
+    public void The_median_of_a_group_is_shown_only_if_the_noise_hardly_moves_it(int inEachPart, bool isShown)
+    {
+        var age = new InputPlan("age") { Kind = ColumnKind.Number, Minimum = 0, Maximum = 100 };
+        var column = ByTarget(age, (yes, part) => part is >= 8 and <= 13 ? yes ? inEachPart : 400 : 0);
+        Assert.That(column.MediansByTarget[0], Is.EqualTo(50));
+        Assert.That(column.MediansByTarget[1], isShown ? Is.EqualTo(50) : Is.NaN);
+    }
+
+    [Test]
+    public void Noise_in_unused_values_does_not_enlarge_a_group()
+    {
+        var ward = new InputPlan("ward") { Kind = ColumnKind.Category, Values = ["a", "b", "c"] };
+        var column = ByTarget(ward, (_, value) => value switch { 0 => 300, 1 => 20, 2 => -20, _ => 0 });
+        Assert.That(column.KnownByTarget, Is.EqualTo(new long[] { 300, 300 }));
+    }
+
+    // count: the noisy count for a value of the target, and a group of the input.
+    private static ColumnDescription ByTarget(InputPlan input, Func<bool, int, double> count)
+    {
+        var open = new Preparation([input], new TargetPlan { Column = "died" }).In(Plan.Model with { Sums = 0 });
+        var plan = PreparationStatistics.Complete(Plan with { Model = open }, []).Model;
+        var question = (GroupsQuestion)Question.In(plan)[0];
+        var groups = question.Axes[1].Groups;
+        // The last row of the counts holds patients without a target.
+        var sums = Enumerable.Range(0, plan.Sums).Select(k => k / groups < 2 ? count(k / groups == 1, k % groups) : 0);
+        return PatientStatistics.Of(plan, [.. sums], leastNoise: 13).Columns[0];
+    }
+
     [Test]
     public void Noisy_counts_give_a_survival_curve_that_never_rises()
     {

@@ -262,6 +262,29 @@ public class PreparationStatisticsTests
             Math.Abs(Math.Log(one.Value) - 2 * Normal.InvCDF(0, 1, one.Share)) < 0.05));
     }
 
+    [TestCase(10, 900)]
+    [TestCase(60, 2000)]
+    [TestCase(-3, -5000)]
+    public void Mean_and_deviation_are_hidden_if_they_tell_the_value_of_one_extreme_patient(double usual, double extreme)
+    {
+        var column = Describe([.. Enumerable.Range(0, 399).Select(i => usual + i % 3), extreme]).WithoutSmallCounts(10).Columns[0];
+        Assert.That((double[])[column.Mean, column.Deviation], Is.All.NaN);
+    }
+
+    [Test]
+    public void The_median_of_a_skewed_negative_column_is_close()
+    {
+        double[] values = [.. Enumerable.Range(1, 4000).Select(i => -Math.Exp(2 * Normal.InvCDF(0, 1, i / 4001.0)))];
+        Assert.That(Describe(values).Columns.Single().Quantiles[2], Is.EqualTo(-1).Within(0.05));
+    }
+
+    [Test]
+    public void Quantiles_of_a_score_from_0_to_100_are_exact_although_its_deviation_is_large()
+    {
+        double[] values = [.. Enumerable.Range(0, 1000).Select(i => i < 100 ? 5.0 : i < 400 ? 35 : 100)];
+        Assert.That(Describe(values).Columns.Single().Quantiles, Is.EqualTo(new double[] { 5, 35, 100, 100, 100 }));
+    }
+
     [Test]
     public void Patients_without_a_target_are_left_out_and_counted()
     {
