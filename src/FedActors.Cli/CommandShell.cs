@@ -50,6 +50,11 @@ internal sealed class CommandShell
             var unknown = UnknownWords(parsed);
             if (parsed.Action is not HelpWithExample && (parsed.Errors.Count > 0 || unknown.Length > 0))
                 throw new FaultException(UsageFaults(parsed, unknown));
+            // A script passed an empty variable. Without quotes, the option then takes the next word as its value.
+            if (parsed.CommandResult.Children.OfType<OptionResult>().FirstOrDefault(option => option.Tokens.Any(token =>
+                token.Value == "--json" || token.Value == "" && IsPath(option.Option))) is { } bare)
+                throw new FaultException(new Fault(FaultNumber.Usage, $"'{bare.Option.Name}' has no value.",
+                    "command line", "Give a value. In a script, check whether a variable is empty."));
             return await parsed.InvokeAsync(
                 new InvocationConfiguration
                 {
@@ -80,6 +85,9 @@ internal sealed class CommandShell
             return Tell(new FaultException(ExitCode.Failed, Unexpected(failure)), json);
         }
     }
+
+    private static bool IsPath(Option option) =>
+        option.HelpName is "DIR" or "FILE" || option.HelpName?.Contains('.', StringComparison.Ordinal) == true;
 
     // The text of an exception may quote patient data. Only texts about files are safe to repeat.
     private static Fault Unexpected(Exception failure) => new(

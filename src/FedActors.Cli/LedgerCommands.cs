@@ -34,13 +34,14 @@ internal static class LedgerCommands
         command.SetAction(parsed =>
         {
             var (path, rules) = (parsed.GetValue(ledger)!, PolicyFile.Read(parsed.GetValue(policy)!));
+            PrivacyLedger created;
             try
             {
                 using var made = PrivacyLedgerFile.Create(
                     path, rules.Scope, rules.Rule, isFlushed: true, terminal.Clock.GetUtcNow(), rules.Lifetime);
                 if (!File.Exists(HoldoutKeyFile.BesideLedger(path)))
                     HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(path), HoldoutKeyFile.Draw());
-                Show(terminal, parsed.GetValue(json), made.Ledger, null);
+                created = made.Ledger;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -50,6 +51,7 @@ internal static class LedgerCommands
                     new Fault(FaultNumber.LedgerUnavailable, $"The ledger cannot be created: {e.Message}",
                         path, "Give the path of a new file in a folder that this user may write."));
             }
+            Show(terminal, parsed.GetValue(json), created, null);
             return (int)ExitCode.Done;
         });
         return command;

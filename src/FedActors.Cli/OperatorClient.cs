@@ -11,6 +11,8 @@ namespace FedActors.Cli;
 /// <summary>Runs operator commands through a hub's management endpoint.</summary>
 internal static class OperatorClient
 {
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+
     /// <summary>Runs a command at a node and returns its answers one by one.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
     public static async IAsyncEnumerable<OperatorReply> RunAsync(
@@ -23,7 +25,7 @@ internal static class OperatorClient
         { Timeout = Timeout.InfiniteTimeSpan };
         using var request = RequestOf(command, node, values);
         using var response = await ReachAsync(node,
-            () => http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel));
+            () => WhileAliveAsync(http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel)));
         await using var stream = await ReachAsync(node, () => response.Content.ReadAsStreamAsync(cancel));
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
         {
@@ -34,11 +36,33 @@ internal static class OperatorClient
         var isEnd = false;
         while (!isEnd)
         {
-            var line = await ReachAsync(node, async () => await lines.ReadLineAsync(cancel)) ?? throw Unreachable(node,
-                "the connection was closed too early");
+            var line = await ReachAsync(node, () => WhileAliveAsync(lines.ReadLineAsync(cancel).AsTask()))
+                ?? throw Unreachable(node, "the connection was closed too early");
             isEnd = line == "event: end";
             if (!isEnd && line.StartsWith("data: ", StringComparison.Ordinal))
                 yield return ReplyOf(node, line["data: ".Length..]);
+        }
+
+        // A command can take long, for example the export of a large model. A frozen hub does not even answer /livez.
+        async Task<T> WhileAliveAsync<T>(Task<T> answer)
+        {
+            while (await Task.WhenAny(answer, Task.Delay(Patience, cancel)) != answer)
+            {
+                try
+                {
+                    (await http.GetAsync(new Uri(node, "livez"), cancel).WaitAsync(Patience, cancel)).Dispose();
+                }
+                catch (TimeoutException) when (answer.IsCompleted)
+                {
+                    break;
+                }
+                catch (TimeoutException)
+                {
+                    throw Unreachable(node, "the hub accepted the connection, but does not answer"
+                        + (command.IsChange ? ". The hub may still run the command if it wakes up" : ""));
+                }
+            }
+            return await answer;
         }
     }
 

@@ -49,22 +49,29 @@ internal static class OperatorCommands
         });
 
     /// <summary>Runs a command and prints each of its answers as a line or a JSON document.</summary>
+    /// <returns>The exit code. It is not 0 if a watched job has failed, so that a script can stop.</returns>
     public static async Task<int> RunAsync(
         OperatorCommand command, string node, IReadOnlyDictionary<string, string> values, Terminal terminal,
             bool isJson, CancellationToken cancel)
     {
+        var exit = ExitCode.Done;
         try
         {
             await foreach (var reply in OperatorClient.RunAsync(command, UriOf(node), values, cancel))
+            {
                 terminal.OutputText.WriteLine(
                     isJson ? reply.Document.ToJsonString(command.IsStream ? ResultJson.Compact : ResultJson.Indented)
                         : reply.Text);
+                exit = command.IsStream && $"{reply.Document["stage"]}" == "failed"
+                    ? OperatorPalette.ExitCodeOfFailure($"{reply.Document["reason"]}")
+                    : ExitCode.Done;
+            }
         }
         catch (OperationCanceledException) when (command.IsStream)
         {
             terminal.ProgressText.WriteLine("Stopped watching. The job continues at the hub.");
         }
-        return (int)ExitCode.Done;
+        return (int)exit;
     }
 
     /// <summary>Runs a command at a hub and returns its only answer.</summary>

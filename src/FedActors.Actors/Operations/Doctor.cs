@@ -267,8 +267,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             if (mayLead)
                 CheckPort("hospitals' port", hub.ListenBeside(address), address.Port, isRunning);
             if (hub.Management is { } management)
-                CheckPort("management port", management.Listen.ToString(), hub.ManagementPortBeside(address),
-                    isRunning, "node.hub.management.port to another port");
+                CheckManagement(management.Listen, hub.ManagementPortBeside(address), isRunning, "node.hub");
         }
         if (mayLead && hub.Job is { } job)
             Check("job", () => kit is null
@@ -280,6 +279,37 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
 
     private void CheckCluster(ClusterPlan cluster, bool isRunning) => CheckPort("cluster port",
         cluster.Listen.Length > 0 ? cluster.Listen : cluster.Self.Host, cluster.Self.Port, isRunning);
+
+    // A frozen node still holds its folder, and the system still accepts connections for it.
+    private void CheckManagement(IPAddress listen, int port, bool isRunning, string section)
+    {
+        if (!isRunning)
+        {
+            CheckPort("management port", $"{listen}", port, isRunning, $"{section}.management.port to another port");
+            return;
+        }
+        var endpoint = new IPEndPoint(listen, port);
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false })
+        {
+            Timeout = TimeSpan.FromSeconds(15),
+        };
+        using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{endpoint}/livez");
+        try
+        {
+            http.Send(request).Dispose();
+            Add("management port", $"{port}: the node answers");
+        }
+        catch (HttpRequestException)
+        {
+            // The node is still starting, or it was started with another file.
+            Add("management port", $"{port}: the running node does not listen here yet");
+        }
+        catch (TaskCanceledException)
+        {
+            Add("management port", Health.Fail, $"The node runs, but does not answer on {endpoint}.",
+                FaultNumber.EndpointUnreachable, "Read the node's log. If the node is frozen, start it again.");
+        }
+    }
 
     private void CheckPort(string check, string host, int port, bool isRunning,
         string orElse = "node.hub.listen to an address of this machine")
@@ -330,8 +360,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         if (hospital.Cluster is { } cluster)
             CheckCluster(cluster, isRunning);
         if (hospital.Management is { } management)
-            CheckPort("management port", management.Listen.ToString(), management.Port!.Value, isRunning,
-                "node.hospital.management.port to another port");
+            CheckManagement(management.Listen, management.Port!.Value, isRunning, "node.hospital");
         if (isRunning)
             CheckLine(Path.Combine(plan.Data, HubConnection.HeardMark));
         // Problems with the kit or the key were already reported above.

@@ -182,6 +182,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         }
         Assert.That((await One(hub, "job list")).Text, Does.Contain("paused").And.Contain("maintenance"));
         Assert.That((await One(hub, "job pause", "small")).Document["new"]!.GetValue<bool>(), Is.False);
+        Assert.That((string?)(await One(hub, "job export", "small")).Document["warning"],
+            Does.StartWith("The job is not done.").And.Contain("of 40"));
 
         await _federation.StopAsync("hub");
         hub = await StartHub();
@@ -232,6 +234,11 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(await Refusal(() => One(hub, "hospitals show", "rome")),
             Is.EqualTo(FaultNumber.UnknownHospital));
     }
+
+    [TestCase(FaultNumber.BudgetExhausted, ExitCode.Refused)]
+    [TestCase(FaultNumber.NotFinite, ExitCode.Failed)]
+    public void The_exit_code_tells_whether_a_failed_job_was_refused(FaultNumber number, ExitCode expected) =>
+        Assert.That(OperatorPalette.ExitCodeOfFailure($"{new Fault(number, "It failed.", "", "")}"), Is.EqualTo(expected));
 
     [Test]
     public async Task An_accepted_job_and_an_accepted_abort_survive_the_hub()

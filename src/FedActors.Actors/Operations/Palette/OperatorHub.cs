@@ -46,13 +46,15 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     public async Task<JobScheduler.View> CurrentViewAsync(CancellationToken cancel) =>
         _memory.View = await AskAsync<JobScheduler.View>(new JobScheduler.ViewWanted(), cancel);
 
-    /// <summary>The job with this name. Without a name: the first job that has not ended, else the last job.</summary>
+    /// <summary>The job with this name. Without a name: the job that trains, else the first job that has not ended,
+    /// else the last job.</summary>
     public async Task<JobScheduler.JobView> JobAsync(string? name, CancellationToken cancel)
     {
         var jobs = (await ViewAsync(cancel)).Jobs;
         var found = name is not null
             ? jobs.FirstOrDefault(job => job.Job.Name == name)
-            : jobs.FirstOrDefault(job => !job.Stage.IsOver()) ?? jobs.LastOrDefault();
+            : jobs.FirstOrDefault(job => job.Stage == JobStage.Running)
+                ?? jobs.FirstOrDefault(job => !job.Stage.IsOver()) ?? jobs.LastOrDefault();
         return found ?? throw new FaultException(new Fault(FaultNumber.UnknownJob,
             name is null ? "There is no job." : $"There is no job named '{name}'.", "",
             jobs.IsEmpty ? "Submit a job first, with 'job submit'."

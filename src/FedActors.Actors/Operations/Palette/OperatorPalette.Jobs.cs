@@ -37,6 +37,15 @@ public static partial class OperatorPalette
                 : $"Job '{accepted.Job}' was already accepted. Nothing was changed.");
     }
 
+    /// <summary>The exit code for a job that has failed: 2 if a policy or a privacy budget refused the job, else 1.
+    /// </summary>
+    /// <param name="reason">The job's reason. It begins with the number of the fault, if there is one.</param>
+    public static ExitCode ExitCodeOfFailure(string reason) =>
+        Enum.GetValues<FaultNumber>().Any(number =>
+            number.IsRefusal() && reason.StartsWith(number.Code(), StringComparison.Ordinal))
+            ? ExitCode.Refused
+            : ExitCode.Failed;
+
     // A job that cannot be trained fails within a moment. Wait that long, so that the submitter sees the reason.
     private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancel)
     {
@@ -44,7 +53,7 @@ public static partial class OperatorPalette
         {
             var job = await hub.JobAsync(name, cancel);
             if (job.Stage == JobStage.Failed)
-                throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JobFailed,
+                throw new FaultException(ExitCodeOfFailure(job.Job.Reason), new Fault(FaultNumber.JobFailed,
                     $"Job '{name}' was accepted and failed at once: {job.Job.Reason}", name,
                     "Correct the cause. Then submit the job again, under another name if the message asks for one."));
             if (job.Stage != JobStage.Waiting)
@@ -141,6 +150,8 @@ public static partial class OperatorPalette
         OperatorHub hub, JobScheduler.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
     {
         var warning = TrainingCheck.Of(job.Plan, records.Committed)?.ToString();
+        if (await UnfinishedStartAsync(hub, job, cancel) is { } start)
+            warning = $"{warning}\n{start}".TrimStart();
         // The statistics before a job have its text, and stand before it.
         if (job.Plan?.Model.Kind is null or ModelKind.Statistics || (await hub.ViewAsync(cancel)).Jobs
             .TakeWhile(one => one.Job.Name != job.Job.Name).FirstOrDefault(one => one.Job.Text == job.Job.Text)
@@ -154,6 +165,14 @@ public static partial class OperatorPalette
                 + "The scales and categories of the inputs ignore their patients. To count them, submit the job under "
                 + "another name.").TrimStart();
     }
+
+    // Null unless the job starts from the model of a job that was aborted or has failed.
+    private static async Task<string?> UnfinishedStartAsync(
+        OperatorHub hub, JobScheduler.JobView job, CancellationToken cancel) =>
+        job.Plan?.StartFrom is { } name
+        && await hub.JobAsync(name, cancel) is { Stage: JobStage.Aborted or JobStage.Failed } earlier
+            ? $"This job starts from the model of job {name}, which is not done. Its stage: {Word(earlier.Stage)}."
+            : null;
 
     private static async Task<OperatorReply> ExportAsync(OperatorRequest request, CancellationToken cancel)
     {
@@ -175,6 +194,11 @@ public static partial class OperatorPalette
         round = kept ?? (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed
             .Last(record => record.Model == model.Hash).Id.Round;
         var document = JobScheduler.ResultOf(plan, round, model.Hash, [.. model.Parameters], committed);
+        if (await UnfinishedStartAsync(request.Hub, job, cancel) is { } start)
+            document["warning"] = $"{start} {(string?)document["warning"]}".TrimEnd();
+        if (job.Stage != JobStage.Done)
+            document["warning"] = ($"The job is not done. This model is from round {round} of {plan.LastRound}. "
+                + $"Stage of the job: {Word(job.Stage)}. {(string?)document["warning"]}").TrimEnd();
         if (request.Hub.Trainers is { } trainers && trainers.After(plan, [.. model.Parameters]) is { } after
             && (await request.Hub.ViewAsync(cancel)).Jobs.FirstOrDefault(one => one.Job.Name == after.Name
                 && one.Job.Text == job.Job.Text) is { Stage: JobStage.Done } done)

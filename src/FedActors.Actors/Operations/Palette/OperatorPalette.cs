@@ -8,7 +8,8 @@ public static partial class OperatorPalette
 {
     private static readonly OperatorArgument Job =
         new("job", "NAME",
-            "The name of the job. Default: the first job that has not ended, else the last job.", ArgumentKind.Option);
+            "The name of the job. Default: the job that trains, else the first job that has not ended, else the last "
+                + "job.", ArgumentKind.Option);
 
     private static readonly OperatorArgument NameOfJob = new("name", "NAME", "The job's name.",
         ArgumentKind.Word)

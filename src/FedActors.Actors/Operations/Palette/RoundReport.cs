@@ -260,22 +260,32 @@ internal static class RoundReport
             return $"Job {name} waits: {storage.What} {storage.Fix}";
         if (job.Stage == JobStage.Running)
             return $"Job {name} is between two rounds.";
-        var before = view.Jobs.TakeWhile(one => one.Job.Name != name).FirstOrDefault(one => !one.Stage.IsOver());
+        // A paused job holds up all later jobs. A waiting job does so only until the hub's patience ends.
+        var before = view.Jobs.TakeWhile(one => one.Job.Name != name).Where(one => !one.Stage.IsOver())
+            .MinBy(one => one.Stage != JobStage.Paused);
+        var lack = LackOfHospitals(view, job);
         if ((view.Jobs.FirstOrDefault(one => one.Stage == JobStage.Running) ?? before) is { } other)
             return $"Job {name} waits behind job {other.Job.Name}, which "
                 + (other.Stage == JobStage.Running ? "is running."
                     : other.Stage == JobStage.Paused ? "is paused. To resume that job, run 'job "
                         + $"resume {other.Job.Name}'."
-                    : "is also waiting. See 'job list'.");
+                    : "is also waiting. See 'job list'.")
+                + (lack is null || other.Stage == JobStage.Waiting ? "" : $" {lack}");
+        return lack ?? (job.Job.Reason.Length > 0 ? $"Job {name} waits: {job.Job.Reason}"
+            : $"Job {name} begins soon. If its inputs need statistics, the hospitals count their patients first.");
+    }
+
+    // Null if the hospitals that the job needs are attached.
+    private static string? LackOfHospitals(JobScheduler.View view, JobScheduler.JobView job)
+    {
         var away = view.Hospitals.Where(one => !one.IsAttached).Select(one => one.Hospital).ToImmutableArray();
         var (attached, cohort) = (view.Hospitals.Length - away.Length, job.Plan?.Cohort);
         if (attached >= cohort?.Minimum && !cohort.Require.Any(away.Contains))
-            return job.Job.Reason.Length > 0 ? $"Job {name} waits: {job.Job.Reason}"
-                : $"Job {name} begins soon. If its inputs need statistics, the hospitals count their patients first.";
+            return null;
         var required = cohort?.Require is { IsEmpty: false } named ? $" and {List(named)}" : "";
         ImmutableArray<HospitalId> suspended =
             [.. view.Hospitals.Where(one => one.Suspended is not null).Select(one => one.Hospital)];
-        return $"Job {name} waits for hospitals: {attached} are attached, but it needs "
+        return $"Job {job.Job.Name} waits for hospitals: {attached} are attached, but it needs "
             + $"{cohort?.Minimum ?? 0}{required}."
             + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {List(suspended)}.")
             + (away.RemoveRange(suspended) is [_, ..] others ? $" Away: {List(others)}" : "");
