@@ -142,7 +142,7 @@ internal static class DataCommands
         var (job, predicts, makesUpHospitals) = JobDraft.Of(HospitalId.IsPlain(name) ? name : "job", from, table,
             profiles, fileNames, isCsv ? [] : points) ?? throw new FaultException(
                 new Fault(FaultNumber.OneClassOnly,
-                    "No column looks like an outcome with two values, so none can be the target of a first job.",
+                    "No column looks like an outcome or a measurement, so none can be the target of a first job.",
                     path, "Write a condition in a query: --query \"SELECT *, stage > 2 AS late FROM 'FILE'\"."));
         try
         {

@@ -69,6 +69,9 @@ internal static partial class JobDraft
         + @"|(^|[_ .])(os|pfs|dfs|rfs|to|event|death)([_ .]|time|$)")]
     private static partial Regex TimeOfSurvival();
 
+    [GeneratedRegex(@"(?i)(^|[_ .])(age|alter|year|jahr|date|zip|plz|postcode|code|id)([_ .]|$)")]
+    private static partial Regex NoMeasurement();
+
     // The value that means yes. In a column of 1 and 2, it is 2.
     private static readonly string[] Yes =
     [
@@ -148,6 +151,15 @@ internal static partial class JobDraft
                             : $"CASE {unclear.Name} WHEN ... THEN true WHEN ... THEN false END AS target")
                             + " FROM 'FILE'\"."));
         }
+        // Without an outcome of yes or no, the model predicts a measurement. A column with a few values and the name of
+        // an outcome is the likelier target, so the table then gets no job.
+        if (target is null && free.Count(profile => profile.IsInput) > 1 && !free.Exists(profile =>
+            values[profile].Count <= 2 * MostClasses && PlaceIn([.. Targets, "vital"], profile) <= Targets.Length))
+            target = free.Where(profile => profile is { IsInput: true, Kind: "number" or "whole number" }
+                    && values[profile].Count > 2 * MostClasses && profile.Missing < table.Rows / 5
+                    && !profile.Remark.Contains("looks like", StringComparison.Ordinal)
+                    && !NoMeasurement().IsMatch(profile.Name) && !TimeOfSurvival().IsMatch(profile.Name))
+                .OrderBy(profile => PlaceIn(Targets, profile)).ThenByDescending(free.IndexOf).FirstOrDefault();
         if (target is null)
             return null;
         var time = IsTwofold(target) && PlaceIn(Events, target) < Events.Length
@@ -209,7 +221,7 @@ internal static partial class JobDraft
                 + "so the rows are dealt to three");
         query.Append($"\n    FROM {from}");
         var kind = needsNetwork && IsTwofold(target) && time is null ? "cnn" : time is not null ? "cox"
-            : IsTwofold(target) ? "logistic-regression" : "softmax";
+            : IsTwofold(target) ? "logistic-regression" : IsClass(target) ? "softmax" : "linear-regression";
         var job = new StringBuilder($$"""
             # Written by 'fedactors data describe'. Check the target, and leave out what nobody knows before the outcome.
             job {

@@ -56,6 +56,9 @@ public sealed class PatientTable
     /// <summary>The features that are 0 or 1, each with its share of 1 at all hospitals together.</summary>
     public ImmutableArray<(int Feature, double Share)> Shares { get; init; } = [];
 
+    /// <summary>The share of positive records at all hospitals together; null if no statistics gave it.</summary>
+    public double? OutcomeShare { get; init; }
+
     /// <summary>Why a model of this plan cannot use the table; null if it can. Looks at names and kinds only.</summary>
     public Fault? Misfit(ModelPlan plan) =>
         plan.Features.SequenceEqual(FeatureNames) && plan.Outcome == Outcomes.Kind

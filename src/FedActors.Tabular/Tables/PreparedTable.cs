@@ -117,6 +117,7 @@ public static class PreparedTable
         return new PatientTable([.. names], values, outcomes, records.HasSeveralRows ? records.Patients : null)
         {
             Shares = [.. shares],
+            OutcomeShare = preparation.Target.Share,
         };
     }
 

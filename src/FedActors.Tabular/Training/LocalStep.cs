@@ -5,6 +5,9 @@
 //  0 and 1:  such inputs vary little, and resemble the bias. A logistic regression would need thousands of steps for
 //            them. So it takes the step of a model whose inputs are (x - share) times up to 2, and converts the
 //            step back. The minimum stays the same. If such a step could overshoot, the model takes the usual one.
+//  Rare:     the curvature for the bias is about p (1 - p), where p is the share of the outcome. So a logistic
+//            regression moves its bias in longer steps for a rare outcome. The weights keep the usual steps: a few
+//            patients at high risk can give them a far larger curvature, and longer steps then oscillate.
 
 using System.Numerics.Tensors;
 using FedActors.Core.Jobs;
@@ -21,10 +24,11 @@ public static class LocalStep
     /// <param name="parameters">Changed in place.</param>
     /// <param name="gradient">As long as the parameters; overwritten.</param>
     /// <param name="shares">For a logistic regression: <see cref="Tables.PatientTable.Shares"/>. Else empty.</param>
+    /// <param name="speedUp">From <see cref="SpeedUp"/>, or 1.</param>
     public static void Take(
         TrainingPlan plan, long totalPatients, ModelLayout layout, ReadOnlySpan<double> start,
         ReadOnlySpan<double> drift, Span<double> parameters, Span<double> gradient,
-        ReadOnlySpan<(int Feature, double Share)> shares = default)
+        ReadOnlySpan<(int Feature, double Share)> shares = default, double speedUp = 1)
     {
         var decay = plan.L2 / totalPatients;
         foreach (var tensor in layout.Tensors)
@@ -41,10 +45,39 @@ public static class LocalStep
         }
         if (!drift.IsEmpty)
             TensorPrimitives.Add(gradient, drift, gradient);
+        var ofBias = gradient[^1];
         if (!shares.IsEmpty)
             Centre(gradient, shares, plan.LearningRate,
                 decay + (plan.Algorithm == Algorithm.FedProx ? plan.ProximalMu : 0));
+        if (speedUp > 1)
+            gradient[^1] += (speedUp - 1) * ofBias;
         TensorPrimitives.MultiplyAdd(gradient, -plan.LearningRate, parameters, parameters);
+    }
+
+    /// <summary>
+    /// The factor, at least 1, by which a logistic regression lengthens the steps of its bias in a round. It is above 1
+    /// only for fedavg with full batches, and only if the outcome or its opposite is rare. It follows from the plan and
+    /// the round's model. So all hospitals use the same factor, and their weights in the mean stay the same.
+    /// </summary>
+    /// <param name="start">The round's model: the weights, then the bias.</param>
+    /// <param name="shares">As in <see cref="Take"/>.</param>
+    /// <param name="positive">The share of the outcome at all hospitals; null if it is not known.</param>
+    public static double SpeedUp(
+        TrainingPlan plan, ReadOnlySpan<double> start, ReadOnlySpan<(int Feature, double Share)> shares,
+        double? positive)
+    {
+        if (plan is not { Algorithm: Algorithm.FedAvg, BatchSize: null } || positive is not (> 0 and < 1 and var p))
+            return 1;
+        // The first models predict about one half for the average patient. Their loss still has the usual curvature.
+        var score = start[^1];
+        foreach (var (feature, share) in shares)
+            score += share * start[feature];
+        // q (1 - q) is about 1 / (4 + s² + s⁴/12 + s⁶/360) for the score s. Unlike Math.Exp, this sum has the same
+        // bits on every machine.
+        var square = score * score;
+        var curvature = Math.Max(p * (1 - p), 1 / (4 + square * (1 + square * (1.0 / 12 + square / 360))));
+        // A step goes at most 1/32 of the way to the minimum, because one hospital can have far more cases.
+        return Math.Max(1, 1 / (32 * Math.Max(0.5, plan.LearningRate) * curvature));
     }
 
     private static void Centre(

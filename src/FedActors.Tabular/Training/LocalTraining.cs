@@ -171,7 +171,9 @@ public static class LocalTraining
             // LocalStep centres the 0/1 inputs of a logistic regression, but not if the hospital keeps a state.
             // SCAFFOLD recovers the gradients from the update, so it needs plain steps. With local layers, centring
             // would mix the gradients of local and shared layers.
-            var shares = model is LogisticRegression && !plan.KeepsOwnState ? patients.Shares.AsSpan() : [];
+            var isPlainLogistic = model is LogisticRegression && !plan.KeepsOwnState;
+            var shares = isPlainLogistic ? patients.Shares.AsSpan() : [];
+            var speedUp = LocalStep.SpeedUp(plan, parameters, shares, isPlainLogistic ? patients.OutcomeShare : null);
             if (!batches.IsFull)
                 incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
             for (var step = 0; step < plan.LocalSteps; step++)
@@ -179,7 +181,7 @@ public static class LocalTraining
                 var loss = model.LossAndGradient(local, batches.Next(), gradient);
                 if (step == 0 && batches.IsFull)
                     incomingLoss = loss;
-                LocalStep.Take(plan, totalPatients, model.Layout, parameters, drift, local, gradient, shares);
+                LocalStep.Take(plan, totalPatients, model.Layout, parameters, drift, local, gradient, shares, speedUp);
             }
         }
         TensorPrimitives.Subtract(local, parameters, update);

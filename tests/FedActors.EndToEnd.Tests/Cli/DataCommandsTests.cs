@@ -47,6 +47,51 @@ public sealed class DataCommandsTests
     }
 
     [Test]
+    public void A_first_job_predicts_a_number_if_no_column_has_two_values()
+    {
+        Assert.That(Run("data", "describe", "--write", In("job.conf"), "--query",
+            "SELECT 20 + range % 61 AS age, 10.5 * age + range * 37 % 301 AS cost FROM range(300)"), Does.Contain("predicts \"cost\""));
+        Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "5");
+        Assert.That((double)JsonNode.Parse(File.ReadAllText(In("out/summary.json")))!["federated"]!["rSquared"]!, Is.GreaterThan(0.6));
+    }
+
+    // With steps of the usual length, the model expected 77 cases instead of 17.
+    [Test]
+    public void The_default_training_predicts_a_rare_outcome_as_often_as_it_occurs()
+    {
+        var query = "SELECT 'h' || range % 3 AS hospital, (range * 37 % 101) / 50 AS x, false AS held_out, "
+            + "range * 7919 % 10007 < 15 * exp(x) AS sick FROM range(10007)";
+        File.WriteAllText(In("job.conf"), $$"""job { name = rare, target = sick, data.query = "{{query}} UNION ALL SELECT NULL, range, true, range = 0 FROM range(2)" }""");
+        Run("simulate", In("job.conf"), "--out", In("out"), "--no-comparison");
+        Run("predict", In("out"), "--query", $"SELECT x, sick::INT AS sick FROM ({query})", "--out", In("answers.csv"));
+        var rows = File.ReadLines(In("answers.csv")).Skip(1).Select(line => line.Split(',')).ToList();
+        double Sum(int column) => rows.Sum(row => double.Parse(row[column], CultureInfo.InvariantCulture));
+        Assert.That(Sum(2), Is.EqualTo(Sum(1)).Within(15).Percent);
+    }
+
+    // Longer steps for the weights, too, let the loss of such a table go up and down, and could invert the model.
+    [Test]
+    public void A_few_patients_at_high_risk_do_not_make_the_training_for_a_rare_outcome_oscillate()
+    {
+        var inputs = string.Join(", ", Enumerable.Range(1, 8).Select(k => $"hash(range * {2 * k + 31}) % 1000 / 290 + 12 * (range % 125 = 0)::INT AS x{k}"));
+        File.WriteAllText(In("job.conf"), $$"""
+            job { name = risk, target = sick, secure-aggregation.enabled = off
+              data.query = "SELECT 'h' || range % 3 AS hospital, {{inputs}}, range % 625 IN (0, 125) OR range % 1999 = 7 AS sick FROM range(20000)" }
+            """);
+        Run("simulate", In("job.conf"), "--out", In("out"), "--no-comparison");
+        Assert.That(File.ReadLines(In("out/rounds.jsonl")).TakeLast(20).Select(line => (double)JsonNode.Parse(line)!["loss"]!),
+            Is.Ordered.Descending);
+    }
+
+    [TestCase("", "--json")]
+    [TestCase("--json")]
+    public void An_option_whose_variable_was_empty_is_refused(params string[] rest)
+    {
+        var (exit, output, _) = Fedactors.RunHere(["job", "export", "small", "--out", .. rest]);
+        Assert.That((exit, output.Contains("FA-9001", StringComparison.Ordinal)), Is.EqualTo((4, false)));
+    }
+
+    [Test]
     public void A_prediction_for_a_value_that_the_model_never_saw_gets_a_note()
     {
         WritePatients("patients.csv");
