@@ -69,6 +69,7 @@ internal static partial class JobDraft
         + @"|(^|[_ .])(os|pfs|dfs|rfs|to|event|death)([_ .]|time|$)")]
     private static partial Regex TimeOfSurvival();
 
+    // Nobody wants a model that predicts a column with such a name.
     [GeneratedRegex(@"(?i)(^|[_ .])(age|alter|year|jahr|date|zip|plz|postcode|code|id)([_ .]|$)")]
     private static partial Regex NoMeasurement();
 
@@ -151,10 +152,8 @@ internal static partial class JobDraft
                             : $"CASE {unclear.Name} WHEN ... THEN true WHEN ... THEN false END AS target")
                             + " FROM 'FILE'\"."));
         }
-        // Without an outcome of yes or no, the model predicts a measurement. A column with a few values and the name of
-        // an outcome is the likelier target, so the table then gets no job.
-        if (target is null && free.Count(profile => profile.IsInput) > 1 && !free.Exists(profile =>
-            values[profile].Count <= 2 * MostClasses && PlaceIn([.. Targets, "vital"], profile) <= Targets.Length))
+        // Without an outcome of yes or no, the model predicts a measurement, unless another column may be the outcome.
+        if (target is null && free.Count(profile => profile.IsInput) > 1 && !free.Exists(MayBeOutcome))
             target = free.Where(profile => profile is { IsInput: true, Kind: "number" or "whole number" }
                     && values[profile].Count > 2 * MostClasses && profile.Missing < table.Rows / 5
                     && !profile.Remark.Contains("looks like", StringComparison.Ordinal)
@@ -264,6 +263,10 @@ internal static partial class JobDraft
 
         bool IsTwofold(ColumnProfile profile) => profile.IsInput
             && (values[profile].Count == 2 || profile.Kind == "category" && IsMixed(values[profile]));
+
+        bool MayBeOutcome(ColumnProfile profile) => values[profile].Count <= 2 * MostClasses
+            && (PlaceIn(Targets, profile) < Targets.Length
+                || profile.Name.Contains("vital", StringComparison.OrdinalIgnoreCase));
 
         bool IsClass(ColumnProfile profile) =>
             profile.Kind == "category" && !IsTwofold(profile) && values[profile].Count is > 2 and <= MostClasses

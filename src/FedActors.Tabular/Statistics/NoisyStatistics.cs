@@ -181,8 +181,8 @@ internal static class NoisyStatistics
             total > 0 && varianceError < variance / 2 ? Math.Sqrt(variance) : double.NaN,
             quantiles, [.. by.Select(MedianOf)], []);
 
-        // The noise shifts the share of a group that lies below a value. The median is reliable if two deviations of
-        // this shift move it by less than half the distance between the quartiles of all patients.
+        // The noise changes the share of patients below a value. shift is two standard deviations of that change. A
+        // median is shown only if such a shift moves the median by less than half of the interquartile range.
         double MedianOf(ImmutableArray<long> side)
         {
             var shift = noise * Math.Sqrt((double)Parts / by.Length) / Math.Max(1, side[..^1].Sum());

@@ -330,9 +330,12 @@ public sealed record PatientStatistics(
         return new Axis(input with { Kind = ColumnKind.Number }, summary.IsBinary ? [0.5] : EdgesOf(summary));
     }
 
+    // The width of the equal bins around the mean.
+    private static double BinWidth(double deviation) => deviation * 2 * HalfWidth / Bins;
+
     private static ImmutableArray<double> EdgesOf(ColumnSummary summary)
     {
-        var (middle, width) = (summary.Mean, Math.Max(summary.Deviation, 1e-12) * 2 * HalfWidth / Bins);
+        var (middle, width) = (summary.Mean, BinWidth(Math.Max(summary.Deviation, 1e-12)));
         var edges = Enumerable.Range(0, Bins + 1).Select(k => middle + (k - Bins / 2) * width);
         if (Math.Abs(middle) <= Bins / 2 * width)
         {
@@ -342,7 +345,7 @@ public sealed record PatientStatistics(
         var tail = TailOf(summary)
             .SelectMany(far => new[] { middle - far * summary.Deviation, middle + far * summary.Deviation });
         var (first, last) = (Math.Floor(middle - Bins / 2 * width), Math.Ceiling(middle + Bins / 2 * width));
-        // A score from 0 to 100 can have a deviation of 50.
+        // A score from 0 to 100 can have a deviation of 50. Such a score also needs a bin for each whole number.
         if (last - first > 2 * Bins && middle is > 0 and < 2 * Bins)
             (first, last) = (0, 2 * Bins);
         var wholes = WholeNumbers(first, last).Where(whole => Math.Abs(whole - middle) < Bins * width);
@@ -425,8 +428,8 @@ public sealed record PatientStatistics(
     // patients below and above the usual values.
     private static long UnusualOf(Axis axis, ColumnSummary summary, ImmutableArray<long> bins, CrossTableLine patients)
     {
-        // Fine bins divide the usual values. So count the records in each range that is as wide as an equal bin.
-        var (edges, width) = (axis.Edges, 1.001 * summary.Deviation * 2 * HalfWidth / Bins);
+        // The usual values can lie in several fine bins. So find the fullest range that is as wide as an equal bin.
+        var (edges, width) = (axis.Edges, BinWidth(1.001 * summary.Deviation));
         var usual = Enumerable.Range(0, edges.Length).Select(first => Enumerable.Range(first, edges.Length - first)
             .Skip(1).TakeWhile(last => edges[last] - edges[first] <= width).Sum(last => bins[last]))
             .Append(bins.Max()).Max();

@@ -57,7 +57,7 @@ public static class LocalStep
     /// <summary>
     /// The factor, at least 1, by which a logistic regression lengthens the steps of its bias in a round. It is above 1
     /// only for fedavg with full batches, and only if the outcome or its opposite is rare. It follows from the plan and
-    /// the round's model. So all hospitals use the same factor, and their weights in the mean stay the same.
+    /// the round's model. So all hospitals use the same factor, and no hospital counts more in the mean.
     /// </summary>
     /// <param name="start">The round's model: the weights, then the bias.</param>
     /// <param name="shares">As in <see cref="Take"/>.</param>
@@ -68,11 +68,11 @@ public static class LocalStep
     {
         if (plan is not { Algorithm: Algorithm.FedAvg, BatchSize: null } || positive is not (> 0 and < 1 and var p))
             return 1;
-        // The first models predict about one half for the average patient. Their loss still has the usual curvature.
+        // The average patient's score starts at 0, where the curvature is large. So the steps grow only as it moves.
         var score = start[^1];
         foreach (var (feature, share) in shares)
             score += share * start[feature];
-        // q (1 - q) is about 1 / (4 + s² + s⁴/12 + s⁶/360) for the score s. Unlike Math.Exp, this sum has the same
+        // The curvature at the score s is about 1 / (4 + s² + s⁴/12 + s⁶/360). Unlike Math.Exp, this sum has the same
         // bits on every machine.
         var square = score * score;
         var curvature = Math.Max(p * (1 - p), 1 / (4 + square * (1 + square * (1.0 / 12 + square / 360))));
