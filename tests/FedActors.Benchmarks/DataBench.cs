@@ -1,22 +1,25 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using DuckDB.NET.Data;
-using FedActors.Core.Identity;
+using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Tabular;
 using FedActors.Tabular.Statistics;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Benchmarks;
 
 /// <summary>
 /// A hospital with many patients: the time of each step from its file to the inputs of a model, and the most memory.
+/// The benchmark calls the trainer as a node does, so all checks of the patients are included.
 /// </summary>
 internal static class DataBench
 {
     private const int Columns = 30;
 
-    /// <param name="file">A CSV file with the columns pid and y. Without it, a made-up one.</param>
-    public static void Run(int patients, string? file)
+    /// <param name="file">A CSV file with the columns pid, c0 to c29, and y. Without it, a made-up one.</param>
+    /// <param name="hasIds">Whether the query names the patients. If not, the node hashes each row.</param>
+    public static async Task RunAsync(int patients, string? file, bool hasIds)
     {
         var folder = Directory.CreateTempSubdirectory("fedactors-bench-");
         try
@@ -25,33 +28,37 @@ internal static class DataBench
                 Make(file = Path.Combine(folder.FullName, "patients.csv"), patients);
             var (all, step, cpu) = (Stopwatch.StartNew(), Stopwatch.StartNew(), Environment.CpuUsage.TotalTime);
             var before = cpu;
-            var source = new PatientSource($"SELECT pid AS patient, * EXCLUDE (pid) FROM '{Path.GetFullPath(file)}'",
-                "the benchmark")
+            var source = new PatientSource(
+                $"SELECT {(hasIds ? "pid AS patient, " : "")}* EXCLUDE (pid) FROM '{Path.GetFullPath(file)}'", "the benchmark")
             {
                 Folders = ["/"],
                 MayQuote = true,
             };
-            var table = PatientQuery.Read(source, PatientRoles.IsName);
-            Tell("read");
-            var own = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout([1]), cleans: true, source.Where)
-                .Hospitals[0];
-            Tell("check, hold out and sort");
-            var inputs = table.Columns.Where(column => column.Name is not ("patient" or "y"))
-                .Select(column => new InputPlan(column.Name) { Kind = ColumnKind.Number });
-            var job = PlanOf(new Preparation([.. inputs], new TargetPlan { Column = "y", Kind = OutcomeKind.Binary }));
-            var questions = PreparationStatistics.Before(job);
-            var sums = new double[questions.Model.Sums];
-            Question.Answer(Question.In(questions.Model), own.Train, sums);
+            var loaded = TabularTrainer.Load(source, new HospitalPrograms([], folder.FullName, Console.WriteLine), [1]);
+            await using var trainer = loaded.Trainer;
+            Tell("read, check, hold out and sort");
+            var job = PlanOf(new Preparation(
+                [.. Enumerable.Range(0, Columns).Select(k => new InputPlan($"c{k}"))],
+                new TargetPlan { Column = "y", Kind = OutcomeKind.Binary }));
+            var questions = PreparationStatistics.Needed(job)!;
+            var sums = new byte[questions.Model.Sums * sizeof(double)];
+            await PrepareAsync(questions);
+            await trainer.TrainAsync(new TrainingTask(questions, 1, default, 0), sums, CancellationToken.None);
             Tell("count");
-            var preparation = Preparation.Of(PreparationStatistics.Complete(job, sums).Model);
-            var train = PreparedTable.Of(preparation, own.Train.Usable(preparation), source.Where);
-            var test = PreparedTable.Of(preparation, own.Test.Usable(preparation), source.Where);
-            Tell("scale");
+            job = PreparationStatistics.Complete(job, MemoryMarshal.Cast<byte, double>(sums.AsSpan()));
+            await PrepareAsync(job);
+            Tell("scale, and compare with the other hospitals");
             using var process = Process.GetCurrentProcess();
             Console.WriteLine(FormattableString.Invariant(
-                $"{train.Rows:#,0} patients train, {test.Rows:#,0} test, {train.Features} inputs: {all.Elapsed.TotalSeconds:F1} s, ")
+                $"{loaded.Trained:#,0} patients train, {loaded.HeldOut:#,0} test, {job.Model.Features.Length} inputs: {all.Elapsed.TotalSeconds:F1} s, ")
                 + FormattableString.Invariant(
                     $"CPU {(Environment.CpuUsage.TotalTime - cpu).TotalSeconds:F1} s, at most {process.PeakWorkingSet64 / 1e6:F0} MB"));
+
+            async Task PrepareAsync(JobPlan plan)
+            {
+                if ((await trainer.PrepareAsync(plan, CancellationToken.None)).Fault is { } fault)
+                    throw new FaultException(fault);
+            }
 
             void Tell(string what)
             {

@@ -9,10 +9,10 @@ if (args is ["rounds", var hospitals, var parameters, var rounds, ..])
     return;
 }
 
-// data PATIENTS [FILE]
-if (args is ["data", var patients, ..])
+// data PATIENTS [FILE], or data-without-ids PATIENTS [FILE]
+if (args is ["data" or "data-without-ids", var patients, ..])
 {
-    DataBench.Run(int.Parse(patients), args is [_, _, var file] ? file : null);
+    await DataBench.RunAsync(int.Parse(patients), args is [_, _, var file] ? file : null, hasIds: args[0] == "data");
     return;
 }
 
