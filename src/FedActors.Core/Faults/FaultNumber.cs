@@ -219,6 +219,12 @@ public static class FaultNumbers
     /// <summary>Whether the number means that a hospital's policy or privacy ledger refused a job. This is not a
     /// failure, and the program exits with code 2.</summary>
     public static bool IsRefusal(this FaultNumber number) =>
-        number is (>= FaultNumber.BudgetExhausted and <= FaultNumber.AccountantDisagreement)
-        or FaultNumber.PolicyMissing or FaultNumber.UnitMismatch or FaultNumber.UpdateAgainstPolicy;
+        number is FaultNumber.BudgetExhausted or FaultNumber.ModeNotAllowed or FaultNumber.NoiseBelowPolicy
+            or FaultNumber.SamplingAbovePolicy or FaultNumber.SurvivorsBelowPolicy or FaultNumber.RoundsAbovePolicy
+            or FaultNumber.CohortBelowPolicy or FaultNumber.PatientsBelowPolicy or FaultNumber.SecureSumsRequired
+            or FaultNumber.JobNotAllowed or FaultNumber.JobBudgetAbovePolicy or FaultNumber.GrantExhausted
+            or FaultNumber.LedgerUnavailable or FaultNumber.LedgerLocked or FaultNumber.LedgerDamaged
+            or FaultNumber.LedgerRollback or FaultNumber.LedgerMissing or FaultNumber.LedgerOfAnotherScope
+            or FaultNumber.PlanChanged or FaultNumber.AccountantDisagreement or FaultNumber.PolicyMissing
+            or FaultNumber.UnitMismatch or FaultNumber.UpdateAgainstPolicy;
 }
