@@ -19,13 +19,10 @@ internal static class OperatorClient
         OperatorCommand command, Uri node, IReadOnlyDictionary<string, string> values,
             [EnumeratorCancellation] CancellationToken cancel)
     {
-        // A loopback address is never behind a proxy.
-        using var http = new HttpClient(
-            new SocketsHttpHandler { UseProxy = false })
-        { Timeout = Timeout.InfiniteTimeSpan };
+        using var http = NewClient();
         using var request = RequestOf(command, node, values);
-        using var response = await ReachAsync(node,
-            () => WhileAliveAsync(http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel)));
+        using var response = await ReachAsync(node, () => WhileAliveAsync(
+            http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel), node, command.IsChange, cancel));
         await using var stream = await ReachAsync(node, () => response.Content.ReadAsStreamAsync(cancel));
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
         {
@@ -36,33 +33,12 @@ internal static class OperatorClient
         var isEnd = false;
         while (!isEnd)
         {
-            var line = await ReachAsync(node, () => WhileAliveAsync(lines.ReadLineAsync(cancel).AsTask()))
+            var line = await ReachAsync(
+                    node, () => WhileAliveAsync(lines.ReadLineAsync(cancel).AsTask(), node, command.IsChange, cancel))
                 ?? throw Unreachable(node, "the connection was closed too early");
             isEnd = line == "event: end";
             if (!isEnd && line.StartsWith("data: ", StringComparison.Ordinal))
                 yield return ReplyOf(node, line["data: ".Length..]);
-        }
-
-        // A command can take long, for example the export of a large model. A frozen hub does not even answer /livez.
-        async Task<T> WhileAliveAsync<T>(Task<T> answer)
-        {
-            while (await Task.WhenAny(answer, Task.Delay(Patience, cancel)) != answer)
-            {
-                try
-                {
-                    (await http.GetAsync(new Uri(node, "livez"), cancel).WaitAsync(Patience, cancel)).Dispose();
-                }
-                catch (TimeoutException) when (answer.IsCompleted)
-                {
-                    break;
-                }
-                catch (TimeoutException)
-                {
-                    throw Unreachable(node, "the hub accepted the connection, but does not answer"
-                        + (command.IsChange ? ". The hub may still run the command if it wakes up" : ""));
-                }
-            }
-            return await answer;
         }
     }
 
@@ -70,17 +46,43 @@ internal static class OperatorClient
     /// <exception cref="FaultException">The node cannot be reached, or it refused the weights.</exception>
     public static async Task SendWeightsAsync(Uri node, GlobalModel weights, CancellationToken cancel)
     {
-        using var http =
-            new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
+        using var http = NewClient();
         using var content = new ReadOnlyMemoryContent(weights.ParameterBytes());
-        using var response = await ReachAsync(
-            node, () => http.PutAsync(new Uri(node, $"weights/{weights.Hash}"), content, cancel));
+        using var response = await ReachAsync(node, () => WhileAliveAsync(
+            http.PutAsync(new Uri(node, $"weights/{weights.Hash}"), content, cancel), node, isChange: false, cancel));
         if (!response.IsSuccessStatusCode)
             ReplyOf(node, await ReachAsync(node, () => response.Content.ReadAsStringAsync(cancel)));
     }
 
-    private static HttpRequestMessage RequestOf(OperatorCommand command, Uri node, IReadOnlyDictionary<string,
-        string> values)
+    // A loopback address is never behind a proxy.
+    private static HttpClient NewClient() =>
+        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
+
+    // A command can take long, for example the export of a large model. A frozen hub does not even answer /livez.
+    private static async Task<T> WhileAliveAsync<T>(Task<T> answer, Uri node, bool isChange, CancellationToken cancel)
+    {
+        while (await Task.WhenAny(answer, Task.Delay(Patience, cancel)) != answer)
+        {
+            using var http = NewClient();
+            try
+            {
+                (await http.GetAsync(new Uri(node, "livez"), cancel).WaitAsync(Patience, cancel)).Dispose();
+            }
+            catch (TimeoutException) when (answer.IsCompleted)
+            {
+                break;
+            }
+            catch (TimeoutException)
+            {
+                throw Unreachable(node, "the hub accepted the connection, but does not answer"
+                    + (isChange ? ". The hub may still run the command if it wakes up" : ""));
+            }
+        }
+        return await answer;
+    }
+
+    private static HttpRequestMessage RequestOf(
+        OperatorCommand command, Uri node, IReadOnlyDictionary<string, string> values)
     {
         var path = $"fed/{command.Group}/{command.Name}";
         return command.IsChange
