@@ -40,6 +40,11 @@ public sealed class RoundReportTests
     }
 
     [Test]
+    public void A_job_that_has_just_begun_does_not_wait_behind_itself() => Assert.That(
+        RoundReport.Waiting(View([Job("first", JobStage.Running)], attached: true), Job("first", JobStage.Waiting), null),
+        Is.EqualTo("Job first is between two rounds."));
+
+    [Test]
     public void Progress_says_the_round_since_when_and_how_long_one_takes()
     {
         var job = Job("first", JobStage.Running) with

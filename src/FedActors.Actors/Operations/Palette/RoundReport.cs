@@ -254,6 +254,8 @@ internal static class RoundReport
     public static string Waiting(JobScheduler.View view, JobScheduler.JobView job, Fault? storage)
     {
         var name = job.Job.Name;
+        // The caller may have asked for the job before it began, and for the view afterwards.
+        job = view.Jobs.FirstOrDefault(one => one.Job.Name == name && one.Stage == JobStage.Running) ?? job;
         if (job.Stage == JobStage.Paused)
             return $"Job {name} is paused. To resume it, run 'job resume {name}'. Reason: {job.Job.Reason}";
         if (storage is not null)
