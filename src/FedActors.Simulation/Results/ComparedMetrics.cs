@@ -140,6 +140,9 @@ public record HospitalMetrics : ComparedMetrics
 /// <summary>The metrics of the federated model.</summary>
 public sealed record FederatedMetrics : ComparedMetrics
 {
+    // With fewer patients, chance can make a model seem or be worse than guessing.
+    private const int Enough = 30;
+
     [JsonConstructor]
     public FederatedMetrics()
     {
@@ -159,9 +162,9 @@ public sealed record FederatedMetrics : ComparedMetrics
     /// it is clearly worse than chance at these hospitals, or their own models are.
     /// </summary>
     /// <param name="alone">Each hospital's own model, on the held-out patients of all.</param>
-    public IEnumerable<string> Contradicting(IEnumerable<HospitalMetrics> alone) => AurocInterval is { Low: > 0.5 }
-        ? ByHospital.Concat(alone).Where(one => one is { N: >= 30, AurocInterval.High: < 0.45 })
-            .Select(one => one.Hospital).Distinct()
+    public IEnumerable<string> Contradicting(IEnumerable<AloneMetrics> alone) => AurocInterval is { Low: > 0.5 }
+        ? ByHospital.Concat(alone.Where(one => one.TrainedOn >= Enough))
+            .Where(one => one is { N: >= Enough, AurocInterval.High: < 0.45 }).Select(one => one.Hospital).Distinct()
         : [];
 }
 

@@ -218,7 +218,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
                 .Below(1, "", at => FigureText.Count(curve.AtRiskAt(at)))
                 .ToHtml()}
             <figcaption>Not everybody was observed to the end. Those who left earlier count for as long as they were observed
-            (survival curve). The line ends where fewer than {patients.Minimum:#,0} are left.</figcaption></figure>
+            (survival curve). The line ends where fewer than {patients.Minimum:#,0} are left. The line and the numbers
+            below it are estimates from counts in narrow ranges of time.</figcaption></figure>
             </section>
             """);
     }

@@ -16,6 +16,8 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
     // From here on, a double cannot hold every whole number.
     private const double Rounded = 1L << 53;
 
+    private const string LikeAnId = "Its name looks like that of an id.";
+
     // Appointments can lie a year ahead.
     private static readonly string InAYear =
         DateTime.UtcNow.AddYears(1).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
@@ -67,7 +69,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 ? $"{NumberText.Of(placeholder)} lies far from all other values. It probably means a missing value."
             : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)
                 ? "It differs for every row, so it looks like a number of a person."
-            : isWhole && HospitalChecks.IsPatientName(column.Name) ? "Its name looks like that of an id."
+            : isWhole && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
             : !column.IsText ? Placeholders.FarValues(column, rows.Length) ?? ""
             : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList()
                 is { Count: > 0 } others
@@ -98,6 +100,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             column.Name, isUnique || words.Length > 0.5 * known && known >= 20 ? "text" : "category", missing,
             $"{words.Length:#,0} value{(words.Length == 1 ? "" : "s")}: {Frequent(column, rows)}",
             Units.Advice(column) is { } advice ? advice
+                : isUnique && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
                 : isUnique ? "Nearly every row has another value, so it looks like a name or a free text."
                 : words.Length == 1 ? SingleValue(column, missing)
                 : ColumnChecks.CaseAdvice(column.Name, words) ?? "");

@@ -17,7 +17,16 @@ public sealed class FiguresTests
         var all = new FederatedMetrics(metrics with { AurocInterval = new Interval(lowOverAll, 1) });
         var berlin = new HospitalMetrics("berlin", metrics with { AurocInterval = new Interval(0, highThere) });
         Assert.That((all with { ByHospital = [berlin] }).Contradicting([]).Contains("berlin"), Is.EqualTo(isNamed));
-        Assert.That(all.Contradicting([berlin]).Contains("berlin"), Is.EqualTo(isNamed));
+        Assert.That(all.Contradicting([new AloneMetrics("berlin", 100, berlin)]).Contains("berlin"), Is.EqualTo(isNamed));
+    }
+
+    [Test]
+    public void A_hospital_with_few_patients_is_not_named_for_a_bad_model_of_its_own()
+    {
+        var metrics = new ComparedMetrics(new Metrics { N = 4000 });
+        var all = new FederatedMetrics(metrics with { AurocInterval = new Interval(.8, .85) });
+        var own = new AloneMetrics("berlin", trainedOn: 18, metrics with { AurocInterval = new Interval(.27, .31) });
+        Assert.That(all.Contradicting([own]), Is.Empty);
     }
 
     [Test]
