@@ -28,11 +28,13 @@ public sealed record SimulatedJob(
     private const int MostDifferences = 5;
 
     /// <summary>FedActors' own trainer for each hospital.</summary>
-    public ImmutableArray<KeyValuePair<HospitalId, ITrainer>> Trainers =>
-    [
-        .. Cohort.Hospitals.Select(one =>
-            KeyValuePair.Create(one.Hospital, (ITrainer)new TabularTrainer(one.Train, one.Test))),
-    ];
+    /// <remarks>Without noise, the trainers share the tables of <see cref="Data"/>. With noise, a trainer treats
+    /// unexpected values differently, so it prepares its own tables.</remarks>
+    public ImmutableArray<KeyValuePair<HospitalId, ITrainer>> Trainers => Plan.Privacy.Mode == PrivacyMode.Off
+        ? [.. Data.Hospitals.Select(one => KeyValuePair.Create(
+            one.Hospital, (ITrainer)new TabularTrainer(one.Train, one.Test.Rows > 0 ? one.Test : null)))]
+        : [.. Cohort.Hospitals.Select(one =>
+            KeyValuePair.Create(one.Hospital, (ITrainer)new TabularTrainer(one.Train, one.Test)))];
 
     /// <summary>The job's <see cref="Program"/> as a trainer for each hospital.</summary>
     /// <param name="folder">Where the programs work.</param>
@@ -380,8 +382,8 @@ public sealed record SimulatedJob(
             throw new FaultException(fault with { Where = where });
         if (listed.Count > 0 && others is null)
             return wanted with { Inputs = [.. listed.Select(input => Known(input, table))] };
-        // Columns are read from front to back several times as fast as in another order.
-        var (rows, before) = (cohort.Hospitals.SelectMany(one => one.Train.Rows).Order().ToArray(), notes?.Count ?? 0);
+        var rows = Records.All(cohort.Hospitals.Select(one => one.Train)).InTableOrder.Rows;
+        var before = notes?.Count ?? 0;
         // The name of an image is not a measurement. The report shows the image.
         var free = table.Columns.Where(column =>
             !wanted.Target.Columns.Contains(column.Name, StringComparer.OrdinalIgnoreCase)

@@ -45,8 +45,8 @@ internal sealed record Characteristics(
                 new InputPlan(name) { Kind = isWords ? ColumnKind.Category : ColumnKind.Number }, together,
                 name == preparation.Target.Name && target.Length > 0 ? target : name));
         }
-        foreach (var input in preparation.Inputs.Take(mostColumns))
-            lines.AddRange(LinesOf(input, together, input.Column));
+        lines.AddRange(preparation.Inputs.Take(mostColumns).AsParallel().AsOrdered()
+            .SelectMany(input => LinesOf(input, together, input.Column)));
         return new Characteristics([.. groups.Select(group => group.Name)], [.. lines])
         {
             ColumnsLeftOut = Math.Max(0, preparation.Inputs.Length - mostColumns),

@@ -143,12 +143,9 @@ public static class PreparationStatistics
         var target = preparation.Target is { Kind: OutcomeKind.Real } real
             ? [new InputPlan(real.Column) { Kind = ColumnKind.Number, Centre = real.Centre, Scale = real.Scale }]
             : (InputPlan[])[];
-        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number).Concat(target))
+        foreach (var (input, own) in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number).Concat(target)
+            .AsParallel().AsOrdered().Select(input => (input, new ColumnQuestion(input).SummaryOf(records))).ToList())
         {
-            var question = new ColumnQuestion(input);
-            var sums = new double[question.Length];
-            question.Count(records, sums);
-            var own = question.Read(sums);
             if (own.Known < EnoughToDiffer)
                 continue;
             var (others, spread) = (input.Centre!.Value, Math.Abs(input.Scale!.Value));

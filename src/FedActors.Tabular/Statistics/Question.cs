@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -70,9 +71,10 @@ public abstract record Question
                     .Usable(who.Who);
             asked.Add((question, records));
         }
-        var counts = new double[asked.Count][];
-        Parallel.For(0, counts.Length, k =>
-            asked[k].Question.Count(asked[k].Records, counts[k] = new double[asked[k].Question.Length]));
+        var counts = asked.ConvertAll(one => new double[one.Question.Length]);
+        // Some questions take much longer than others, so a thread takes only one at a time.
+        Parallel.ForEach(Partitioner.Create(asked, EnumerablePartitionerOptions.NoBuffering), (one, _, k) =>
+            one.Question.Count(one.Records, counts[(int)k]));
         var at = 0;
         foreach (var count in counts)
         {
@@ -135,29 +137,19 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
 
     internal override IEnumerable<string> Columns => [Input.Column];
 
-    // Code that is compiled ahead has no instruction for a fused multiply-add.
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public override void Count(Records records, Span<double> into)
     {
         var column = records.Table.Find(Input.Column)!;
         var asNumber = IsNumber(column);
-        var (known, others) = (asNumber ? 0L : records.Rows.LongCount(row => !column.IsMissing(row)), 0L);
-        var (sum, squares) = (new LongSum(), new LongSum());
+        var sums = new NumberSums { Known = asNumber ? 0 : records.Rows.LongCount(row => !column.IsMissing(row)) };
         var (rows, numbers) = (records.InTableOrder.Rows, new double[PreparedTable.RowsAtOnce]);
         for (var first = 0; asNumber && first < rows.Length; first += numbers.Length)
         {
             var part = rows.AsSpan(first, Math.Min(numbers.Length, rows.Length - first));
             PreparedTable.NumbersOf(Input, column, part, numbers.AsSpan(0, part.Length));
-            foreach (var value in numbers.AsSpan(0, part.Length))
-            {
-                if (double.IsNaN(value))
-                    continue;
-                known++;
-                others += value is 0 or 1 ? 0 : 1;
-                sum.Add(value);
-                squares.AddSquare(value);
-            }
+            sums = sums.With(numbers.AsSpan(0, part.Length));
         }
+        var (known, others, sum, squares) = sums;
         List<(string Word, int Patients)> words = asNumber ? [] : [.. WordsOf(records, column)];
         others += words.Sum(one => (long)one.Patients);
         // An empty column holds neither words nor numbers.
@@ -188,6 +180,14 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         };
     }
 
+    /// <summary>The summary of one hospital.</summary>
+    internal ColumnSummary SummaryOf(Records records)
+    {
+        var sums = new double[Length];
+        Count(records, sums);
+        return Read(sums);
+    }
+
     /// <summary>Finds the rows that the summary does not count as known.</summary>
     internal Func<int, bool> GapsIn(Table table) => table.Find(Input.Column) is var column && IsNumber(column!)
         ? row => double.IsNaN(PreparedTable.NumberOf(Input, column!, row))
@@ -211,6 +211,27 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
                 counts[word] = counts.GetValueOrDefault(word) + 1;
         }
         return counts.Select(pair => (pair.Key, pair.Value));
+    }
+
+    // Others: the numbers other than 0 and 1.
+    private readonly record struct NumberSums(long Known, long Others, LongSum Sum, LongSum Squares)
+    {
+        // Code that is compiled ahead has no instruction for a fused multiply-add.
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+        public NumberSums With(ReadOnlySpan<double> numbers)
+        {
+            var (known, others, sum, squares) = (Known, Others, Sum, Squares);
+            foreach (var value in numbers)
+            {
+                if (double.IsNaN(value))
+                    continue;
+                known++;
+                others += value * (value - 1) != 0 ? 1 : 0;                     // two comparisons would need a jump
+                sum.Add(value);
+                squares.AddSquare(value);
+            }
+            return new NumberSums(known, others, sum, squares);
+        }
     }
 }
 

@@ -70,8 +70,12 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     private int[] PatientOf { get; init; } = [];
 
     /// <summary>The records as if one hospital had them all. A patient of several hospitals is one patient.</summary>
-    public Records Together(IEnumerable<Records> records) =>
-        Records.Of(Table, [.. records.SelectMany(one => one.Rows).OrderBy(row => PatientOf[row])], PatientOf);
+    public Records Together(IEnumerable<Records> records)
+    {
+        int[] rows = [.. records.SelectMany(one => one.Rows)];
+        var order = CountingSort.OrderOf(Array.ConvertAll(rows, row => PatientOf[row]), Patients);
+        return Records.Of(Table, Array.ConvertAll(order, i => rows[i]), PatientOf);
+    }
 
     /// <summary>How many patients these records belong to. A patient of several hospitals counts once.</summary>
     public int PatientsOf(IEnumerable<Records> records)
@@ -218,13 +222,11 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 : order.Length > MostWithSha256 ? Array.ConvertAll(order, row => QuickKeyOf(names.Text(row)!))
                 : Array.ConvertAll(KeysOf([.. order.Select(row => names.Text(row)!)]), key => (ulong)key);
             // Without row keys, each patient has one row.
-            if (rowKeys is null)
-                Array.Sort(patientKeys!, order);
-            else
-                Array.Sort([.. order.Select((row, i) => patientKeys is null
-                    ? rowKeys[row]
-                    : new UInt128(patientKeys[i], (ulong)(rowKeys[row] >> 64)))], order);
-            return Records.Of(content, order, patientOf);
+            var keys = new UInt128[order.Length];
+            for (var i = 0; i < keys.Length; i++)
+                keys[i] = patientKeys is null ? rowKeys![order[i]]
+                    : new UInt128(patientKeys[i], rowKeys is null ? 0 : (ulong)(rowKeys[order[i]] >> 64));
+            return Records.Of(content, Array.ConvertAll(CountingSort.OrderOf(keys), i => order[i]), patientOf);
         }
     }
 
@@ -289,19 +291,29 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             .OrderBy(column => column.Name, StringComparer.Ordinal)
             .Select(column => (Column: column, Words: KeysOf(column.Words))).ToArray();
         var keys = new UInt128[table.Rows];
-        Parallel.For(0, keys.Length, () => new long[columns.Length], (row, _, values) =>
+        Parallel.For(0, keys.Length, () => (Hash: NewHash(), Values: new long[columns.Length]), (row, _, own) =>
         {
-            for (var k = 0; k < values.Length; k++)
+            for (var k = 0; k < columns.Length; k++)
             {
                 var (column, words) = columns[k];
-                values[k] = !column.IsText ? BitConverter.DoubleToInt64Bits(column.Number(row) + 0.0)  // -0 is 0
+                own.Values[k] = !column.IsText ? BitConverter.DoubleToInt64Bits(column.Number(row) + 0.0)  // -0 is 0
                     : column.Code(row) < 0 ? 0 : words[column.Code(row)];
             }
-            keys[row] = BinaryPrimitives.ReadUInt128LittleEndian(
-                SHA256.HashData(MemoryMarshal.AsBytes(values.AsSpan())));
-            return values;
-        }, _ => { });
+            keys[row] = KeyOf(MemoryMarshal.AsBytes(own.Values.AsSpan()), own.Hash);
+            return own;
+        }, own => own.Hash.Dispose());
         return keys;
+    }
+
+    // Threads that share the static hash functions wait for one another.
+    private static IncrementalHash NewHash() => IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+
+    private static UInt128 KeyOf(ReadOnlySpan<byte> bytes, IncrementalHash hash)
+    {
+        Span<byte> key = stackalloc byte[SHA256.HashSizeInBytes];
+        hash.AppendData(bytes);
+        hash.GetHashAndReset(key);
+        return BinaryPrimitives.ReadUInt128LittleEndian(key);
     }
 
     // FNV-1a (Fowler, Noll, Vo), and one step of SplitMix64, so that similar ids lie far apart.
@@ -313,16 +325,12 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         return new SplitMix64(key).NextUInt64();
     }
 
-    // Threads that share the static hash functions wait for one another.
     private static long[] KeysOf(ImmutableArray<string> words)
     {
         var keys = new long[words.Length];
-        Parallel.For(0, keys.Length, () => IncrementalHash.CreateHash(HashAlgorithmName.SHA256), (k, _, hash) =>
+        Parallel.For(0, keys.Length, NewHash, (k, _, hash) =>
         {
-            Span<byte> key = stackalloc byte[SHA256.HashSizeInBytes];
-            hash.AppendData(Encoding.UTF8.GetBytes(words[k]));
-            hash.GetHashAndReset(key);
-            keys[k] = BinaryPrimitives.ReadInt64LittleEndian(key);
+            keys[k] = unchecked((long)KeyOf(Encoding.UTF8.GetBytes(words[k]), hash));
             return hash;
         }, hash => hash.Dispose());
         return keys;

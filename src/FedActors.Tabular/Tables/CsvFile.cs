@@ -25,6 +25,8 @@ internal sealed partial class CsvFile(string path)
     /// <summary>Latin-1 with dashes, curly quotes or the euro sign. The database cannot read it.</summary>
     public const string Windows = "windows-1252";
 
+    private const string Marks = ",;\t|";
+
     private const int PartBytes = 1 << 16;
 
     // Stands for bytes that are not UTF-8.
@@ -236,6 +238,13 @@ internal sealed partial class CsvFile(string path)
     /// <summary>The character between the cells of the first line.</summary>
     public char Mark => MarkOf(_firstPart.Value.Split('\n')[0]);
 
+    /// <summary>The character between the cells, if the first line has no other mark, and if all lines have the same
+    /// number of cells. Else null.</summary>
+    public char? CertainMark => Scan is { IsRegular: true }
+        && Marks.Where(_firstPart.Value.Split('\n')[0].Contains).ToList() is [var mark] && mark == UsualForm.Mark
+        ? mark
+        : null;
+
     /// <summary>Whether semicolons stand between the cells, and the first lines have no decimal point.</summary>
     public bool SuggestsDecimalCommas => Mark == ';' && !_firstPart.Value.Split('\n').SkipLast(1)
         .SelectMany(line => Cells(line, ';'))
@@ -309,7 +318,7 @@ internal sealed partial class CsvFile(string path)
             .Replace("\0", "", StringComparison.Ordinal);
     }
 
-    private static char MarkOf(string line) => ",;\t|".MaxBy(mark => line.Count(letter => letter == mark));
+    private static char MarkOf(string line) => Marks.MaxBy(mark => line.Count(letter => letter == mark));
 
     private static ImmutableArray<string> Cells(string line, char mark)
     {

@@ -36,7 +36,7 @@ internal sealed partial class CsvOptions(
         CheckLastLines(files);
         NoteHeaders(files);
         return ([.. files.Select(file => file.FullName)], encoding + LineEndOf(files) + HeaderOf(files) + QuoteOf(files)
-            + (HaveOtherOrder(files) ? ", union_by_name = true" : "")
+            + ShortcutsOf(files) + (HaveOtherOrder(files) ? ", union_by_name = true" : "")
             + SampleOf(files.Length, files.Select(file => Gives("decimal_separator") ? null : file.Scan?.Forms)));
     }
 
@@ -133,6 +133,15 @@ internal sealed partial class CsvOptions(
             source.Where,
             "Remove titles above the names of the columns, and let R write its files with row.names = FALSE."));
     }
+
+    // Options that only make the reading of regular files faster. Without them, the database tries every usual mark and
+    // quote on 20,000 lines, each time it looks at the query. And its threads wait for each other's large buffers.
+    private string ShortcutsOf(ImmutableArray<CsvFile> files) =>
+        !Gives("delim", "delimiter", "sep", "quote", "escape", "auto_detect", "buffer_size", "max_line_size",
+            "maximum_line_size")
+        && files.Select(file => file.CertainMark).Distinct().ToList() is [{ } mark]
+            ? $", delim = '{mark}', quote = '\"', escape = '\"', buffer_size = {4 << 20}"
+            : "";
 
     private string LineEndOf(ImmutableArray<CsvFile> files)
     {

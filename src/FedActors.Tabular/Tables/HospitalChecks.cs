@@ -151,14 +151,17 @@ public static partial class HospitalChecks
     // Few different numbers are codes, such as 1 and 2 for sex. They are compared like words.
     private static string? OwnNumbers(Column column, IReadOnlyList<(string Hospital, int[] Rows)> hospitals)
     {
-        var sample = hospitals.SelectMany(one =>
-            one.Rows.Take(Sample).Select(row => (one.Hospital, Value: column.Number(row))));
-        var values = sample.Select(one => one.Value).Where(double.IsFinite).Distinct().Take(FewNumbers + 1).ToList();
-        return values.Count > FewNumbers ? null : OwnWords(
-            new Column(column.Name, [.. sample.Select(one => values.IndexOf(one.Value))],
-                [.. values.Select(value => NumberText.Of(value))]),
-            [.. sample.Index().GroupBy(one => one.Item.Hospital, one => one.Index)
-                .Select(rows => (rows.Key, rows.ToArray()))]);
+        var sample = hospitals.SelectMany(one => one.Rows.Take(Sample));
+        var values = sample.Select(column.Number).Where(double.IsFinite).Distinct().Take(FewNumbers + 1).ToList();
+        if (values.Count > FewNumbers)
+            return null;
+        var (codes, rowsOf) = (new List<int>(), new List<(string, int[])>());
+        foreach (var (hospital, rows) in hospitals)
+        {
+            rowsOf.Add((hospital, [.. Enumerable.Range(codes.Count, Math.Min(Sample, rows.Length))]));
+            codes.AddRange(rows.Take(Sample).Select(row => values.IndexOf(column.Number(row))));
+        }
+        return OwnWords(new Column(column.Name, [.. codes], [.. values.Select(value => NumberText.Of(value))]), rowsOf);
     }
 
     private static string Advice(Column column) =>

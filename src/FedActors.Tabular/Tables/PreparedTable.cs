@@ -2,6 +2,7 @@
 //      number:    (transform(value) - centre) / scale. A missing value becomes the fill, and a further input marks it.
 //      category:  one input for each value but the first: 1 if the row has it, else 0.
 
+using System.Runtime.CompilerServices;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -14,8 +15,15 @@ public static class PreparedTable
     /// <summary>So many numbers fit into the processor's nearest cache.</summary>
     internal const int RowsAtOnce = 1024;
 
+    // With some dozen inputs, so many rows fit into the processor's second cache.
+    private const int RowsInPart = 256;
+
     // No input is larger. Its square is far from the limits of binary64.
     private const double Largest = 1e30;
+
+    // Writes one column's inputs for some rows. "inputs" has all inputs of these rows, row after row, and begins with
+    // zeros. Returns whether a value is missing.
+    private delegate bool Fill(ReadOnlySpan<int> rows, Span<double> inputs);
 
     /// <summary>Why these columns cannot be prepared; null if they can.</summary>
     /// <param name="isPrivate">Whether the job has noise. The answer then depends on the names only, because it leaves
@@ -90,25 +98,34 @@ public static class PreparedTable
     private static PatientTable Of(Preparation preparation, Records records, Outcomes outcomes, string where)
     {
         var names = preparation.Inputs.SelectMany(input => input.Inputs).ToArray();
-        var values = new double[(long)records.Rows.Length * names.Length];
-        // All inputs of a record are written while it is in the processor's cache.
-        var (rows, places) = (records.InTableOrder.Rows, records.InTableOrder.Places);
-        var (fills, shares, at) = (new List<Func<int, int, bool>>(), new List<(int, double)>(), 0);
+        var (rows, places, width) = (records.InTableOrder.Rows, records.InTableOrder.Places, names.Length);
+        var values = new double[(long)rows.Length * width];
+        var (fills, shares, at) = (new List<Fill>(), new List<(int, double)>(), 0);
         foreach (var input in preparation.Inputs)
         {
             shares.AddRange(input.Shares.Take(input.Inputs.Length).Select((share, k) => (at + k, share)));
-            fills.Add(FillOf(input, records.Table.Find(input.Column)!, rows, places, values, at, names.Length));
+            var (column, first) = (records.Table.Find(input.Column)!, at);
+            fills.Add(input.Kind == ColumnKind.Number
+                ? (some, inputs) => FillNumbers(input, column, first, width, some, inputs)
+                : CategoryFillOf(input, column, first, width));
             at += input.Inputs.Length;
         }
         var isMissing = new bool[fills.Count];
-        Parallel.For(0, (rows.Length + RowsAtOnce - 1) / RowsAtOnce, part =>
+        // The rows of a part are put together in the processor's cache. Then each is copied to its place at once.
+        var (step, parts) = (Math.Min(RowsInPart, rows.Length), (rows.Length + RowsInPart - 1) / RowsInPart);
+        Parallel.For(0, parts, () => new double[step * width], (part, _, inputs) =>
         {
+            var some = rows.AsSpan(part * step, Math.Min(step, rows.Length - part * step));
+            Array.Clear(inputs);
             for (var k = 0; k < isMissing.Length; k++)
             {
-                if (fills[k](part * RowsAtOnce, Math.Min((part + 1) * RowsAtOnce, rows.Length)))
+                if (fills[k](some, inputs))
                     isMissing[k] = true;
             }
-        });
+            for (var i = 0; i < some.Length; i++)
+                Array.Copy(inputs, i * width, values, places[part * step + i] * width, width);
+            return inputs;
+        }, _ => { });
         if (preparation.Inputs.Where((input, k) => isMissing[k] && input.Missing == MissingRule.Refuse).FirstOrDefault()
             is { } refused)
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
@@ -122,12 +139,7 @@ public static class PreparedTable
     }
 
     /// <summary>The number of a row after the transform; NaN if it is missing, or outside the column's range.</summary>
-    public static double NumberOf(InputPlan input, Column column, int row)
-    {
-        Span<double> number = stackalloc double[1];
-        NumbersOf(input, column, [row], number);
-        return number[0];
-    }
+    public static double NumberOf(InputPlan input, Column column, int row) => Transformed(input, column.Number(row));
 
     /// <summary>Whether a row has no value that this input can use.</summary>
     internal static bool IsMissing(InputPlan input, Column column, int row) =>
@@ -138,64 +150,57 @@ public static class PreparedTable
     internal static void NumbersOf(InputPlan input, Column column, ReadOnlySpan<int> rows, Span<double> into)
     {
         column.Numbers(rows, into);
-        if (input.Minimum is not null || input.Maximum is not null)
-        {
-            var (least, most) = (input.Minimum ?? double.NegativeInfinity, input.Maximum ?? double.PositiveInfinity);
-            foreach (ref var value in into)
-                value = value < least || value > most ? double.NaN : value;
-        }
-        if (input.Transform != Transform.None)
-            foreach (ref var value in into)
-                value = value > 0 ? Math.Log(value) : double.NaN;
+        if (input is { Minimum: null, Maximum: null, Transform: Transform.None })
+            return;
+        foreach (ref var value in into)
+            value = Transformed(input, value);
     }
 
-    // A function that writes an input for the rows from a first one to before a last one. It returns whether a value is
-    // missing.
-    private static Func<int, int, bool> FillOf(
-        InputPlan input, Column column, int[] rows, int[] places, double[] values, int at, int width) =>
-        input.Kind == ColumnKind.Number
-            ? (first, last) =>
-                FillNumbers(input, column, rows.AsSpan(first..last), places.AsSpan(first..last), values, at, width)
-            : CategoryFillOf(input, column, rows, places, values, at, width);
+    private static double Transformed(InputPlan input, double value) =>
+        value < input.Minimum || value > input.Maximum ? double.NaN
+        : input.Transform == Transform.None ? value
+        : value > 0 ? Math.Log(value)
+        : double.NaN;
 
+    // Code that is compiled ahead calls a method for each small step, such as Math.Abs.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static bool FillNumbers(
-        InputPlan input, Column column, ReadOnlySpan<int> rows, ReadOnlySpan<int> places,
-        double[] values, int at, int width)
+        InputPlan input, Column column, int at, int width, ReadOnlySpan<int> rows, Span<double> inputs)
     {
         var (centre, scale, isAnyMissing) = (input.Centre!.Value, input.Scale!.Value, false);
-        Span<double> numbers = stackalloc double[RowsAtOnce];
+        Span<double> numbers = stackalloc double[RowsInPart];
         NumbersOf(input, column, rows, numbers[..rows.Length]);
         for (var i = 0; i < rows.Length; i++)
         {
-            var (number, place) = (numbers[i], places[i] * width + at);
+            var (number, place) = (numbers[i], i * width + at);
             if (double.IsNaN(number))
             {
                 (number, isAnyMissing) = (input.Fill, true);
                 if (input.MarksMissing)
-                    values[place + 1] = 1;
+                    inputs[place + 1] = 1;
             }
-            values[place] = Scaled(number, centre, scale);
+            inputs[place] = Scaled(number, centre, scale);
         }
         return isAnyMissing;
     }
 
     // The hub chooses centre and scale. If one patient's value could overflow, the refusal would reveal this patient.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static double Scaled(double number, double centre, double scale) =>
         (number - centre) / scale is var value && Math.Abs(value) <= Largest ? value
         : double.IsNaN(value) ? 0
         : Math.CopySign(Largest, value);
 
-    private static Func<int, int, bool> CategoryFillOf(
-        InputPlan input, Column column, int[] rows, int[] places, double[] values, int at, int width)
+    private static Fill CategoryFillOf(InputPlan input, Column column, int at, int width)
     {
         var (codes, length) = (CodesOf(input, column), input.Inputs.Length);
-        return (first, last) =>
+        return (rows, inputs) =>
         {
             var isAnyMissing = false;
-            for (var i = first; i < last; i++)
+            for (var i = 0; i < rows.Length; i++)
             {
                 var row = rows[i];
-                var into = values.AsSpan(places[i] * width + at, length);
+                var into = inputs.Slice(i * width + at, length);
                 var isMissing = column.IsMissing(row);
                 var value = isMissing ? 0 : column.IsText ? codes[column.Code(row)]
                     : IndexOf(input, column.Number(row));
@@ -249,15 +254,16 @@ public static class PreparedTable
     {
         var column = records.Table.Find(target.Column.Length > 0 ? target.Column : target.Event)!;
         var labels = new double[records.Rows.Length];
-        for (var i = 0; i < labels.Length; i++)
-            labels[i] = target.Kind switch
+        var (rows, places) = (records.InTableOrder.Rows, records.InTableOrder.Places);
+        for (var i = 0; i < rows.Length; i++)
+            labels[places[i]] = target.Kind switch
             {
-                OutcomeKind.Real => Scaled(column.Number(records.Rows[i]), target.Centre!.Value, target.Scale!.Value),
-                OutcomeKind.Class => target.Classes.IndexOf(column.Text(records.Rows[i])!),
-                _ => column.Number(records.Rows[i]),
+                _ when !IsLearnable(target, column, rows[i]) =>
+                    throw new FaultException(TargetFault(target.Kind!.Value, column, where)),
+                OutcomeKind.Real => Scaled(column.Number(rows[i]), target.Centre!.Value, target.Scale!.Value),
+                OutcomeKind.Class => target.Classes.IndexOf(column.Text(rows[i])!),
+                _ => column.Number(rows[i]),
             };
-        if (Array.Exists(records.Rows, row => !IsLearnable(target, column, row)))
-            throw new FaultException(TargetFault(target.Kind!.Value, column, where));
         return target.Kind switch
         {
             OutcomeKind.Binary => Outcomes.Binary(labels),

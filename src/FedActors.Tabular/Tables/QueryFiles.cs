@@ -99,19 +99,23 @@ internal static partial class QueryFiles
             if (copies.IsValueCreated && Directory.Exists(copies.Value))
                 Directory.Delete(copies.Value, recursive: true);
         };
+        // Loading the database takes as long as checking a large file, so both happen at the same time.
+        var opening = Task.Run(connection.Open);
         try
         {
-            return Open(connection, source, isCopied, copies);
+            return Open(connection, opening, source, isCopied, copies);
         }
         catch
         {
+            Task.WaitAny(opening);
             connection.Dispose();
             throw;
         }
     }
 
     private static OpenQuery Open(
-        DuckDBConnection connection, PatientSource source, Func<string, bool>? isCopied, Lazy<string> copies)
+        DuckDBConnection connection, Task opening, PatientSource source, Func<string, bool>? isCopied,
+        Lazy<string> copies)
     {
         // A comment can stand between FROM and a file. Positions stay the same.
         var text = Texts().Replace(source.Query, match =>
@@ -122,7 +126,7 @@ internal static partial class QueryFiles
         foreach (var (name, expected) in source.Sha256)
             Check(source, name, expected);
         var files = readings.Values.SelectMany(reading => reading?.Paths ?? []).Distinct();
-        connection.Open();
+        opening.GetAwaiter().GetResult();
         // With a smaller buffer for the result, only one thread reads a CSV file.
         Sql.Run(connection, $"""
             SET autoinstall_known_extensions = false; SET autoload_known_extensions = false;

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 using System.Data.Common;
 using System.Globalization;
 using System.Numerics;
-using System.Numerics.Tensors;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using Apache.Arrow;
@@ -299,6 +299,8 @@ internal static class QueryReader
             }
         }
 
+        // Generic code is not compiled ahead. Without this attribute, a slow first version would read much of a file.
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         private void AddAll<T>(PrimitiveArray<T> array)
             where T : struct, INumber<T>
         {
@@ -307,7 +309,9 @@ internal static class QueryReader
                 if (_count == _block.Length)
                     Grow();
                 var into = _block.AsSpan(_count, Math.Min(_block.Length - _count, array.Length - done));
-                TensorPrimitives.ConvertTruncating(array.Values.Slice(done, into.Length), into);
+                var values = array.Values.Slice(done, into.Length);
+                for (var i = 0; i < into.Length; i++)
+                    into[i] = double.CreateTruncating(values[i]);
                 for (var i = 0; array.NullCount > 0 && i < into.Length; i++)
                 {
                     if (array.IsNull(done + i))

@@ -38,13 +38,16 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     /// <summary>Several records of the same table, one after another.</summary>
     public static Records All(IEnumerable<Records> parts)
     {
-        var (all, patients) = (parts.ToList(), 0);
-        return new Records(all[0].Table, [.. all.SelectMany(one => one.Rows)], [.. all.SelectMany(one =>
+        var all = parts.ToList();
+        int[] rows = [.. all.SelectMany(one => one.Rows)];
+        var (patients, next, before) = (new int[rows.Length], 0, 0);
+        foreach (var one in all)
         {
-            var before = patients;
-            patients += one.Count;
-            return one.Patients.Select(patient => before + patient);
-        })]);
+            foreach (var patient in one.Patients)
+                patients[next++] = before + patient;
+            before += one.Count;
+        }
+        return new Records(all[0].Table, rows, patients);
     }
 
     /// <summary>The patients of one group. A patient's group depends on this patient alone.</summary>

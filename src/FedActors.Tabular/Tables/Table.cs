@@ -202,6 +202,7 @@ public sealed partial class Column
 
     /// <summary>The numbers in some rows, as <see cref="Number"/> gives them.</summary>
     /// <param name="into">As long as <paramref name="rows"/>; overwritten.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     internal void Numbers(ReadOnlySpan<int> rows, Span<double> into)
     {
         for (var i = 0; i < rows.Length; i++)

@@ -51,6 +51,22 @@ public class PreparedTableTests
     }
 
     [Test]
+    public void Each_record_of_a_long_table_gets_its_own_inputs_and_outcome()
+    {
+        int[] all = [.. Enumerable.Range(0, 3001)];
+        var table = MadeUpColumns.RecordsOf(
+            all.Length, new Column("age", [.. all.Select(row => row % 7 == 0 ? double.NaN : row)]),
+            MadeUpColumns.Words("sex", all.Select(row => row % 3 == 0 ? "M" : "F")),
+            new Column("ill", [.. all.Select(row => row % 5 == 0 ? 1.0 : 0)])).Table;
+        int[] rows = [.. all.Select(row => row * 1234 % all.Length).Where(row => row % 11 != 0)];
+        var prepared = PreparedTable.Of(new Preparation([Age with { MarksMissing = true }, Sex], Ill),
+            new Records(table, rows, all[..rows.Length]), "the query");
+        Assert.That(prepared.Values.ToArray(), Is.EqualTo(rows.SelectMany(row =>
+            new[] { row % 7 == 0 ? .5 : (row - 60) / 10.0, row % 7 == 0 ? 1 : 0, row % 3 == 0 ? 1 : 0 })));
+        Assert.That(prepared.Labels.ToArray(), Is.EqualTo(rows.Select(row => row % 5 == 0 ? 1 : 0)));
+    }
+
+    [Test]
     public void A_job_can_refuse_missing_values() => Assert.That(
         () => PreparedTable.Of(new Preparation([Age with { Missing = MissingRule.Refuse }], Ill), Patients,
             "the query"),

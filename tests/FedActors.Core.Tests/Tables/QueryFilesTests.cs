@@ -24,6 +24,20 @@ public sealed class QueryFilesTests
     [TearDown]
     public void RemoveFiles() => _files.Dispose();
 
+    [TestCase(",")]
+    [TestCase(";")]
+    [TestCase("\t")]
+    public void A_file_larger_than_the_buffers_keeps_all_rows_in_order_and_its_late_quotes(string mark)
+    {
+        const int Rows = 100_000;
+        var filler = new string('x', 90);
+        _files.Write("long.csv", $"line{mark}ward{mark}note\n" + string.Concat(Enumerable.Range(0, Rows).Select(row =>
+            $"{row}{mark}{(row < Rows - 1 ? "a" : $"\"b{mark} \"\"c\"\"\"")}{mark}{filler}\n")));
+        var table = _files.Read("FROM 'long.csv'");
+        Assert.That(Enumerable.Range(0, table.Rows).Count(row => table.Columns[0].Number(row) == row), Is.EqualTo(Rows));
+        Assert.That(table.Columns[1].Words, Is.EqualTo(new[] { "a", $"b{mark} \"c\"" }));
+    }
+
     [Test]
     public void An_apostrophe_at_the_start_of_a_name_swallows_no_patient()
     {
