@@ -109,6 +109,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await WatchUntil("4 hospitals in");
 
         Assert.That((await One(hub, "job show", "small")).Text, Does.Contain("missed the job's statistics: rome."));
+        Assert.That((string?)(await One(hub, "job export", "small")).Document["warning"],
+            Does.Contain("missed the job's statistics: rome."));
 
         async Task WatchUntil(string words)
         {

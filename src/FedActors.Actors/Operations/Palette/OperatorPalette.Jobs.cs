@@ -150,8 +150,10 @@ public static partial class OperatorPalette
         OperatorHub hub, JobScheduler.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
     {
         var warning = TrainingCheck.Of(job.Plan, records.Committed)?.ToString();
-        if (await UnfinishedStartAsync(hub, job, cancel) is { } start)
-            warning = $"{warning}\n{start}".TrimStart();
+        if (job.Plan?.StartFrom is { } name
+            && await hub.JobAsync(name, cancel) is { Stage: JobStage.Aborted or JobStage.Failed } earlier)
+            warning = ($"{warning}\nThis job starts from the model of job {name}, which is not done. "
+                + $"Its stage: {Word(earlier.Stage)}.").TrimStart();
         // The statistics before a job have its text, and stand before it.
         if (job.Plan?.Model.Kind is null or ModelKind.Statistics || (await hub.ViewAsync(cancel)).Jobs
             .TakeWhile(one => one.Job.Name != job.Job.Name).FirstOrDefault(one => one.Job.Text == job.Job.Text)
@@ -166,19 +168,11 @@ public static partial class OperatorPalette
                 + "another name.").TrimStart();
     }
 
-    // Null unless the job starts from the model of a job that was aborted or has failed.
-    private static async Task<string?> UnfinishedStartAsync(
-        OperatorHub hub, JobScheduler.JobView job, CancellationToken cancel) =>
-        job.Plan?.StartFrom is { } name
-        && await hub.JobAsync(name, cancel) is { Stage: JobStage.Aborted or JobStage.Failed } earlier
-            ? $"This job starts from the model of job {name}, which is not done. Its stage: {Word(earlier.Stage)}."
-            : null;
-
     private static async Task<OperatorReply> ExportAsync(OperatorRequest request, CancellationToken cancel)
     {
         var job = await request.Hub.JobAsync(request.Get("name"), cancel);
-        var committed = (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed;
-        var round = job.ResultIn(committed);
+        var records = await request.Hub.RecordsAsync(job.Job.Name, cancel);
+        var (committed, round) = (records.Committed, job.ResultIn(records.Committed));
         if (round == 0 && !committed.IsEmpty)
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.NothingCommitted,
                 $"No trained model of job '{job.Job.Name}' was better than the model that it started from.",
@@ -194,8 +188,8 @@ public static partial class OperatorPalette
         round = kept ?? (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed
             .Last(record => record.Model == model.Hash).Id.Round;
         var document = JobScheduler.ResultOf(plan, round, model.Hash, [.. model.Parameters], committed);
-        if (await UnfinishedStartAsync(request.Hub, job, cancel) is { } start)
-            document["warning"] = $"{start} {(string?)document["warning"]}".TrimEnd();
+        if (await WarningAsync(request.Hub, job, records, cancel) is { } warning)
+            document["warning"] = warning.Replace('\n', ' ');
         if (job.Stage != JobStage.Done)
             document["warning"] = ($"The job is not done. This model is from round {round} of {plan.LastRound}. "
                 + $"Stage of the job: {Word(job.Stage)}. {(string?)document["warning"]}").TrimEnd();
