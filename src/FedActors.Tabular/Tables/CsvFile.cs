@@ -238,9 +238,9 @@ internal sealed partial class CsvFile(string path)
     /// <summary>The character between the cells of the first line.</summary>
     public char Mark => MarkOf(_firstPart.Value.Split('\n')[0]);
 
-    /// <summary>The character between the cells, if the first line has no other mark, and if all lines have the same
-    /// number of cells. Else null.</summary>
-    public char? CertainMark => Scan is { IsRegular: true }
+    /// <summary>The character between the cells, if the first line has no other mark, all lines have the same number
+    /// of cells, and no cell has a quote. Else null.</summary>
+    public char? CertainMark => Scan is { IsRegular: true, HasQuotes: false }
         && Marks.Where(_firstPart.Value.Split('\n')[0].Contains).ToList() is [var mark] && mark == UsualForm.Mark
         ? mark
         : null;

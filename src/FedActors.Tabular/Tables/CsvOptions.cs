@@ -18,6 +18,8 @@ namespace FedActors.Tabular.Tables;
 internal sealed partial class CsvOptions(
     PatientSource source, IReadOnlySet<string> given, Lazy<string> copies, ICollection<string> notes)
 {
+    private const int BufferBytes = 4 << 20, LargeBytes = 2 * BufferBytes;
+
     // A name in an alias, an exclusion or a text does not use the column.
     [GeneratedRegex("""(?i)\bAS\s+(\w+|"[^"]+")|\bEXCLUDE\s*\([^)]*\)|'[^']*'""")]
     private static partial Regex AliasOrExclusion();
@@ -134,13 +136,12 @@ internal sealed partial class CsvOptions(
             "Remove titles above the names of the columns, and let R write its files with row.names = FALSE."));
     }
 
-    // Options that only make the reading of regular files faster. Without them, the database tries every usual mark and
-    // quote on 20,000 lines, each time it looks at the query. And its threads wait for each other's large buffers.
+    // Without these options, the database tries every usual mark and quote on 20,000 lines, and its threads wait for
+    // each other's large buffers. Small files gain little, and the options would clutter their error messages.
     private string ShortcutsOf(ImmutableArray<CsvFile> files) =>
-        !Gives("delim", "delimiter", "sep", "quote", "escape", "auto_detect", "buffer_size", "max_line_size",
-            "maximum_line_size")
+        given.Count == 0 && files.Sum(file => new FileInfo(file.FullName).Length) > LargeBytes
         && files.Select(file => file.CertainMark).Distinct().ToList() is [{ } mark]
-            ? $", delim = '{mark}', quote = '\"', escape = '\"', buffer_size = {4 << 20}"
+            ? $", delim = '{mark}', quote = '', escape = '', buffer_size = {BufferBytes}"
             : "";
 
     private string LineEndOf(ImmutableArray<CsvFile> files)

@@ -2,7 +2,8 @@
 //      Most files have only ASCII letters, lines of the same length, and numbers that keep their form. This pass shows
 //      that, so the slower checks can be left out.
 //  Forms:    DuckDB takes a column's type from the first lines. If these have whole numbers, it silently makes 7 of a
-//            later 7.4 or 007. Letting DuckDB look at all lines takes several times as long as reading the file.
+//            later 7.4 or 007. If they have no quotes, it keeps the quotes of a later "yes" as a part of the word.
+//            Letting DuckDB look at all lines takes several times as long as reading the file.
 //  Method:   32 bytes at a time become bit masks. A place's column is the number of marks since the last line end.
 
 using System.Numerics;
@@ -38,9 +39,12 @@ internal sealed class CsvScan
     /// <summary>Whether each line has as many cells as the first one, and no quote needs a closer look.</summary>
     public bool IsRegular { get; private set; } = true;
 
+    /// <summary>Whether the file has a double quote.</summary>
+    public bool HasQuotes { get; private set; }
+
     /// <param name="mark">Stands between the cells.</param>
-    /// <returns>Null if a column's numbers change their form after the first lines. Also null if this pass cannot tell
-    /// the cells apart, as in UTF-16.</returns>
+    /// <returns>Null if a column's numbers change their form after the first lines, or if the first quote comes after
+    /// these lines. Also null if this pass cannot tell the cells apart, as in UTF-16.</returns>
     public static CsvScan? Of(Stream file, byte mark)
     {
         // Each block also looks at the two bytes before it.
@@ -65,6 +69,9 @@ internal sealed class CsvScan
         {
             var (here, before, twoBefore) =
                 (Vector256.Create(bytes, at), Vector256.Create(bytes, at - 1), Vector256.Create(bytes, at - 2));
+            if (!HasQuotes && _line > FirstLines && Is(here, '"') != 0)
+                return false;
+            HasQuotes |= Is(here, '"') != 0;
             var quoted = _isQuoted ? uint.MaxValue : 0;
             for (var quotes = Is(here, '"'); quotes != 0; quotes &= quotes - 1, _isQuoted = !_isQuoted)
                 quoted ^= uint.MaxValue << BitOperations.TrailingZeroCount(quotes);

@@ -48,7 +48,7 @@ internal static partial class QueryFiles
 
     // No alias follows a table.
     [GeneratedRegex(@"(?i)\G\s*($|[,;)]|(JOIN|LEFT|RIGHT|FULL|INNER|CROSS|NATURAL|SEMI|ANTI|ASOF|ON|USING|SELECT|WHERE"
-        + @"|POSITIONAL|GROUP|HAVING|QUALIFY|ORDER|LIMIT|OFFSET|WINDOW|TABLESAMPLE|UNION|EXCEPT|INTERSECT)\b)")]
+        + @"|POSITIONAL|GROUP|HAVING|QUALIFY|ORDER|LIMIT|OFFSET|FETCH|WINDOW|TABLESAMPLE|UNION|EXCEPT|INTERSECT)\b)")]
     private static partial Regex NoAlias();
 
     // The files are the first argument: one name, or a list of names.
@@ -205,12 +205,19 @@ internal static partial class QueryFiles
         };
     }
 
-    // Two files can have the same short name. So a file gets this name only if the query uses it, as in labs.crp.
+    // Another file or table can have the same short name. A file then gets this name only if the query uses it, as in
+    // labs.crp.
     private static string AliasOf(string file, string query)
     {
-        var name = Path.GetFileName(file).Split('.')[0];
+        var name = ShortNameOf(file);
         var code = Texts().Replace(query, match => match.Value is ['"', ..] ? match.Value : " ");
-        return name.Length > 0 && Regex.IsMatch(code, $@"(?i)(?<!\w){Regex.Escape(name)}""?\s*[.\[)]") ? name : file;
+        var isFree = !Mentions(@"(?!\w)") && Texts().Matches(query).SelectMany(match => match.Groups["file"].Captures)
+            .Count(other => SyntaxTree.Same(ShortNameOf(other.Value), name)) == 1;
+        return name.Length > 0 && (isFree || Mentions(@"""?\s*[.\[)]")) ? name : file;
+
+        bool Mentions(string after) => Regex.IsMatch(code, $@"(?i)(?<!\w){Regex.Escape(name)}{after}");
+
+        static string ShortNameOf(string path) => Path.GetFileName(path).Split('.')[0];
     }
 
     private static string ReaderBefore(string before) =>

@@ -27,15 +27,34 @@ public sealed class QueryFilesTests
     [TestCase(",")]
     [TestCase(";")]
     [TestCase("\t")]
-    public void A_file_larger_than_the_buffers_keeps_all_rows_in_order_and_its_late_quotes(string mark)
+    public void A_file_larger_than_the_buffers_keeps_all_rows_in_order(string mark)
     {
         const int Rows = 100_000;
-        var filler = new string('x', 90);
-        _files.Write("long.csv", $"line{mark}ward{mark}note\n" + string.Concat(Enumerable.Range(0, Rows).Select(row =>
-            $"{row}{mark}{(row < Rows - 1 ? "a" : $"\"b{mark} \"\"c\"\"\"")}{mark}{filler}\n")));
-        var table = _files.Read("FROM 'long.csv'");
-        Assert.That(Enumerable.Range(0, table.Rows).Count(row => table.Columns[0].Number(row) == row), Is.EqualTo(Rows));
-        Assert.That(table.Columns[1].Words, Is.EqualTo(new[] { "a", $"b{mark} \"c\"" }));
+        _files.Write("long.csv", $"line{mark}note\n"
+            + string.Concat(Enumerable.Range(0, Rows).Select(row => $"{row}{mark}{new string('x', 90)}\n")));
+        var lines = _files.Read("SELECT long.line FROM 'long.csv'").Columns[0];
+        Assert.That(Enumerable.Range(0, Rows).Count(row => lines.Number(row) == row), Is.EqualTo(Rows));
+    }
+
+    [TestCase("\"a\"", "a")]
+    [TestCase("\"b, c\"", "b, c")]
+    [TestCase("\"Big\" Joe", "\"Big\" Joe")]
+    public void A_first_quote_late_in_a_file_changes_no_word_and_loses_no_row(string cell, string word)
+    {
+        const int Rows = 30_010, Late = 30_000;
+        _files.Write("late.csv", "line,ward\n"
+            + string.Concat(Enumerable.Range(0, Rows).Select(row => $"{row},{(row == Late ? cell : "a")}\n")));
+        var table = _files.Read("FROM 'late.csv'");
+        Assert.That((table.Rows, table.Columns[1].Text(Late)), Is.EqualTo((Rows, word)));
+    }
+
+    [Test]
+    public void The_advice_for_an_ambiguous_column_works_for_a_file_that_needs_options()
+    {
+        _files.Write("latin.csv", Encoding.Latin1.GetBytes("name,age\nMüller,51\n"));
+        Assert.That(() => _files.Read("SELECT age FROM 'p.csv', 'latin.csv'"),
+            Throws.TypeOf<FaultException>().With.Message.Contain("\"latin.age\""));
+        Assert.That(_files.Read("SELECT latin.age FROM 'p.csv', 'latin.csv' FETCH FIRST 5 ROWS ONLY").Rows, Is.EqualTo(2));
     }
 
     [Test]
