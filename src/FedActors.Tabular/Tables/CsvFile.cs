@@ -238,12 +238,17 @@ internal sealed partial class CsvFile(string path)
     /// <summary>The character between the cells of the first line.</summary>
     public char Mark => MarkOf(_firstPart.Value.Split('\n')[0]);
 
-    /// <summary>The character between the cells, if the first line has no other mark, all lines have the same number
-    /// of cells, and no cell has a quote. Else null.</summary>
-    public char? CertainMark => Scan is { IsRegular: true, HasQuotes: false }
+    /// <summary>The character between the cells, if the first line has no other mark, and all lines have the same
+    /// number of cells. Else null.</summary>
+    public char? CertainMark => Scan is { IsRegular: true }
         && Marks.Where(_firstPart.Value.Split('\n')[0].Contains).ToList() is [var mark] && mark == UsualForm.Mark
         ? mark
         : null;
+
+    /// <summary>Whether commas would divide the first patient into at least as many cells as the header has, as in
+    /// 1,5;2,5.</summary>
+    public bool HasManyCommas => Mark != ',' && _firstPart.Value.Split('\n') is [_, var patient, ..]
+        && Cells(patient, ',').Length >= Header.Length;
 
     /// <summary>Whether semicolons stand between the cells, and the first lines have no decimal point.</summary>
     public bool SuggestsDecimalCommas => Mark == ';' && !_firstPart.Value.Split('\n').SkipLast(1)

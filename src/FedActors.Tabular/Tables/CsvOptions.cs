@@ -38,7 +38,7 @@ internal sealed partial class CsvOptions(
         CheckLastLines(files);
         NoteHeaders(files);
         return ([.. files.Select(file => file.FullName)], encoding + LineEndOf(files) + HeaderOf(files) + QuoteOf(files)
-            + ShortcutsOf(files) + (HaveOtherOrder(files) ? ", union_by_name = true" : "")
+            + MarkOf(files) + (HaveOtherOrder(files) ? ", union_by_name = true" : "")
             + SampleOf(files.Length, files.Select(file => Gives("decimal_separator") ? null : file.Scan?.Forms)));
     }
 
@@ -136,13 +136,19 @@ internal sealed partial class CsvOptions(
             "Remove titles above the names of the columns, and let R write its files with row.names = FALSE."));
     }
 
-    // Without these options, the database tries every usual mark and quote on 20,000 lines, and its threads wait for
-    // each other's large buffers. Small files gain little, and the options would clutter their error messages.
-    private string ShortcutsOf(ImmutableArray<CsvFile> files) =>
-        given.Count == 0 && files.Sum(file => new FileInfo(file.FullName).Length) > LargeBytes
-        && files.Select(file => file.CertainMark).Distinct().ToList() is [{ } mark]
-            ? $", delim = '{mark}', quote = '', escape = '', buffer_size = {BufferBytes}"
-            : "";
+    private string MarkOf(ImmutableArray<CsvFile> files)
+    {
+        if (Gives("delim", "delimiter", "sep")
+            || files.Select(file => file.CertainMark).Distinct().ToList() is not [{ } mark])
+            return "";
+        // Without these options, the database tries every usual mark and quote on 20,000 lines, and its threads wait
+        // for each other's large buffers. Small files gain little, and the options would clutter their error messages.
+        if (given.Count == 0 && files.Sum(file => new FileInfo(file.FullName).Length) > LargeBytes
+            && files.All(file => file.Scan is { HasQuotes: false }))
+            return $", delim = '{mark}', quote = '', escape = '', buffer_size = {BufferBytes}";
+        // The database prefers the mark that gives the most columns. It would take the header for a title.
+        return !Gives("auto_detect") && files.Any(file => file.HasManyCommas) ? $", delim = '{mark}'" : "";
+    }
 
     private string LineEndOf(ImmutableArray<CsvFile> files)
     {

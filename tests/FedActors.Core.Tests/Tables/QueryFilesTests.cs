@@ -48,6 +48,16 @@ public sealed class QueryFilesTests
         Assert.That((table.Rows, table.Columns[1].Text(Late)), Is.EqualTo((Rows, word)));
     }
 
+    [TestCase("crp;ph", ";")]
+    [TestCase("\"crp\";\"ph\"", ";")]
+    [TestCase("crp\tph", "\t")]
+    public void Decimal_commas_in_every_cell_do_not_become_the_marks_between_cells(string header, string mark)
+    {
+        _files.Write("labs.csv", $"{header}\n" + string.Concat(Enumerable.Range(1, 40).Select(row => $"{row},5{mark}7,4\n")));
+        Assert.That(_files.Read("FROM 'labs.csv'").Columns.Select(column => (column.Name, column.Number(0))),
+            Is.EqualTo(new[] { ("crp", 1.5), ("ph", 7.4) }));
+    }
+
     [Test]
     public void The_advice_for_an_ambiguous_column_works_for_a_file_that_needs_options()
     {
