@@ -463,6 +463,14 @@ public sealed class QueryFilesTests
         Assert.That(_files.Read($"SELECT y FROM '{name}' WHERE note = 'c'").Columns[0].Text(0), Is.EqualTo(late));
     }
 
+    [TestCase("0", "5e-1", "x", 0.5)]
+    [TestCase("2020-01-02", "2020-01-02 13:10:10", "hour(x)", 13)]
+    public void A_late_exponent_or_time_of_day_is_kept(string usual, string late, string value, double expected)
+    {
+        _files.Write("late.csv", $"k,x\n{string.Concat(Enumerable.Repeat($"1,{usual}\n", 30_000))}2,{late}\n");
+        Assert.That(_files.Read($"SELECT {value} FROM 'late.csv' WHERE k = 2").Columns[0].Number(0), Is.EqualTo(expected));
+    }
+
     [Test]
     public void Decimals_in_only_the_last_of_many_files_are_kept([Values(30, 3000)] int rows)
     {
