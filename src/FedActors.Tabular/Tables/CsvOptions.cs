@@ -20,6 +20,8 @@ internal sealed partial class CsvOptions(
 {
     private const int BufferBytes = 4 << 20, LargeBytes = 2 * BufferBytes;
 
+    private const string StandardQuotes = ", quote = '\"', escape = '\"'";
+
     // A name in an alias, an exclusion or a text does not use the column.
     [GeneratedRegex("""(?i)\bAS\s+(\w+|"[^"]+")|\bEXCLUDE\s*\([^)]*\)|'[^']*'""")]
     private static partial Regex AliasOrExclusion();
@@ -37,9 +39,14 @@ internal sealed partial class CsvOptions(
         var (files, encoding) = InOneEncoding([.. paths.Select(path => new CsvFile(path))]);
         CheckLastLines(files);
         NoteHeaders(files);
-        return ([.. files.Select(file => file.FullName)], encoding + LineEndOf(files) + HeaderOf(files) + QuoteOf(files)
+        var (header, quote) = (HeaderOf(files), QuoteOf(files));
+        var forms = files.Select(file =>
+            Gives("decimal_separator") || file.Scan is { HasLateQuote: true } && quote.Length == 0 && !Gives("quote")
+                ? null
+                : file.Scan?.Forms);
+        return ([.. files.Select(file => file.FullName)], encoding + LineEndOf(files) + header + quote
             + MarkOf(files) + (HaveOtherOrder(files) ? ", union_by_name = true" : "")
-            + SampleOf(files.Length, files.Select(file => Gives("decimal_separator") ? null : file.Scan?.Forms)));
+            + SampleOf(files.Length, forms));
     }
 
     private bool Gives(params string[] options) => given.Overlaps(options);
@@ -95,6 +102,10 @@ internal sealed partial class CsvOptions(
     {
         if (Gives("quote", "escape"))
             return "";
+        // Otherwise the database would have to look at all lines to find the quote. Own options may need that look.
+        if (given.Count == 0 && files.Any(file => file.Scan is { HasLateQuote: true })
+            && files.All(file => file.Scan is { IsRegular: true, HasTextAfterQuote: false }))
+            return StandardQuotes;
         var all = files.AsParallel().AsOrdered().Select(file => (file.Name, Lines: file.Lines()!))
             .Where(file => file.Lines is not null).ToList();
         var stray = all.Find(file => file.Lines.StrayQuote > 0);
@@ -115,7 +126,7 @@ internal sealed partial class CsvOptions(
                     + "read_csv('FILE', delim = ',', header = true, ignore_errors = true)."));
         return !all.Exists(file => file.Lines.HasLooseApostrophes) ? ""
             : all.Exists(file => file.Lines.HasBackslashQuote) ? ", quote = '\"'"
-            : ", quote = '\"', escape = '\"'";
+            : StandardQuotes;
     }
 
     private string HeaderOf(ImmutableArray<CsvFile> files)

@@ -43,9 +43,15 @@ internal sealed class CsvScan
     /// <summary>Whether the file has a double quote.</summary>
     public bool HasQuotes { get; private set; }
 
+    /// <summary>Whether the first quote comes after the first lines.</summary>
+    public bool HasLateQuote { get; private set; }
+
+    /// <summary>Whether a cell continues after its closing quote, as in "Big" Joe.</summary>
+    public bool HasTextAfterQuote { get; private set; }
+
     /// <param name="mark">Stands between the cells.</param>
-    /// <returns>Null if a column's values change their form after the first lines, or if the first quote comes after
-    /// these lines. Also null if this pass cannot tell the cells apart, as in UTF-16.</returns>
+    /// <returns>Null if a column's values change their form after the first lines. Also null if this pass cannot tell
+    /// the cells apart, as in UTF-16.</returns>
     public static CsvScan? Of(Stream file, byte mark)
     {
         // Each block also looks at the two bytes before it.
@@ -70,9 +76,8 @@ internal sealed class CsvScan
         {
             var (here, before, twoBefore) =
                 (Vector256.Create(bytes, at), Vector256.Create(bytes, at - 1), Vector256.Create(bytes, at - 2));
-            if (!HasQuotes && _line > FirstLines && Is(here, '"') != 0)
-                return false;
-            HasQuotes |= Is(here, '"') != 0;
+            if (!HasQuotes && Is(here, '"') != 0)
+                (HasQuotes, HasLateQuote) = (true, _line > FirstLines);
             var quoted = _isQuoted ? uint.MaxValue : 0;
             for (var quotes = Is(here, '"'); quotes != 0; quotes &= quotes - 1, _isQuoted = !_isQuoted)
                 quoted ^= uint.MaxValue << BitOperations.TrailingZeroCount(quotes);
@@ -88,6 +93,8 @@ internal sealed class CsvScan
             IsRegular &= (ends & quoted | Is(here, '\'') & ~quoted & (starts | Is(before, ' '))
                 | Is(here, '"') & Is(before, '\\')) == 0;
             ends &= ~quoted;
+            // Zeros follow the end of the file.
+            HasTextAfterQuote |= (Is(before, '"') & ~quoted & ~(Is(here, '"') | marks | ends | Is(here, 0))) != 0;
             var exponents = Is(before, '-') & (Is(twoBefore, 'e') | Is(twoBefore, 'E'));
             var decimals = Digits(here) & (Is(before, '.') | exponents);
             var times = Digits(here) & Is(before, ':') & Digits(twoBefore);

@@ -38,14 +38,19 @@ public sealed class QueryFilesTests
 
     [TestCase("\"a\"", "a")]
     [TestCase("\"b, c\"", "b, c")]
+    [TestCase("\"b \"\"c\"\"\"", "b \"c\"")]
+    [TestCase("\"b\nc\"", "b\nc")]
     [TestCase("\"Big\" Joe", "\"Big\" Joe")]
     public void A_first_quote_late_in_a_file_changes_no_word_and_loses_no_row(string cell, string word)
     {
         const int Rows = 30_010, Late = 30_000;
         _files.Write("late.csv", "line,ward\n"
             + string.Concat(Enumerable.Range(0, Rows).Select(row => $"{row},{(row == Late ? cell : "a")}\n")));
-        var table = _files.Read("FROM 'late.csv'");
-        Assert.That((table.Rows, table.Columns[1].Text(Late)), Is.EqualTo((Rows, word)));
+        foreach (var query in (string[])["FROM 'late.csv'", "FROM read_csv('late.csv', all_varchar = true)"])
+        {
+            var table = _files.Read(query);
+            Assert.That((table.Rows, table.Columns[1].Text(Late)), Is.EqualTo((Rows, word)), query);
+        }
     }
 
     [TestCase("crp;ph", ";")]
