@@ -132,6 +132,9 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     private const int SquaresAt = SumAt + Digits.OfReal;
     private const int WordsAt = SquaresAt + Digits.OfReal;
 
+    // This many numbers fit into the processor's first-level cache.
+    private const int RowsAtOnce = 1024;
+
     // A column of numbers has no words, which saves most of the answer.
     public override int Length => Input.Kind == ColumnKind.Number ? WordsAt : WordsAt + WordSums.OfColumn.Length;
 
@@ -142,7 +145,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         var column = records.Table.Find(Input.Column)!;
         var asNumber = IsNumber(column);
         var sums = new NumberSums { Known = asNumber ? 0 : records.Rows.LongCount(row => !column.IsMissing(row)) };
-        var (rows, numbers) = (records.InTableOrder.Rows, new double[PreparedTable.RowsAtOnce]);
+        var (rows, numbers) = (records.InTableOrder.Rows, new double[RowsAtOnce]);
         for (var first = 0; asNumber && first < rows.Length; first += numbers.Length)
         {
             var part = rows.AsSpan(first, Math.Min(numbers.Length, rows.Length - first));
@@ -226,7 +229,8 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
                 if (double.IsNaN(value))
                     continue;
                 known++;
-                others += value * (value - 1) != 0 ? 1 : 0;                     // two comparisons would need a jump
+                // The product is 0 only for 0 and 1. One comparison needs no branch.
+                others += value * (value - 1) != 0 ? 1 : 0;
                 sum.Add(value);
                 squares.AddSquare(value);
             }

@@ -259,6 +259,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     // equal an earlier row at the same hospital.
     private static int TellApart(UInt128[] keys, Func<int, int> hospitalAt)
     {
+        using var hash = NewHash();
         var (seen, copies) = (new Dictionary<(int Hospital, UInt128 Key), UInt128>(), 0);
         for (var row = 0; row < keys.Length; row++)
         {
@@ -266,8 +267,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 seen, (hospitalAt(row), keys[row]), out var isKnown);
             if (isKnown)
             {
-                keys[row] = BinaryPrimitives.ReadUInt128LittleEndian(
-                    SHA256.HashData(MemoryMarshal.AsBytes(new Span<UInt128>(ref last))));
+                keys[row] = KeyOf(MemoryMarshal.AsBytes(new Span<UInt128>(ref last)), hash);
                 copies++;
             }
             last = keys[row];

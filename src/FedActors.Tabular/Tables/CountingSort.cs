@@ -4,6 +4,7 @@
 //  Why:      Array.Sort needs a third of a second for a million hashes, because it is not compiled ahead.
 
 using System.Runtime.CompilerServices;
+using FedActors.Core.Privacy;
 
 namespace FedActors.Tabular.Tables;
 
@@ -28,10 +29,10 @@ internal static class CountingSort
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static int[] OrderOf(UInt128[] hashes)
     {
-        // Hashes are spread evenly. So most ranges of equal width have at most one.
+        // Hashes are spread evenly. So with one group for each hash, most groups hold at most one hash.
         var groupOf = new int[hashes.Length];
         for (var i = 0; i < groupOf.Length; i++)
-            groupOf[i] = (int)Math.BigMul((ulong)(hashes[i] >> 64), (ulong)hashes.Length, out _);
+            groupOf[i] = KeyedHoldout.PartOf((ulong)(hashes[i] >> 64), hashes.Length);
         var order = OrderOf(groupOf, hashes.Length);
         Comparison<int> byHash = [MethodImpl(MethodImplOptions.AggressiveOptimization)] (one, other) =>
             hashes[one].CompareTo(hashes[other]);

@@ -102,7 +102,8 @@ internal sealed partial class CsvOptions(
     {
         if (Gives("quote", "escape"))
             return "";
-        // Otherwise the database would have to look at all lines to find the quote. Own options may need that look.
+        // The database finds a late quote only by a slow look at all lines. So name the quote if all quotes are
+        // well-formed. A query with its own options gets the slow look, because the options may contradict the quote.
         if (given.Count == 0 && files.Any(file => file.Scan is { HasLateQuote: true })
             && files.All(file => file.Scan is { IsRegular: true, HasTextAfterQuote: false }))
             return StandardQuotes;
@@ -149,16 +150,15 @@ internal sealed partial class CsvOptions(
 
     private string MarkOf(ImmutableArray<CsvFile> files)
     {
-        if (Gives("delim", "delimiter", "sep")
-            || files.Select(file => file.CertainMark).Distinct().ToList() is not [{ } mark])
+        // The database tries every usual mark and quote on 20,000 lines, and its threads wait for each other's large
+        // buffers. Options avoid both. Small files gain little, and the options would clutter their error messages.
+        var needsSpeed = given.Count == 0 && files.Sum(file => new FileInfo(file.FullName).Length) > LargeBytes
+            && files.All(file => file.Scan is { HasQuotes: false });
+        // The database prefers the mark that gives the most columns, even if that mark is a decimal comma.
+        var needsMark = !Gives("delim", "delimiter", "sep", "auto_detect") && files.Any(file => file.HasManyCommas);
+        if (!needsSpeed && !needsMark || files.Select(file => file.CertainMark).Distinct().ToList() is not [{ } mark])
             return "";
-        // Without these options, the database tries every usual mark and quote on 20,000 lines, and its threads wait
-        // for each other's large buffers. Small files gain little, and the options would clutter their error messages.
-        if (given.Count == 0 && files.Sum(file => new FileInfo(file.FullName).Length) > LargeBytes
-            && files.All(file => file.Scan is { HasQuotes: false }))
-            return $", delim = '{mark}', quote = '', escape = '', buffer_size = {BufferBytes}";
-        // The database prefers the mark that gives the most columns. It would take the header for a title.
-        return !Gives("auto_detect") && files.Any(file => file.HasManyCommas) ? $", delim = '{mark}'" : "";
+        return $", delim = '{mark}'" + (needsSpeed ? $", quote = '', escape = '', buffer_size = {BufferBytes}" : "");
     }
 
     private string LineEndOf(ImmutableArray<CsvFile> files)

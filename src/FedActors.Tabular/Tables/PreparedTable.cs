@@ -12,10 +12,7 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Applies a job's preparation to records.</summary>
 public static class PreparedTable
 {
-    /// <summary>So many numbers fit into the processor's nearest cache.</summary>
-    internal const int RowsAtOnce = 1024;
-
-    // With some dozen inputs, so many rows fit into the processor's second cache.
+    // This many rows with a few dozen inputs fit into the processor's second-level cache.
     private const int RowsInPart = 256;
 
     // No input is larger. Its square is far from the limits of binary64.
@@ -111,7 +108,7 @@ public static class PreparedTable
             at += input.Inputs.Length;
         }
         var isMissing = new bool[fills.Count];
-        // The rows of a part are put together in the processor's cache. Then each is copied to its place at once.
+        // A thread fills the rows of one part in a small buffer. Then it copies each whole row to its place.
         var (step, parts) = (Math.Min(RowsInPart, rows.Length), (rows.Length + RowsInPart - 1) / RowsInPart);
         Parallel.For(0, parts, () => new double[step * width], (part, _, inputs) =>
         {
