@@ -35,18 +35,19 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
     public static FederatedData Of(Cohort cohort, Preparation preparation, string where)
     {
         var leftOut = new List<PatientsLeftOut>();
-        var hospitals = cohort.Hospitals.Select(one =>
-        {
-            var (train, trained) = Prepare(one.Train, $"{one.Hospital}");
-            var (test, tested) = Prepare(one.Test, $"{one.Hospital}");
-            return new HospitalData(one.Hospital, train, test) { TrainRecords = trained, TestRecords = tested };
-        }).ToArray();
-        var (nobodys, others) = Prepare(cohort.OfNoHospital, "");
-        var training = hospitals.Where(one => one.Train.Rows > 0).ToImmutableArray();
         // Hospitals that train come first, so that their test rows are easy to find.
-        HospitalData[] sorted = [.. training, .. hospitals.Where(one => one.Train.Rows == 0)];
-        PatientTable[] tests = [.. sorted.Select(one => one.Test).Append(nobodys).Where(test => test.Rows > 0)];
-        if (training.IsEmpty || tests.Length == 0)
+        var hospitals = cohort.Hospitals.Select(one => new HospitalRecords(
+                one.Hospital, Usable(one.Train, $"{one.Hospital}"), Usable(one.Test, $"{one.Hospital}")))
+            .OrderBy(one => one.Train.Rows.Length == 0).ToList();
+        ImmutableArray<Records> tested = [.. hospitals.Select(one => one.Test), Usable(cohort.OfNoHospital, "")];
+        var trains = PreparedTable.Of(preparation, hospitals.ConvertAll(one => one.Train), where);
+        var tests = PreparedTable.Of(preparation, tested, where);
+        var training = hospitals.Select((one, h) => new HospitalData(one.Hospital, trains[h], tests[h])
+        {
+            TrainRecords = one.Train,
+            TestRecords = one.Test,
+        }).Where(one => one.Train.Rows > 0).ToImmutableArray();
+        if (training.IsEmpty || tests.All(test => test.Rows == 0))
             throw new FaultException(new Fault(FaultNumber.EmptyHospital, training.IsEmpty
                 ? "No patient is left to train on."
                 : "No patient is held out, so nothing can test the models.", where,
@@ -54,18 +55,18 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
                     ? "The target, or an input that may not be missing, is missing for all patients."
                     : "Let the column held_out be true for some patients, or leave the column out. If you use "
                         + "--folds, choose a smaller number."));
-        return new FederatedData(training, PatientTable.Concat(tests))
+        return new FederatedData(training, PatientTable.Concat([.. tests.Where(test => test.Rows > 0)]))
         {
             LeftOut = [.. leftOut],
-            TestRecords = [.. sorted.Select(one => one.TestRecords!), others],
+            TestRecords = tested,
         };
 
-        (PatientTable Table, Records Usable) Prepare(Records records, string hospital)
+        Records Usable(Records records, string hospital)
         {
             var reasons = new SortedDictionary<string, int>(StringComparer.Ordinal);
             var usable = records.Usable(preparation, reasons);
             leftOut.AddRange(reasons.Select(pair => new PatientsLeftOut(hospital, pair.Value, pair.Key)));
-            return (PreparedTable.Of(preparation, usable, where), usable);
+            return usable;
         }
     }
 }

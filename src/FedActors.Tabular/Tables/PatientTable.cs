@@ -14,7 +14,7 @@ namespace FedActors.Tabular.Tables;
 /// </summary>
 public sealed class PatientTable
 {
-    private readonly double[] _values;
+    private readonly ArraySegment<double> _values;
     private readonly int[]? _unitOfRow;
     private readonly int[]? _unitStarts;
     private double[]? _squaredNorms;
@@ -39,12 +39,19 @@ public sealed class PatientTable
     /// <exception cref="ArgumentException">Lengths differ, a value is not finite,
     /// or units are not numbered so.</exception>
     public PatientTable(ImmutableArray<string> features, double[] values, Outcomes outcomes, int[]? unitOfRow = null)
+        : this(features, outcomes, values, unitOfRow)
     {
-        if (values.Length != (long)outcomes.Rows * features.Length)
+    }
+
+    /// <summary>A table whose values are a part of an array.</summary>
+    internal PatientTable(
+        ImmutableArray<string> features, Outcomes outcomes, ArraySegment<double> values, int[]? unitOfRow)
+    {
+        if (values.Count != (long)outcomes.Rows * features.Length)
             throw new ArgumentException(
-                $"{values.Length} values do not fill {outcomes.Rows} rows of {features.Length} features.",
+                $"{values.Count} values do not fill {outcomes.Rows} rows of {features.Length} features.",
                 nameof(values));
-        if (values.Length > 0 && !TensorPrimitives.IsFiniteAll<double>(values))
+        if (values.Count > 0 && !TensorPrimitives.IsFiniteAll<double>(values))
             throw new ArgumentException("A value is not finite.", nameof(values));
         (FeatureNames, _values, Outcomes) = (features, values, outcomes);
         if (unitOfRow is not null)
@@ -86,7 +93,7 @@ public sealed class PatientTable
     /// patients have several rows.</summary>
     public int Units => _unitStarts is null ? Rows : _unitStarts.Length - 1;
 
-    public ReadOnlySpan<double> Row(int index) => _values.AsSpan(index * Features, Features);
+    public ReadOnlySpan<double> Row(int index) => Values.Slice(index * Features, Features);
 
     /// <summary>Whether a patient can have several rows.</summary>
     internal bool HasSeveralRows => _unitOfRow is not null;
@@ -106,30 +113,39 @@ public sealed class PatientTable
 
     /// <summary><see cref="Values"/> in single precision. Computed once, for models that use single
     /// precision.</summary>
-    internal ReadOnlySpan<float> SingleValues => _singleValues ??= Array.ConvertAll(_values, value => (float)value);
+    internal ReadOnlySpan<float> SingleValues => _singleValues ??= SingleValuesOf();
 
     /// <summary>Squared Euclidean length of every row of <see cref="SingleValues"/>, in double precision.</summary>
     internal ReadOnlySpan<double> SingleSquaredNorms => _singleSquaredNorms ??= SingleSquaredNormsOf();
 
     /// <summary>
     /// Joins the rows of all <paramref name="tables"/>, one table after the other. Patients of different tables stay
-    /// different.
+    /// different. If the values of the tables follow each other in one array, the result shares this array.
     /// </summary>
     /// <exception cref="ArgumentException">No table, features that differ, or outcomes of different kinds.</exception>
     public static PatientTable Concat(params IReadOnlyList<PatientTable> tables)
     {
         if (tables.Count == 0 || tables.Any(table => !table.FeatureNames.SequenceEqual(tables[0].FeatureNames)))
             throw new ArgumentException("Tables must be non-empty and have the same features.", nameof(tables));
-        var (values, next) = (new double[tables.Sum(table => (long)table._values.Length)], 0);
-        foreach (var table in tables)
-        {
-            table._values.CopyTo(values, next);
-            next += table._values.Length;
-        }
         return new PatientTable(
-            tables[0].FeatureNames, values,
-            Outcomes.Concat([.. tables.Select(table => table.Outcomes)]),
+            tables[0].FeatureNames, Outcomes.Concat([.. tables.Select(table => table.Outcomes)]),
+            Joined([.. tables.Select(table => table._values)]),
             tables.All(table => table._unitOfRow is null) ? null : UnitsOf(tables));
+    }
+
+    private static ArraySegment<double> Joined(List<ArraySegment<double>> parts)
+    {
+        var length = parts.Sum(part => part.Count);
+        if (parts.Zip(parts.Skip(1), (one, next) => one.Array == next.Array && one.Offset + one.Count == next.Offset)
+            .All(isAdjacent => isAdjacent))
+            return new(parts[0].Array!, parts[0].Offset, length);
+        var (values, at) = (new double[length], 0);
+        foreach (var part in parts)
+        {
+            part.CopyTo(values, at);
+            at += part.Count;
+        }
+        return values;
     }
 
     private static int[] UnitsOf(IReadOnlyList<PatientTable> tables)
@@ -160,6 +176,13 @@ public sealed class PatientTable
             ? [.. starts, rows]
             : throw new ArgumentException(
                 $"There are {unitOfRow.Length} patient numbers for {rows} rows.", nameof(unitOfRow));
+    }
+
+    private float[] SingleValuesOf()
+    {
+        var singles = new float[_values.Count];
+        TensorPrimitives.ConvertTruncating<double, float>(Values, singles);
+        return singles;
     }
 
     private double[] SquaredNormsOf()

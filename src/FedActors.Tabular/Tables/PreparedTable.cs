@@ -34,8 +34,8 @@ public static class PreparedTable
             return null;
         foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number))
         {
-            if (table.Find(input.Column) is { IsText: true } text && text.Words.Length > 0
-                && text.NumbersOfWords.All(double.IsNaN))
+            if (table.Find(input.Column) is { IsText: true } text && text.NumbersOfWords.All(double.IsNaN)
+                && !text.Words.All(ColumnChecks.IsGapAmongNumbers))
                 return new Fault(FaultNumber.HospitalUnfit, $"'{input.Column}' is a number in the job and a word here.",
                     "job.inputs", "Let the query of every hospital return the same kind of value.");
         }
@@ -76,7 +76,24 @@ public static class PreparedTable
     /// <exception cref="FaultException">FA-2004, FA-2005: a value of the target cannot be used, or a value is missing
     /// that the job needs.</exception>
     public static PatientTable Of(Preparation preparation, Records records, string where) =>
-        Of(preparation, records, OutcomesOf(preparation.Target, records, where), where);
+        Of(preparation, [records], where)[0];
+
+    /// <summary>The inputs and outcomes of several sets of records. The tables share one array, so
+    /// <see cref="PatientTable.Concat"/> joins them without a copy.</summary>
+    /// <inheritdoc cref="Of(Preparation, Records, string)"/>
+    public static PatientTable[] Of(Preparation preparation, IReadOnlyList<Records> records, string where)
+    {
+        var width = WidthOf(preparation);
+        ArraySegment<double> free = new double[records.Sum(one => (long)one.Rows.Length) * width];
+        var tables = new PatientTable[records.Count];
+        foreach (var (k, one) in records.Index())
+        {
+            var length = one.Rows.Length * width;
+            tables[k] = Of(preparation, one, OutcomesOf(preparation.Target, one, where), free[..length], where);
+            free = free[length..];
+        }
+        return tables;
+    }
 
     /// <summary>The inputs of patients whose outcome nobody knows. The outcomes of the table mean nothing.</summary>
     public static PatientTable InputsOf(Preparation preparation, Records records, ModelPlan model, string where)
@@ -89,14 +106,16 @@ public static class PreparedTable
             OutcomeKind.Survival => Outcomes.Survival([.. labels.Select(_ => 1.0)], labels),
             OutcomeKind.Binary => Outcomes.Binary(labels),
             _ => throw new InvalidOperationException($"Unknown kind of outcome: {model.Outcome}."),
-        }, where);
+        }, new double[(long)labels.Length * WidthOf(preparation)], where);
     }
 
-    private static PatientTable Of(Preparation preparation, Records records, Outcomes outcomes, string where)
+    private static int WidthOf(Preparation preparation) => preparation.Inputs.Sum(input => input.Inputs.Length);
+
+    private static PatientTable Of(
+        Preparation preparation, Records records, Outcomes outcomes, ArraySegment<double> values, string where)
     {
         var names = preparation.Inputs.SelectMany(input => input.Inputs).ToArray();
         var (rows, places, width) = (records.InTableOrder.Rows, records.InTableOrder.Places, names.Length);
-        var values = new double[(long)rows.Length * width];
         var (fills, shares, at) = (new List<Fill>(), new List<(int, double)>(), 0);
         foreach (var input in preparation.Inputs)
         {
@@ -120,7 +139,7 @@ public static class PreparedTable
                     isMissing[k] = true;
             }
             for (var i = 0; i < some.Length; i++)
-                Array.Copy(inputs, i * width, values, places[part * step + i] * width, width);
+                inputs.AsSpan(i * width, width).CopyTo(values.AsSpan(places[part * step + i] * width));
             return inputs;
         }, _ => { });
         if (preparation.Inputs.Where((input, k) => isMissing[k] && input.Missing == MissingRule.Refuse).FirstOrDefault()
@@ -128,7 +147,7 @@ public static class PreparedTable
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                 $"A value of '{refused.Column}' is missing.", where,
                 "Fill it in, leave the patient out (missing = drop), or let the mean stand for it (missing = mean)."));
-        return new PatientTable([.. names], values, outcomes, records.HasSeveralRows ? records.Patients : null)
+        return new PatientTable([.. names], outcomes, values, records.HasSeveralRows ? records.Patients : null)
         {
             Shares = [.. shares],
             OutcomeShare = preparation.Target.Share,
