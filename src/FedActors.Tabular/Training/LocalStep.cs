@@ -5,6 +5,7 @@
 //  0 and 1:  such inputs vary little, and resemble the bias. A logistic regression would need thousands of steps for
 //            them. So it takes the step of a model whose inputs are (x - share) times up to 2, and converts the
 //            step back. The minimum stays the same. If such a step could overshoot, the model takes the usual one.
+//            Cox regression has no bias, and a shift of an input does not change it. So it only takes longer steps.
 //  Rare:     the curvature for the bias is about p (1 - p), where p is the share of the outcome. So a logistic
 //            regression moves its bias in longer steps for a rare outcome. The weights keep the usual steps: a few
 //            patients at high risk can give them a far larger curvature, and longer steps then oscillate.
@@ -23,7 +24,8 @@ public static class LocalStep
     /// <param name="drift">SCAFFOLD's correction; empty for other algorithms.</param>
     /// <param name="parameters">Changed in place.</param>
     /// <param name="gradient">As long as the parameters; overwritten.</param>
-    /// <param name="shares">For a logistic regression: <see cref="Tables.PatientTable.Shares"/>. Else empty.</param>
+    /// <param name="shares">For logistic and Cox regression: <see cref="Tables.PatientTable.Shares"/>. Else
+    /// empty.</param>
     /// <param name="speedUp">From <see cref="SpeedUp"/>, or 1.</param>
     public static void Take(
         TrainingPlan plan, long totalPatients, ModelLayout layout, ReadOnlySpan<double> start,
@@ -47,7 +49,7 @@ public static class LocalStep
             TensorPrimitives.Add(gradient, drift, gradient);
         var ofBias = gradient[^1];
         if (!shares.IsEmpty)
-            Centre(gradient, shares, plan.LearningRate,
+            Centre(gradient, shares, hasBias: layout.Outcome != OutcomeKind.Survival, plan.LearningRate,
                 decay + (plan.Algorithm == Algorithm.FedProx ? plan.ProximalMu : 0));
         if (speedUp > 1)
             gradient[^1] += (speedUp - 1) * ofBias;
@@ -81,17 +83,19 @@ public static class LocalStep
     }
 
     private static void Centre(
-        Span<double> gradient, ReadOnlySpan<(int Feature, double Share)> shares, double rate, double penalty)
+        Span<double> gradient, ReadOnlySpan<(int Feature, double Share)> shares, bool hasBias, double rate,
+        double penalty)
     {
         // The largest curvature that these inputs can have: if all are copies of each other.
         var curvature = penalty;
         foreach (var (_, share) in shares)
-            curvature += share * (1 - share) / 4 + penalty * share * share;
-        var (gain, ofBias) = (Math.Min(4, 1 / (rate * curvature)), gradient[^1]);
+            curvature += hasBias ? share * (1 - share) / 4 + penalty * share * share : share * (1 - share);
+        var (gain, ofBias) = (Math.Min(4, 1 / (rate * curvature)), hasBias ? gradient[^1] : 0);
         foreach (var (feature, share) in gain >= 1 ? shares : [])
         {
             gradient[feature] = gain * (gradient[feature] - share * ofBias);
-            gradient[^1] -= share * gradient[feature];
+            if (hasBias)
+                gradient[^1] -= share * gradient[feature];
         }
     }
 }

@@ -168,12 +168,13 @@ public static class LocalTraining
         {
             // The output buffer holds gradients until the end. This saves one vector, which matters for large models.
             var gradient = update;
-            // LocalStep centres the 0/1 inputs of a logistic regression, but not if the hospital keeps a state.
+            // LocalStep centres the 0/1 inputs of a regression, but not if the hospital keeps a state.
             // SCAFFOLD recovers the gradients from the update, so it needs plain steps. With local layers, centring
             // would mix the gradients of local and shared layers.
-            var isPlainLogistic = model is LogisticRegression && !plan.KeepsOwnState;
-            var shares = isPlainLogistic ? patients.Shares.AsSpan() : [];
-            var speedUp = LocalStep.SpeedUp(plan, parameters, shares, isPlainLogistic ? patients.OutcomeShare : null);
+            var isCentred = model is LogisticRegression or CoxRegression && !plan.KeepsOwnState;
+            var shares = isCentred ? patients.Shares.AsSpan() : [];
+            var speedUp = LocalStep.SpeedUp(
+                plan, parameters, shares, isCentred && model is LogisticRegression ? patients.OutcomeShare : null);
             if (!batches.IsFull)
                 incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
             for (var step = 0; step < plan.LocalSteps; step++)
