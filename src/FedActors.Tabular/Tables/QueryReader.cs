@@ -49,8 +49,8 @@ internal static class QueryReader
                     throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                         $"The database's driver cannot read '{columns[i].Name}' in row {count + 1:#,0}.", source.Where,
                         e is DecoderFallbackException ? QueryFaults.ServerEncoding
-                            : "Look for an impossible value, such as an infinite date. Or let the query convert the "
-                                + "column to a number or to text."));
+                            : "Look for an impossible value, such as an infinite date or a word among numbers. Or let "
+                                + "the query convert the column to a number or to text."));
                 }
             }
             if ((++count & 0xFFF) != 0)
@@ -78,7 +78,8 @@ internal static class QueryReader
     }
 
     private static bool IsUnreadable(Exception e) => e is InvalidCastException or InvalidOperationException
-        or NotSupportedException or OverflowException or ArgumentOutOfRangeException or DecoderFallbackException;
+        or NotSupportedException or OverflowException or ArgumentOutOfRangeException or DecoderFallbackException
+        or FormatException;
 
     // The database limits only its own memory. The result is in the memory of this program.
     private static void CheckSize(Reader[] columns, int rows, PatientSource source)
@@ -175,9 +176,13 @@ internal static class QueryReader
             throw new FaultException(new Fault(FaultNumber.QueryFailed, "Whole lines were read as one column.", where,
                 "A line of the file probably has more or fewer fields than the first one. Correct this line. To leave "
                 + "such lines out, write read_csv('FILE', delim = ',', header = true, ignore_errors = true)."));
-        Reader[] readers = [.. columns.Select(column => ReaderOf(
-            Letters.HasLooseAccents(column.Name) ? Letters.Joined(column.Name) : column.Name,
-            column.Type, isName, where))];
+        Reader[] readers = [.. columns.Select((column, field) =>
+        {
+            var name = Letters.HasLooseAccents(column.Name) ? Letters.Joined(column.Name) : column.Name;
+            return QueryServer.HasOtherDriver(source)
+                ? new LateReader(name, rows => ReaderOf(name, TypeAt(rows, field, isName), isName, where))
+                : ReaderOf(name, column.Type, isName, where);
+        })];
         foreach (var twin in readers.GroupBy(column => column.Name, StringComparer.OrdinalIgnoreCase))
         {
             if (twin.Count() > 1)
@@ -243,7 +248,43 @@ internal static class QueryReader
         /// <summary>Adds the values of many rows.</summary>
         public abstract void Add(IArrowArray values);
 
+        public abstract void AddMissing();
+
         public abstract Column End();
+    }
+
+    // In databases such as SQLite, only values have a type. So the first value of a column decides.
+    private sealed class LateReader(string name, Func<DbDataReader, Reader> readerOf) : Reader(name)
+    {
+        private Reader? _reader;
+        private int _missing;
+
+        public override long Bytes => _reader?.Bytes ?? 0;
+
+        public override void Add(DbDataReader rows, int field)
+        {
+            if (rows.IsDBNull(field))
+                AddMissing();
+            else
+                (_reader ?? Begin(readerOf(rows))).Add(rows, field);
+        }
+
+        public override void Add(IArrowArray values) => throw new NotSupportedException("These values have a type.");
+
+        public override void AddMissing()
+        {
+            _missing++;
+            _reader?.AddMissing();
+        }
+
+        public override Column End() => (_reader ?? Begin(new NumberReader(Name, typeof(int)))).End();
+
+        private Reader Begin(Reader reader)
+        {
+            for (var row = 0; row < _missing; row++)
+                reader.AddMissing();
+            return _reader = reader;
+        }
     }
 
     private sealed class NumberReader(string name, Type type) : Reader(name)
@@ -252,22 +293,19 @@ internal static class QueryReader
         private double[] _block = new double[1024];
         private int _count;
 
-        private readonly Func<DbDataReader, int, double> _read = Type.GetTypeCode(type) switch
-        {
-            TypeCode.Double => (rows, field) => rows.GetDouble(field),
-            TypeCode.Boolean => (rows, field) => rows.GetBoolean(field) ? 1 : 0,
-            TypeCode.Int64 => (rows, field) => rows.GetInt64(field),
-            TypeCode.Int32 => (rows, field) => rows.GetInt32(field),
-            TypeCode.Single => (rows, field) => NumberOf(rows.GetFloat(field)),
-            _ => (rows, field) => rows.GetValue(field) is BigInteger whole
-                ? (double)whole
-                : Convert.ToDouble(rows.GetValue(field), CultureInfo.InvariantCulture),
-        };
-
         public override long Bytes => sizeof(double) * ((long)_full.Count * Column.RowsInBlock + _count);
 
-        public override void Add(DbDataReader rows, int field) =>
-            Add(rows.IsDBNull(field) ? double.NaN : _read(rows, field));
+        // Each value can have a type of its own. GetInt64 would make 7 of 7.4, and GetDouble would make 0 of a word.
+        public override void Add(DbDataReader rows, int field) => Add(rows.GetValue(field) switch
+        {
+            DBNull => double.NaN,
+            float single => NumberOf(single),
+            BigInteger whole => (double)whole,
+            string word => double.Parse(word, NumberStyles.Float, CultureInfo.InvariantCulture),
+            var value => Convert.ToDouble(value, CultureInfo.InvariantCulture),
+        });
+
+        public override void AddMissing() => Add(double.NaN);
 
         public override void Add(IArrowArray values)
         {
@@ -376,13 +414,15 @@ internal static class QueryReader
                 Add(values.IsNull(i) ? "" : textAt(i));
         }
 
+        public override void AddMissing() => Add("");
+
         private string TextOf(object? value) => holdsDates && value is IFormattable date
             ? date.ToString("O", CultureInfo.InvariantCulture)
             : value as string ?? Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
         private void Add(string word)
         {
-            if (word is [.., ' ' or '\t'] or [' ' or '\t', ..] && _padded.Count < Column.RowsInBlock)
+            if (word.AsSpan().Trim().Length < word.Length && _padded.Count < Column.RowsInBlock)
                 _padded.Add(_rows.Count);
             word = word.Trim();
             // The same letter can have two spellings in Unicode.

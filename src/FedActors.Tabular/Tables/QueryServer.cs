@@ -1,6 +1,7 @@
 //  A query on a database server
 //      Every database with a .NET driver can answer the query. PostgreSQL gets more checks: the query must be a single
-//      statement, it runs read-only, and the privacy check knows the server's own aggregates.
+//      statement, it runs read-only, and the privacy check knows the server's own aggregates. For other drivers,
+//      only the words of the query are checked.
 
 using System.Data;
 using System.Data.Common;
@@ -21,9 +22,25 @@ internal static partial class QueryServer
         + @"|--.*|/\*[\s\S]*?\*/|(?<end>;)(?=(?>[\s;]|--.*|/\*[\s\S]*?\*/)*\z)")]
     private static partial Regex LastSemicolon();
 
+    // Texts, quoted names and comments.
+    [GeneratedRegex("""'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|/\*[\s\S]*?\*/""")]
+    private static partial Regex NoCode();
+
+    // SQL Server needs no semicolon before another statement.
+    [GeneratedRegex(@"(?i)\A(?![\s(;]*(SELECT|WITH)\b)|\w[^;]*;[\s;]*[^\s;]"
+        + @"|\b(INSERT|UPDATE|DELETE|INTO|DROP|ALTER|CREATE|GRANT|EXEC|EXECUTE|TRUNCATE\s+TABLE)\b")]
+    private static partial Regex MoreThanSelect();
+
+    /// <summary>Whether the driver is neither that of DuckDB nor that of PostgreSQL.</summary>
+    public static bool HasOtherDriver(PatientSource source) =>
+        source.Database is not (PatientSource.Files or PostgreSql);
+
     /// <exception cref="FaultException">FA-7130: the server cannot be reached.</exception>
     public static OpenQuery Open(PatientSource source)
     {
+        if (HasOtherDriver(source) && MoreThanSelect().IsMatch(NoCode().Replace(source.Query, " ")))
+            throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query could change the database.",
+                source.Where, "Write one SELECT without anything else. Put a name such as update in quotes."));
         // PostgreSQL reads the query first, because the server names a typing error better. See Checked.
         if (source.KeepsPatientsApart && source.Database != PostgreSql)
             QueryRules.Check(source);

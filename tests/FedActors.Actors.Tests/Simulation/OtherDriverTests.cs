@@ -1,0 +1,35 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Tabular.Tables;
+
+namespace FedActors.Actors.Tests.Simulation;
+
+/// <summary>SQLite stands for all drivers that FedActors does not know. Its values, not its columns, have types.</summary>
+public sealed class OtherDriverTests
+{
+    [Test]
+    public void Decimals_are_kept_after_an_empty_cell_and_a_whole_number()
+    {
+        var column = Read("SELECT NULL AS x UNION ALL SELECT 7 UNION ALL SELECT 7.4; -- drop nothing").Columns[0];
+        Assert.That(Enumerable.Range(0, 3).Select(column.Number), Is.EqualTo(new[] { double.NaN, 7, 7.4 }));
+    }
+
+    [Test]
+    public void A_word_among_numbers_is_refused_and_not_shown() => Assert.That(
+        () => Read("SELECT 7.4 AS x UNION ALL SELECT 'Meier'"),
+        Throws.TypeOf<FaultException>().With.Message.Contains("'x' in row 2").And.Not.Message.Contains("Meier"));
+
+    [TestCase("DROP TABLE p")]
+    [TestCase("DELETE FROM p RETURNING x")]
+    [TestCase("WITH one AS (SELECT 1) DELETE FROM p RETURNING x")]
+    [TestCase("SELECT ';' AS x; VACUUM")]
+    [TestCase("/* SELECT */ PRAGMA user_version = 1")]
+    public void A_query_that_could_write_is_refused(string query) =>
+        Assert.That(() => Read(query), Throws.TypeOf<FaultException>().With.Message.Contains("could change the database"));
+
+    private static Table Read(string query) => PatientQuery.Read(new PatientSource(query, "node.conf")
+    {
+        Database = "Microsoft.Data.Sqlite.SqliteFactory, Microsoft.Data.Sqlite",
+        Connection = "Data Source=:memory:",
+    }, PatientRoles.IsName);
+}
