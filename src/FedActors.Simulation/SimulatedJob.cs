@@ -149,10 +149,17 @@ public sealed record SimulatedJob(
     {
         var rows = cohort.Hospitals.Sum(one => (long)one.Train.Rows.Length);
         var all = cohort.Hospitals.AsParallel().AsOrdered().SelectMany(one =>
-            PreparationStatistics.Differences(preparation, one.Train, rows).Select(note => $"{one.Hospital}: {note}"))
+            PreparationStatistics.Differences(preparation, one.Train, rows).Concat(CopiesIn(one.Train))
+                .Select(note => $"{one.Hospital}: {note}"))
             .ToList();
         return all.Count <= MostDifferences ? all : all.Take(MostDifferences)
             .Append($"{all.Count - MostDifferences:#,0} more columns of single hospitals differ from the others.");
+
+        IEnumerable<string> CopiesIn(Records own) =>
+            from input in preparation.Inputs
+            let why = ColumnChecks.NearCopy(own.Table.Find(input.Column)!, preparation.Target, own.Table, own.Rows)
+            where why is not null
+            select $"'{input.Column}' {why}. If so, leave the column out.";
     }
 
     // Compares the times of survival as if they were an input.

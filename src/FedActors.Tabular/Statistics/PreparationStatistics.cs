@@ -186,10 +186,12 @@ public static class PreparationStatistics
     public static IEnumerable<string> Suspicions(Preparation preparation, Records records)
     {
         var (rows, firstRows) = (records.InTableOrder.Rows, records.FirstRows);
-        return preparation.Inputs.Select(input => (input.Column, Why: ColumnChecks.Suspicion(
-                records.Table.Find(input.Column)!, preparation.Target, records.Table, rows, firstRows)))
-            .Where(one => one.Why is not null)
-            .Select(one => $"'{one.Column}' {one.Why}. Ask the researchers whether the job needs it.");
+        return from input in preparation.Inputs
+               let column = records.Table.Find(input.Column)!
+               let why = ColumnChecks.Suspicion(column, preparation.Target, records.Table, rows, firstRows)
+                   ?? ColumnChecks.NearCopy(column, preparation.Target, records.Table, rows)
+               where why is not null
+               select $"'{input.Column}' {why}. Ask the researchers whether the job needs it.";
     }
 
     // The target is summarised like an input.

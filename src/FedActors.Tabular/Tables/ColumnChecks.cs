@@ -1,7 +1,8 @@
 //  Columns that look right and are not
 //      copy:         a column that alone tells the target without an error. Most often the target was made from it.
 //      number of a person: whole numbers, all different, though chance would repeat some of them in their range. That
-//                    is the birthday problem: n numbers out of R all differ with probability exp(-n*n / 2R).
+//                    is the birthday problem: n numbers out of R have about n*n / 2R equal pairs. A few repeated or
+//                    missing numbers are allowed, because real exports have them.
 //      thousands:    numbers such as 1.234 in a table with decimal commas. The point probably separates thousands.
 //      No sentence contains a patient's value, because a node writes these sentences to its log. Only the advice about
 //      upper and lower case quotes words. People get this advice for tables that they can see, or for words in the
@@ -27,6 +28,9 @@ public static partial class ColumnChecks
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex NameOfPerson();
 
+    [GeneratedRegex(@"(?i:[ _.-](id|nr))$|\p{Ll}(I[Dd]|Nr)$")]
+    private static partial Regex NameOfId();
+
     // With fewer records, chance can make any column look suspicious.
     private const int Enough = 20;
 
@@ -39,13 +43,18 @@ public static partial class ColumnChecks
     private const int Glance = 1000;
 
     private const string NumberOfPerson =
-        "has another whole number for every patient, so it looks like a number of a person";
+        "has another whole number for almost every patient, so it looks like a number of a person";
 
     private const string NamesOfPeople = "looks like the names of people";
 
     /// <summary>Whether a word usually stands for a missing value.</summary>
     public static bool IsMissingMark(string word) =>
         word.ToUpperInvariant() is "NA" or "N/A" or "#N/A" or "NAN" or "NULL" or "?" or ".";
+
+    /// <summary>Whether a word stands for a missing value in a column of numbers. Elsewhere, a dash can mean no.
+    /// </summary>
+    internal static bool IsGapAmongNumbers(string word) =>
+        IsMissingMark(word) || word.ToUpperInvariant() is "-" or "--" or "–" or "N.A." or "K.A." or @"\N";
 
     /// <summary>What to do about a column whose points may separate thousands, so that its numbers are far too small.
     /// Null if they do not.</summary>
@@ -139,6 +148,29 @@ public static partial class ColumnChecks
         return !hasClasses && GapsTellTarget(column, labels, rows)
             || (column.HoldsWords ? WordsTellTarget(column, labelled, rows.Length) : TellsTarget(column, labelled))
             ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target"
+            : null;
+    }
+
+    /// <summary>Why a column with two values seems to be made from a target of yes and no; null if it does not. Unlike
+    /// <see cref="Suspicion"/>, this check allows one error in 50 patients of the rarer outcome.</summary>
+    /// <param name="rows">The training records of one hospital.</param>
+    public static string? NearCopy(Column column, TargetPlan target, Table table, int[] rows)
+    {
+        if (target.Kind is not (OutcomeKind.Binary or OutcomeKind.Survival)
+            || table.Find(target.Name) is not { } labels)
+            return null;
+        var (equal, unequal, positive, hasWords) = (0, 0, 0, column.HoldsWords);
+        foreach (var row in rows.Where(row => !column.IsMissing(row) && labels.Number(row) is 0 or 1))
+        {
+            var value = hasWords ? column.Code(row) : column.Number(row);
+            (value == labels.Number(row) ? ref equal : ref unequal)++;
+            positive += (int)labels.Number(row);
+            if (value is not (0 or 1) || Math.Min(equal, unequal) > rows.Length / 100)
+                return null;
+        }
+        var rarer = Math.Min(positive, equal + unequal - positive);
+        return rarer >= Enough && Math.Min(equal, unequal) <= rarer / 50
+            ? $"tells '{labels.Name}' for almost every patient of this hospital, so it may repeat the target"
             : null;
     }
 
@@ -284,15 +316,17 @@ public static partial class ColumnChecks
     internal static bool IsNumberOfPerson(Column column, int[] rows)
     {
         var (seen, least, most) = (new HashSet<double>(), double.PositiveInfinity, double.NegativeInfinity);
+        var (missing, repeated) = (0, 0);
         foreach (var row in rows)
         {
             var value = column.Number(row);
-            if (value != Math.Floor(value) || !seen.Add(value))
+            if (double.IsNaN(value) ? ++missing > rows.Length / 10
+                : value != Math.Floor(value) || !seen.Add(value) && ++repeated > rows.Length / 50)
                 return false;
-            (least, most) = (Math.Min(least, value), Math.Max(most, value));
+            (least, most) = (double.MinNumber(least, value), double.MaxNumber(most, value));
         }
-        return HospitalChecks.IsPatientName(column.Name)
-            || most - least < (double)rows.Length * rows.Length / Different;
+        return HospitalChecks.IsPatientName(column.Name) || NameOfId().IsMatch(column.Name)
+            || most - least < (double)seen.Count * seen.Count / Different / (1 + repeated);
     }
 
     // Values of both columns in rows from all over the table, ordered by the target. Empty if the target has few

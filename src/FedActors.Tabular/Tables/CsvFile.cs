@@ -107,7 +107,7 @@ internal sealed partial class CsvFile(string path)
             && cells.Take(skipped).All(line => line.Length == 1 || line.Skip(1).Contains("")))
             return $", skip = {skipped}, header = true";
         // A line that ends with the mark has one more cell, which is empty.
-        return cells[0].Length == columns - 1 && !cells[0].Any(IsNumber)
+        return cells[0].Length == columns - 1 && !cells[0].Any(IsNumber) && !cells[0].Contains("")
             && cells.Skip(1).All(line => line.Length == columns && line[^1].Length > 0)
             ? $"{(mark == ' ' ? ", delim = ' '" : "")}, skip = 1, header = false, "
                 + $"names = [{string.Join(", ", cells[0].Prepend("row").Select(Sql.Text))}]"
@@ -227,11 +227,10 @@ internal sealed partial class CsvFile(string path)
             CsvLines.Of(new StreamReader(file, Encoding.Latin1, true, PartBytes), mark, cells, hasEscapes));
     }
 
-    // Titles have no marks, and patients can have decimal commas. So only the true mark has the same count in the most
-    // lines.
-    private (char Mark, int Cells) UsualForm => "\t;|, "
-        .SelectMany(mark => _firstPart.Value.Split('\n').Take(LinesWithHeader)
-            .Select(line => (Mark: mark, Cells: Cells(line, mark).Length)))
+    /// <summary>The mark that has the same count in the most lines. Titles have no marks, and patients can have decimal
+    /// commas, so only the true mark does this.</summary>
+    public (char Mark, int Cells) UsualForm => "\t;|, "
+        .SelectMany(mark => FirstLines.Select(line => (Mark: mark, Cells: Cells(line, mark).Length)))
         .Where(form => form.Cells > 1).DefaultIfEmpty((Mark: '\t', Cells: 1))
         .CountBy(form => form).MaxBy(same => same.Value).Key;
 
@@ -245,10 +244,15 @@ internal sealed partial class CsvFile(string path)
         ? mark
         : null;
 
-    /// <summary>Whether commas would divide the first patient into at least as many cells as the header has, as in
-    /// 1,5;2,5.</summary>
-    public bool HasManyCommas => Mark != ',' && _firstPart.Value.Split('\n') is [_, var patient, ..]
-        && Cells(patient, ',').Length >= Header.Length;
+    /// <summary>The character between the cells, if decimal commas would divide a line into at least as many cells, as
+    /// in 1,5;2,5. Else null.</summary>
+    public char? MarkAmongCommas => UsualForm is (not (',' or ' ') and var mark, > 1 and var cells)
+        && FirstLines.Any(line => Cells(line, ',').Length >= cells
+            && Cells(line, mark).Any(cell => cell.Contains(',', StringComparison.Ordinal) && IsNumber(cell)))
+        ? mark
+        : null;
+
+    private IEnumerable<string> FirstLines => _firstPart.Value.Split('\n', LinesWithHeader + 1).Take(LinesWithHeader);
 
     /// <summary>Whether semicolons stand between the cells, and the first lines have no decimal point.</summary>
     public bool SuggestsDecimalCommas => Mark == ';' && !_firstPart.Value.Split('\n').SkipLast(1)
@@ -323,7 +327,7 @@ internal sealed partial class CsvFile(string path)
             .Replace("\0", "", StringComparison.Ordinal);
     }
 
-    private static char MarkOf(string line) => Marks.MaxBy(mark => line.Count(letter => letter == mark));
+    private char MarkOf(string line) => MarkAmongCommas ?? Marks.MaxBy(mark => line.Count(letter => letter == mark));
 
     private static ImmutableArray<string> Cells(string line, char mark)
     {

@@ -154,11 +154,14 @@ internal sealed partial class CsvOptions(
         // buffers. Options avoid both. Small files gain little, and the options would clutter their error messages.
         var needsSpeed = given.Count == 0 && files.Sum(file => new FileInfo(file.FullName).Length) > LargeBytes
             && files.All(file => file.Scan is { HasQuotes: false });
+        if (needsSpeed && files.Select(file => file.CertainMark).Distinct().ToList() is [{ } certain])
+            return $", delim = '{certain}', quote = '', escape = '', buffer_size = {BufferBytes}";
         // The database prefers the mark that gives the most columns, even if that mark is a decimal comma.
-        var needsMark = !Gives("delim", "delimiter", "sep", "auto_detect") && files.Any(file => file.HasManyCommas);
-        if (!needsSpeed && !needsMark || files.Select(file => file.CertainMark).Distinct().ToList() is not [{ } mark])
-            return "";
-        return $", delim = '{mark}'" + (needsSpeed ? $", quote = '', escape = '', buffer_size = {BufferBytes}" : "");
+        return !Gives("delim", "delimiter", "sep", "auto_detect")
+            && files.Select(file => file.MarkAmongCommas).FirstOrDefault(one => one is not null) is { } mark
+            && files.All(file => file.UsualForm.Mark == mark)
+            ? $", delim = '{mark}'"
+            : "";
     }
 
     private string LineEndOf(ImmutableArray<CsvFile> files)

@@ -2,9 +2,9 @@
 //      Most files have only ASCII letters, lines of the same length, and numbers that keep their form. This pass shows
 //      that, so the slower checks can be left out.
 //  Forms:    DuckDB takes a column's type from the first lines. If these have whole numbers, it silently makes 7 of a
-//            later 7.4, 74e-1 or 007. If they have dates, it drops a later time of day. If they have no quotes, it
-//            keeps the quotes of a later "yes". Letting DuckDB look at all lines takes several times as long as reading
-//            the file.
+//            later 7.4, 74e-1 or 007, and 123 of a later 12_3. If they have dates, it drops a later time of day. If
+//            they have no quotes, it keeps the quotes of a later "yes". Letting DuckDB look at all lines takes several
+//            times as long as reading the file.
 //  Method:   32 bytes at a time become bit masks. A place's column is the number of marks since the last line end.
 
 using System.Numerics;
@@ -17,7 +17,7 @@ namespace FedActors.Tabular.Tables;
 /// <summary>The result of one quick pass over a CSV file.</summary>
 internal sealed class CsvScan
 {
-    private const int Block = 32, Decimals = 1, LeadingZero = 2, TimeOfDay = 4;
+    private const int Block = 32, Decimals = 1, Code = 2, TimeOfDay = 4;
 
     // The first lines can be titles. DuckDB looks at more lines than FirstLines in every file.
     private const int Titles = 20, FirstLines = 1000;
@@ -31,7 +31,7 @@ internal sealed class CsvScan
 
     private CsvScan(byte mark) => _mark = mark;
 
-    /// <summary>Which columns have decimals, zeros at the front or times, as a text for comparing files.</summary>
+    /// <summary>Which columns have decimals, codes such as 007 or times, as a text for comparing files.</summary>
     public string Forms => Convert.ToHexString(_forms.AsSpan().TrimEnd((byte)0));
 
     /// <summary>Whether all letters are ASCII.</summary>
@@ -95,11 +95,13 @@ internal sealed class CsvScan
             ends &= ~quoted;
             // Zeros follow the end of the file.
             HasTextAfterQuote |= (Is(before, '"') & ~quoted & ~(Is(here, '"') | marks | ends | Is(here, 0))) != 0;
-            var exponents = Is(before, '-') & (Is(twoBefore, 'e') | Is(twoBefore, 'E'));
+            var exponents = Is(before, '-') & (Is(twoBefore, 'e') | Is(twoBefore, 'E'))
+                | (Is(before, 'e') | Is(before, 'E')) & Digits(twoBefore);
             var decimals = Digits(here) & (Is(before, '.') | exponents);
             var times = Digits(here) & Is(before, ':') & Digits(twoBefore);
-            var zeros = Digits(here) & Is(before, '0') & ~Digits(twoBefore) & ~Is(twoBefore, '.');
-            for (var places = ends | decimals | zeros | times; places != 0; places &= places - 1)
+            var codes = Digits(here) & (Is(before, '0') & ~Digits(twoBefore) & ~Is(twoBefore, '.')
+                | Is(before, '_') & Digits(twoBefore));
+            for (var places = ends | decimals | codes | times; places != 0; places &= places - 1)
             {
                 var place = 1u << BitOperations.TrailingZeroCount(places);
                 var passed = BitOperations.PopCount(marks & (place - 1));
@@ -111,7 +113,7 @@ internal sealed class CsvScan
                     continue;
                 }
                 ref var known = ref _forms[Math.Min(_column + passed, _forms.Length - 1)];
-                var form = (decimals & place) != 0 ? Decimals : (times & place) != 0 ? TimeOfDay : LeadingZero;
+                var form = (decimals & place) != 0 ? Decimals : (times & place) != 0 ? TimeOfDay : Code;
                 if ((known & form) != 0 || _line < Titles)
                     continue;
                 if (_line > FirstLines)

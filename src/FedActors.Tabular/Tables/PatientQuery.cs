@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Text.RegularExpressions;
 using DuckDB.NET.Data;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -6,8 +7,15 @@ using FedActors.Core.Jobs;
 namespace FedActors.Tabular.Tables;
 
 /// <summary>Runs the query of a <see cref="PatientSource"/>. The query can read patients, and nothing else.</summary>
-public static class PatientQuery
+public static partial class PatientQuery
 {
+    [GeneratedRegex(@"(?i)\b(text|(var|bp)?char|string|concat|format|printf|[lr]pad|substr|substring|left|right"
+        + @"|split_part|regexp_\w+)\b|\|\||->>|\bTHEN\s*'")]
+    private static partial Regex MakesText();
+
+    [GeneratedRegex(@"(?i)\ball_varchar\b|\bCOLUMNS\s*\(|\b(d?types|column_types)\s*:?=\s*\[")]
+    private static partial Regex MakesManyTexts();
+
     /// <param name="isName">Whether a column holds names or numbers of persons or places.</param>
     /// <exception cref="FaultException">FA-20nn: the query or one of its files cannot be used.</exception>
     public static Table Read(PatientSource source, Func<string, bool> isName, CancellationToken stop = default) =>
@@ -19,29 +27,13 @@ public static class PatientQuery
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(source.TimeLimit);
+        var end = limit.Token;
         try
         {
-            var query = source.Database == PatientSource.Files
-                ? QueryFiles.Open(source, isCopied)
-                : QueryServer.Open(source);
-            using var connection = query.Connection;
-            using var command = connection.CreateCommand();
-            if (command is DuckDBCommand files)
-                files.UseStreamingMode = true;
-            // Servers stop after 30 s, unless they are told otherwise. The driver for files knows only Cancel().
-            command.CommandTimeout = (int)Math.Ceiling(source.TimeLimit.TotalSeconds);
-            using var cancelled = limit.Token.Register(command.Cancel);
-            command.CommandText = wrap(connection, QueryServer.Checked(command, query.Text, source, isName));
-            var table = QueryReader.Read(command, isName, source, limit.Token);
-            // With a ledger, only the query may say what such commas mean.
-            if (query.SuggestsDecimalCommas && !source.KeepsPatientsApart)
-                table = table.WithDecimalCommas(column => column.HasOnlyDecimalCommas);
-            if (source.KeepsPatientsApart)
-                QueryRules.Check(table, source, query.GuessesTypes);
-            return table.Columns.IsEmpty || table.Rows == 0
-                ? throw new FaultException(new Fault(FaultNumber.EmptyHospital, "The query returns no row.",
-                    source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))
-                : table with { Notes = query.Notes };
+            // Some drivers cannot cancel a query. Their query runs on until the program ends.
+            return QueryServer.HasOtherDriver(source)
+                ? Task.Run(Run, end).WaitAsync(end).GetAwaiter().GetResult()
+                : Run();
         }
         catch (Exception e) when (limit.IsCancellationRequested && !stop.IsCancellationRequested
             && e is DbException or OperationCanceledException)
@@ -55,7 +47,39 @@ public static class PatientQuery
             stop.ThrowIfCancellationRequested();
             throw QueryFaults.Of(e, source);
         }
+
+        Table Run()
+        {
+            var query = source.Database == PatientSource.Files
+                ? QueryFiles.Open(source, isCopied)
+                : QueryServer.Open(source);
+            using var connection = query.Connection;
+            using var command = connection.CreateCommand();
+            if (command is DuckDBCommand files)
+                files.UseStreamingMode = true;
+            // Servers stop after 30 s, unless they are told otherwise. The driver for files knows only Cancel().
+            command.CommandTimeout = (int)Math.Ceiling(source.TimeLimit.TotalSeconds);
+            using var cancelled = end.Register(command.Cancel);
+            command.CommandText = wrap(connection, QueryServer.Checked(command, query.Text, source, isName));
+            var table = QueryReader.Read(command, isName, source, end);
+            // With a ledger, only the query may say what such commas and texts mean.
+            if (query.SuggestsDecimalCommas && !source.KeepsPatientsApart)
+                table = table.WithDecimalCommas(column => column.HasOnlyDecimalCommas);
+            if (source.KeepsPatientsApart)
+                QueryRules.Check(table, source, query.GuessesTypes);
+            else if (query.GuessesTypes)
+                table = table.WithGuessedText(column => !MayMakeText(source.Query, column.Name));
+            return table.Columns.IsEmpty || table.Rows == 0
+                ? throw new FaultException(new Fault(FaultNumber.EmptyHospital, "The query returns no row.",
+                    source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))
+                : table with { Notes = query.Notes };
+        }
     }
+
+    // Whether the query names the column, and makes text of anything. Or whether it makes text of many columns.
+    private static bool MayMakeText(string query, string column) =>
+        query.Contains(column, StringComparison.OrdinalIgnoreCase) && MakesText().IsMatch(query)
+        || MakesManyTexts().IsMatch(query);
 
     /// <summary>
     /// Reads any table on files. Columns that are neither numbers nor words, such as dates, come as text.

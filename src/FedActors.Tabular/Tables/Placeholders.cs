@@ -1,9 +1,10 @@
 //  Numbers that stand for a missing value
-//      77, 88, 99, 777, 998, 999.9, ... or -1, -9, -99, ..., far from all other values. A short one must occur twice. A
-//      frequent one such as 999 need only stand apart from the nearest value. A placeholder becomes a missing value,
+//      77, 88, 97, 99, 777, 998, 999.9, ... or -1, -9, -99, ..., far from all other values. A short one must occur
+//      twice. A frequent one need only stand apart from the nearest value. A placeholder becomes a missing value,
 //      because a mean with it would scale the column wrongly for all hospitals. Other far values are only named.
 
 using FedActors.Core.Jobs;
+using MathNet.Numerics.Statistics;
 
 namespace FedActors.Tabular.Tables;
 
@@ -22,11 +23,14 @@ public static class Placeholders
     // Few real values lie more standard deviations from the mean than this.
     private const double Rare = 3;
 
+    // A short placeholder such as 99 differs by at least this much from all real values.
+    private const double LeastGap = 10;
+
     private const int MostNamed = 5;
 
     private static readonly HashSet<double> Usual =
     [
-        77, 88, 99, 99.9, 999.9, 999.99, 9999.9, 9999.99, 99999.9,
+        77, 88, 97, 98, 99, 99.9, 999.9, 999.99, 9999.9, 9999.99, 99999.9,
         .. Enumerable.Range(3, 7).Select(digits => Math.Pow(10, digits) - 1)
             .SelectMany(nines => new[] { nines / 9 * 7, nines / 9 * 8, nines - 2, nines - 1, nines }),
     ];
@@ -154,6 +158,9 @@ public static class Placeholders
                 return candidate;
             if (count < (isLong ? 1 : 2) || others < Enough / 2)
                 continue;
+            // An oxygen saturation has 97, 98 and 99 among its real values.
+            if (candidate is > 0 and < 100 && nearest < LeastGap)
+                continue;
             var mean = sum / others;
             var deviation = Math.Sqrt(Math.Max(0, squares / others - mean * mean));
             // Some databases write yes and no as -1 and 0, or as 1 and -1.
@@ -163,7 +170,8 @@ public static class Placeholders
             // A negative number among numbers that are never negative need not be far away. But -1 and -3 can be
             // small changes.
             var isAlone = candidate < 0 && nearest >= -candidate && (candidate < -3 || mean - deviation > 0);
-            var isFrequent = isLong && IsFrequent(count, others);
+            var isFrequent = IsFrequent(count, others)
+                && (isLong || candidate == most && candidate > 0 && nearest > Rare * deviation);
             if ((isFrequent || Math.Abs(candidate - mean) > Far * deviation) && nearest > deviation || isAlone)
                 return candidate;
         }
@@ -191,8 +199,13 @@ public static class Placeholders
     /// large table, only some rows are checked.</summary>
     internal static string? FarValues(Column column, int rows)
     {
-        if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
+        if (PatientRoles.IsRole(column.Name))
             return null;
+        if (column.HoldsWords)
+            return column.Words.Length > 1
+                && column.NumbersOfWords.Where(double.IsFinite).Take(2).ToList() is [var only] && IsPlaceholder(only)
+                ? AsAnswer(column, only)
+                : null;
         var values = new List<double>();
         for (var row = 0; row < rows; row += 1 + rows / Sample)
         {
@@ -201,20 +214,44 @@ public static class Placeholders
         }
         values.Sort();
         var code = values is [-1, ..] && (IsShortScale(values) || values.TrueForAll(value => value is -1 or 1)) ? -1
-            : values is [< 9, .., 9] && values.TrueForAll(value => value is 0 or 1 or 2 or 3 or 4 or 9) ? 9
+            : values is [< 8, .., 9] && values.TrueForAll(value => value is 0 or 1 or 2 or 3 or 4 or 8 or 9) ? 9
+            : HasFarZeros(values) ? 0
             : Spike(values);
         if (code is not null)
-            return $"In '{column.Name}', {code} counts as an answer. If it means a missing value, write in the query: "
-                + $"{Sql.Replacing(column.Name, $"nullif({Sql.Name(column.Name)}, {code})")}.";
+            return AsAnswer(column, code.Value);
         var inner = values.FindAll(value => value > values[0] && value < values[^1]);
         if (inner.Count < 5 * Enough || 2 * inner.Count < values.Count || inner[0] == inner[^1])
             return null;
-        var mean = inner.Average();
-        var deviation = Math.Sqrt(inner.Average(value => (value - mean) * (value - mean)));
-        return Math.Max(inner[0] - values[0], values[^1] - inner[^1]) > 2 * Far * deviation
+        return EndsWithGap([.. inner, values[^1]]) || EndsWithGap([.. Enumerable.Reverse(inner), values[0]])
             ? $"'{column.Name}' has a value that lies far from all others. If it is a placeholder or a typing error, "
                 + "make it NULL in the query, or give the input a minimum and a maximum. If the values are "
                 + "right but skewed, as costs are, use their logarithm."
             : null;
+    }
+
+    private static string AsAnswer(Column column, double code) =>
+        $"In '{column.Name}', {code} counts as an answer. If it means a missing value, write in the query: "
+        + Sql.Replacing(column.Name, $"nullif({Sql.Name(column.Name)}, {(column.HoldsWords ? $"'{code}'" : code)})")
+        + ".";
+
+    // As in a blood pressure that some exports write as 0 if nobody measured it.
+    private static bool HasFarZeros(List<double> sorted) => sorted is [0, ..]
+        && sorted.FindAll(value => value > 0) is var others && others.Distinct().Count() > Enough
+        && 2 * others.Count > sorted.Count && IsFrequent(sorted.Count - others.Count, others.Count)
+        && others[0] > Rare * others.StandardDeviation();
+
+    // Whether a step among the last tenth of the sorted values is far wider than the spread of the values before it.
+    // The first values are left out, because they can be far too.
+    private static bool EndsWithGap(double[] sorted)
+    {
+        var before = new RunningStatistics();
+        for (var i = sorted.Length / 50; i < sorted.Length - 1; i++)
+        {
+            before.Push(sorted[i]);
+            if (i > 0.9 * sorted.Length && before.StandardDeviation > 0
+                && Math.Abs(sorted[i + 1] - sorted[i]) > 2 * Far * before.StandardDeviation)
+                return true;
+        }
+        return false;
     }
 }

@@ -38,6 +38,12 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
         Columns = [.. Columns.Select(column => column.IsText && which(column) ? column.WithDecimalCommas() : column)],
     };
 
+    /// <summary>The table in which the database, not the query, made text of some columns.</summary>
+    internal Table WithGuessedText(Func<Column, bool> which) => this with
+    {
+        Columns = [.. Columns.Select(column => column.IsText && which(column) ? column.AsGuessedText() : column)],
+    };
+
     /// <summary>The table with the job's spelling of numbers in its categories: 1 becomes 1.0 if the job lists 1.0. A
     /// column of numbers is read in this way too. So one patient's word in such a column moves no other patient.
     /// </summary>
@@ -100,6 +106,7 @@ public sealed partial class Column
     private readonly int[] _codes = [];
     private double[]? _numbersOfWords;
     private bool _hasDecimalCommas;
+    private bool _isGuessedText;
     private Tuple<double, double>? _range;
 
     [GeneratedRegex(@"^[+-]?[1-9]\d{0,2}(,\d{3})+(\.\d+)?$")]
@@ -148,7 +155,8 @@ public sealed partial class Column
 
     /// <summary>
     /// Whether the values count as words. Text counts as numbers if it has decimal commas, or if nearly all of many
-    /// different words are numbers. If all words are numbers with a point, the query made them text on purpose.
+    /// different words are numbers. If all words are numbers with a point, the query made them text on purpose. But the
+    /// database also makes text of numbers because of spaces, or of marks for missing values. These count as numbers.
     /// </summary>
     public bool HoldsWords
     {
@@ -157,6 +165,11 @@ public sealed partial class Column
             if (!IsText)
                 return false;
             var words = NumbersOfWords.Count(double.IsNaN);
+            if (_isGuessedText && (words > 0 || PaddedRows.Count > 0) && words < Words.Length
+                && Words.Zip(NumbersOfWords).All(one => double.IsNaN(one.Second)
+                    ? ColumnChecks.IsGapAmongNumbers(one.First)
+                    : one.First is not ['0', >= '0' and <= '9', ..]))
+                return false;
             return words > 0
                 ? words > Words.Length / 10 || Words.Length <= FewWords
                 : !Words.Any(word => word.Contains(',', StringComparison.Ordinal) || HasOtherThousands(word));
@@ -187,8 +200,18 @@ public sealed partial class Column
         });
 
     /// <summary>The same column in a table where commas are decimal.</summary>
-    internal Column WithDecimalCommas() =>
-        new(Name, _codes, Words) { _hasDecimalCommas = true, HoldsDates = HoldsDates, PaddedRows = PaddedRows };
+    internal Column WithDecimalCommas() => Copy(hasDecimalCommas: true, _isGuessedText);
+
+    /// <summary>The same column, if the database and not the query made text of it.</summary>
+    internal Column AsGuessedText() => Copy(_hasDecimalCommas, isGuessedText: true);
+
+    private Column Copy(bool hasDecimalCommas, bool isGuessedText) => new(Name, _codes, Words)
+    {
+        _hasDecimalCommas = hasDecimalCommas,
+        _isGuessedText = isGuessedText,
+        HoldsDates = HoldsDates,
+        PaddedRows = PaddedRows,
+    };
 
     /// <summary>The index of a row's word in <see cref="Words"/>; -1 if it is missing. Only for text.</summary>
     public int Code(int row) => _codes[row];

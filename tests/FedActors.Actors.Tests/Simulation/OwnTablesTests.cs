@@ -122,6 +122,17 @@ public sealed class OwnTablesTests
         Assert.That(run.Summary.Pooled.MaxWeightDifference, Is.LessThan(0.02));
     }
 
+    [Test]
+    public async Task The_usual_rounds_find_the_pooled_hazard_ratios_of_categories()
+    {
+        var options = MadeUp("if(range % 8 = 0, 'I', if(range % 8 < 6, 'II', 'III')) AS grade, "
+            + "range % 11 < if(grade = 'I', 2, 4) AS died, 1 + range * 37 % 101 AS days");
+        File.WriteAllText(options.JobFile, File.ReadAllText(options.JobFile).Replace(
+            "target = died", "model.kind = cox, target { time = days, event = died }", StringComparison.Ordinal));
+        var run = await SimulationRun.RunAsync(options, new Silence(), default);
+        Assert.That(run.Summary.Pooled.MaxWeightDifference, Is.LessThan(0.02));
+    }
+
     [TestCase(40, "job.training.l2", "1")]
     [TestCase(10, "job.training.l2", "1000")]
     [TestCase(10, "job.training.algorithm", "fedprox")]
@@ -206,7 +217,7 @@ public sealed class OwnTablesTests
             Is.EquivalentTo(patients.Select(count => $"{count}")));
     }
 
-    [TestCase("5000 + range % 300 AS insured", "'insured' has another whole number for every patient")]
+    [TestCase("5000 + range % 300 AS insured", "'insured' has another whole number for almost every patient")]
     [TestCase("'Family ' || range % 15 AS surname", "'surname' looks like the names of people")]
     public void A_column_that_identifies_patients_with_several_records_is_not_an_input(string column, string note)
     {

@@ -15,6 +15,7 @@ public class ColumnChecksTests
     [TestCase(999.9)]
     [TestCase(99999)]
     [TestCase(99)]
+    [TestCase(97)]
     [TestCase(-1)]
     [TestCase(-9)]
     [TestCase(-99)]
@@ -56,6 +57,46 @@ public class ColumnChecksTests
     [TestCase(104, ExpectedResult = false)]
     public bool Any_other_value_far_from_the_rest_is_named(double age) => Placeholders.FarValues(
         new Column("age", [age, .. Enumerable.Range(0, 199).Select(i => 40.0 + i % 41)]), 200) is not null;
+
+    [Test]
+    public void Several_far_values_do_not_hide_each_other([Values(1, -1)] int sign) => Assert.That(
+        Placeholders.FarValues(new Column("age", [sign * 1954, sign * 1961, .. Enumerable.Range(0, 198).Select(i => 40.0 + i % 41)]), 200),
+        Does.Contain("far from all others"));
+
+    [TestCase(0, 40, ExpectedResult = 6)]     // years at school
+    [TestCase(94, 5, ExpectedResult = 0)]     // oxygen saturation
+    [TestCase(96, 1, ExpectedResult = 0)]
+    [TestCase(30, 55, ExpectedResult = 0)]    // age
+    public int A_frequent_99_is_a_placeholder_only_far_above_the_other_values(int least, int count) => Enumerable.Range(0, Rows).Count(
+        Checked([.. Enumerable.Range(0, Rows).Select(i => i % 10 == 7 ? 99.0 : least + i % count)]).Item1.Columns[0].IsMissing);
+
+    [TestCase(100, ExpectedResult = true)]    // blood pressure
+    [TestCase(1, ExpectedResult = false)]     // cigarettes
+    public bool A_frequent_0_far_below_the_other_values_is_named(int least) => Placeholders.FarValues(
+        new Column("x", [.. Enumerable.Range(0, Rows).Select(i => i % 5 == 0 ? 0.0 : least + i % 41)]), Rows) is not null;
+
+    [Test]
+    public void A_placeholder_among_words_is_named() => Assert.That(
+        Placeholders.FarValues(MadeUpColumns.Words("sex", ["F", "M", "999"]), 3), Does.Contain("nullif(\"sex\", '999')"));
+
+    [TestCase("running", 1, double.NaN, ExpectedResult = true)]
+    [TestCase("running", 1, 7, ExpectedResult = true)]
+    [TestCase("hadm_id", 100_003, double.NaN, ExpectedResult = true)]
+    [TestCase("costs", 100_003, double.NaN, ExpectedResult = false)]
+    public bool One_missing_or_repeated_number_does_not_hide_an_id(string name, int step, double first) =>
+        ColumnChecks.NumbersPatients(
+            new Column(name, [first, .. Enumerable.Range(1, 199).Select(i => (double)i * step)]), [.. Enumerable.Range(0, 200)]) is not null;
+
+    [TestCase(0, ExpectedResult = true)]
+    [TestCase(2, ExpectedResult = true)]
+    [TestCase(12, ExpectedResult = false)]
+    public bool A_few_errors_do_not_hide_a_copy_of_the_target(int errors)
+    {
+        Column[] columns = [.. new[] { ("ill", 0), ("x", errors) }.Select(one => new Column(
+            one.Item1, [.. Enumerable.Range(0, 300).Select(i => i % 3 == 0 != i < one.Item2 ? 1.0 : 0)]))];
+        return ColumnChecks.NearCopy(columns[1], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary },
+            new Table([.. columns], 300), [.. Enumerable.Range(0, 300)]) is not null;
+    }
 
     [TestCase(888, 999)]
     [TestCase(-8, -9)]

@@ -458,7 +458,7 @@ public sealed class QueryFilesTests
 
     [Test]
     public void A_late_line_is_neither_rounded_nor_merged(
-        [Values("7.4", "007")] string late, [Values(',', ';', '\t')] char mark, [Values("big.csv", "b*.csv")] string name)
+        [Values("7.4", "007", "12_3")] string late, [Values(',', ';', '\t')] char mark, [Values("big.csv", "b*.csv")] string name)
     {
         var usual = $"\"a{mark}\nb\"{mark}1.5{mark}7\n";
         _files.Write("b.csv", $"note{mark}x{mark}y\n{usual}");

@@ -27,6 +27,32 @@ public sealed class QueryReaderTests
         Assert.That((patients.Text(0), patients.Text(1), patients.Text(2)), Is.EqualTo((one, other, one)));
     }
 
+    [TestCase(" ", "*", ExpectedResult = false)]
+    [TestCase("\u00A0", "k, x", ExpectedResult = false)]
+    [TestCase("NA", "*", ExpectedResult = false)]
+    [TestCase("-", "*", ExpectedResult = false)]
+    [TestCase("X", "*", ExpectedResult = true)]
+    [TestCase("007", "*", ExpectedResult = true)]
+    [TestCase(" ", "x::text AS x", ExpectedResult = true)]
+    [TestCase("NA", "x::text AS x", ExpectedResult = true)]
+    public bool A_space_or_a_mark_for_a_missing_value_does_not_make_words_of_numbers(string cell, string columns)
+    {
+        _files.Write("p.csv", $"k,x\n1,3\n2,{cell}\n3,15\n4,7\n");
+        return _files.Read($"SELECT {columns} FROM 'p.csv'").Find("x")!.HoldsWords;
+    }
+
+    [TestCase("age;crea;y\n", "\n")]
+    [TestCase("sep=;\nage;crea;y\n", "")]
+    [TestCase("Export of ward 3\nage;crea;y\n", "")]
+    [TestCase("age;crea, mg/dl;y\n", "")]
+    [TestCase("age;crea;y\n;;1,5\n", "")]
+    public void A_file_is_not_split_at_its_decimal_commas_whatever_its_first_and_last_lines(string first, string last)
+    {
+        _files.Write("p.csv", first + string.Concat(Enumerable.Range(10, 30).Select(i => $"{i},5;1,{i};1,5\n")) + last);
+        var table = _files.Read("FROM 'p.csv'");
+        Assert.That((table.Columns.Length, table.Find("y")!.Number(0)), Is.EqualTo((3, 1.5)));
+    }
+
     [TestCase("SELECT 1.5 AS patient")]
     [TestCase("SELECT 1e5 AS hospital")]
     [TestCase("SELECT * FROM 'long.csv'")]
