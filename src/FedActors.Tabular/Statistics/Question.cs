@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using FedActors.Core.Jobs;
@@ -144,8 +145,8 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     {
         var column = records.Table.Find(Input.Column)!;
         var asNumber = IsNumber(column);
-        var sums = new NumberSums { Known = asNumber ? 0 : records.Rows.LongCount(row => !column.IsMissing(row)) };
         var (rows, numbers) = (records.InTableOrder.Rows, new double[RowsAtOnce]);
+        var sums = new NumberSums { Known = asNumber ? 0 : rows.Count(row => !column.IsMissing(row)) };
         for (var first = 0; asNumber && first < rows.Length; first += numbers.Length)
         {
             var part = rows.AsSpan(first, Math.Min(numbers.Length, rows.Length - first));
@@ -201,19 +202,18 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
 
     private static IEnumerable<(string, int)> WordsOf(Records records, Column column)
     {
-        var counts = new Dictionary<string, int>();
-        var last = -1;
-        // A patient with several records counts once for each of their words.
-        var seen = new HashSet<string>();
-        for (var i = 0; i < records.Rows.Length; i++)
+        var counts = new Dictionary<string, (int Patients, int Last)>();
+        var rows = records.HasSeveralRows ? records.Rows : records.InTableOrder.Rows;
+        for (var i = 0; i < rows.Length; i++)
         {
-            if (records.Patients[i] != last)
-                seen.Clear();
-            last = records.Patients[i];
-            if (column.Text(records.Rows[i]) is { } word && seen.Add(word))
-                counts[word] = counts.GetValueOrDefault(word) + 1;
+            if (column.Text(rows[i]) is not { } word)
+                continue;
+            // A patient with several records counts once for each of their words.
+            ref var count = ref CollectionsMarshal.GetValueRefOrAddDefault(counts, word, out var isKnown);
+            if (!isKnown || count.Last != records.Patients[i])
+                count = (count.Patients + 1, records.Patients[i]);
         }
-        return counts.Select(pair => (pair.Key, pair.Value));
+        return counts.Select(pair => (pair.Key, pair.Value.Patients));
     }
 
     // Others: the numbers other than 0 and 1.

@@ -350,9 +350,10 @@ internal static class QueryReader
                 var values = array.Values.Slice(done, into.Length);
                 for (var i = 0; i < into.Length; i++)
                     into[i] = double.CreateTruncating(values[i]);
-                for (var i = 0; array.NullCount > 0 && i < into.Length; i++)
+                var known = array.NullCount > 0 ? array.NullBitmapBuffer.Span : [];
+                for (var i = 0; !known.IsEmpty && i < into.Length; i++)
                 {
-                    if (array.IsNull(done + i))
+                    if (!BitUtility.GetBit(known, array.Offset + done + i))
                         into[i] = double.NaN;
                 }
                 (done, _count) = (done + into.Length, _count + into.Length);
@@ -402,9 +403,13 @@ internal static class QueryReader
 
         public override void Add(IArrowArray values)
         {
+            if (values is StringArray words)
+            {
+                AddAll(words);
+                return;
+            }
             Func<int, string> textAt = values switch
             {
-                StringArray array => i => array.GetString(i),
                 Int64Array array => i => TextOf(array.Values[i]),
                 Int32Array array => i => TextOf(array.Values[i]),
                 BooleanArray array => i => TextOf(array.GetValue(i)),
@@ -412,6 +417,26 @@ internal static class QueryReader
             };
             for (var i = 0; i < values.Length; i++)
                 Add(values.IsNull(i) ? "" : textAt(i));
+        }
+
+        // A word that came before needs no new string.
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+        private void AddAll(StringArray words)
+        {
+            var known = _codes.GetAlternateLookup<ReadOnlySpan<char>>();
+            Span<char> letters = stackalloc char[64];
+            var starts = words.ValueOffsets;
+            var all = words.Values;
+            for (var (i, hasGaps) = (0, words.NullCount > 0); i < words.Length; i++)
+            {
+                var bytes = hasGaps && words.IsNull(i) ? [] : all[starts[i]..starts[i + 1]];
+                // Most words of a column of ids are new.
+                if (2 * _words.Count < _rows.Count && Encoding.UTF8.TryGetChars(bytes, letters, out var length)
+                    && known.TryGetValue(letters[..length], out var code))
+                    _rows.Add(code);
+                else
+                    Add(Encoding.UTF8.GetString(bytes));
+            }
         }
 
         public override void AddMissing() => Add("");
