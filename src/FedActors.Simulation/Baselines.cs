@@ -53,11 +53,13 @@ public sealed record Baselines(
         PatientTable[] tables =
             [.. hospitals.Select(one => one.Train), PatientTable.Concat([.. hospitals.Select(one => one.Train)])];
         var fits = new Fitted[tables.Length];
-        Parallel.For(0, tables.Length, i =>
+        var next = tables.Length;
+        // The fits get threads of their own. In the thread pool, they would hold up the federation's rounds.
+        Task.WaitAll(Enumerable.Range(0, Environment.ProcessorCount).Select(_ => Task.Factory.StartNew(() =>
         {
-            var at = tables.Length - 1 - i;
-            fits[at] = Fit(model, tables[at], data.Test, plan, threshold);
-        });
+            while (Interlocked.Decrement(ref next) is >= 0 and var at)
+                fits[at] = Fit(model, tables[at], data.Test, plan, threshold);
+        }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
         var (pooled, alone) = (fits[^1], fits[..^1]);
         var without = hospitals.Where((_, h) => alone[h].Metrics is null).Select(one => one.Hospital).ToArray();
         return new Baselines(

@@ -38,7 +38,8 @@ internal sealed class TabularComparison(SimulatedJob job, double threshold) : IC
     public PatientTable? TestPatients => job.Data.Test;
 
     public Task<Baselines> TrainOthersAsync(CancellationToken cancel) =>
-        Task.Run(() => Baselines.Of(job.Data, job.Plan, threshold), cancel);
+        Task.Factory.StartNew(() => Baselines.Of(job.Data, job.Plan, threshold), cancel,
+            TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     public ValueTask<ReadOnlyMemory<double>> PredictAsync(
         ImmutableArray<double> parameters, CancellationToken cancel) =>
