@@ -5,7 +5,8 @@
 //  0 and 1:  such inputs vary little, and resemble the bias. A logistic regression would need thousands of steps for
 //            them. So it takes the step of a model whose inputs are (x - share) times up to 2, and converts the
 //            step back. The minimum stays the same. If such a step could overshoot, the model takes the usual one.
-//            Cox regression has no bias, and a shift of an input does not change it. So it only takes longer steps.
+//            Cox regression has no bias, and a shift of an input does not change it. So it only takes longer steps,
+//            and only with full batches.
 //  Rare:     the curvature for the bias is about p (1 - p), where p is the share of the outcome. So a logistic
 //            regression moves its bias in longer steps for a rare outcome. The weights keep the usual steps: a few
 //            patients at high risk can give them a far larger curvature, and longer steps then oscillate.
@@ -90,7 +91,9 @@ public static class LocalStep
         var curvature = penalty;
         foreach (var (_, share) in shares)
             curvature += hasBias ? share * (1 - share) / 4 + penalty * share * share : share * (1 - share);
-        var (gain, ofBias) = (Math.Min(4, 1 / (rate * curvature)), hasBias ? gradient[^1] : 0);
+        // In Cox regression, an input that is rare overall can be frequent at one hospital.
+        var gain = Math.Min(4, 1 / (rate * (hasBias ? curvature : Math.Max(curvature, 0.5))));
+        var ofBias = hasBias ? gradient[^1] : 0;
         foreach (var (feature, share) in gain >= 1 ? shares : [])
         {
             gradient[feature] = gain * (gradient[feature] - share * ofBias);

@@ -171,7 +171,8 @@ public static class LocalTraining
             // LocalStep centres the 0/1 inputs of a regression, but not if the hospital keeps a state.
             // SCAFFOLD recovers the gradients from the update, so it needs plain steps. With local layers, centring
             // would mix the gradients of local and shared layers.
-            var isCentred = model is LogisticRegression or CoxRegression && !plan.KeepsOwnState;
+            var isCentred = (model is LogisticRegression || model is CoxRegression && plan.BatchSize is null)
+                && !plan.KeepsOwnState;
             var shares = isCentred ? patients.Shares.AsSpan() : [];
             var speedUp = LocalStep.SpeedUp(
                 plan, parameters, shares, isCentred && model is LogisticRegression ? patients.OutcomeShare : null);
