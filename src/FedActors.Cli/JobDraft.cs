@@ -77,13 +77,19 @@ internal static partial class JobDraft
     private static readonly string[] Yes =
     [
         "yes", "y", "ja", "j", "oui", "si", "sí", "true", "positive", "positiv", "dead", "died", "deceased",
-        "death", "verstorben", "gestorben", "tot", "exitus", "décédé", "muerto", "2", "1",
+        "death", "verstorben", "gestorben", "tot", "exitus", "décédé", "muerto", "checked", "event", "relapse",
+        "relapsed", "recurrence", "progression", "progressed", "2", "1",
     ];
 
     // The value that means no. The other one then means yes.
     private static readonly string[] No =
         ["no", "n", "nein", "non", "false", "negative", "negativ", "alive", "living", "lebend", "lebt",
-            "vivant", "vivo", "normal", "benign", "healthy", "control", "censored", "zensiert", "0"];
+            "vivant", "vivo", "normal", "benign", "healthy", "control", "censored", "zensiert", "unchecked", "stable",
+            "0"];
+
+    // Such a value says that something has not happened.
+    [GeneratedRegex(@"(?i)^(no|not|non|without|kein\w*|ohne)\b.|[ -]free$")]
+    private static partial Regex Denial();
 
     /// <summary>Whether a column with this name identifies a patient or a hospital.</summary>
     public static bool IsName(string column) => HospitalChecks.IsPatientName(column) || IsHospital(column, null);
@@ -285,7 +291,7 @@ internal static partial class JobDraft
     // A box on a form: yes, or empty.
     private static bool IsTick(Table table, ColumnProfile profile) => profile.Missing > 0
         && profile.Remark.Contains("single value", StringComparison.Ordinal)
-        && ValuesOf(table, profile) is [var value] && (IsYes(value) || value is "x" or "X" or "checked" or "Checked");
+        && ValuesOf(table, profile) is [var value] && (IsYes(value) || value is "x" or "X");
 
     private static string InOneSpelling(Table table, ColumnProfile profile) =>
         HasSpellings(table, profile) ? $"lower({Sql.Name(profile.Name)})" : Sql.Name(profile.Name);
@@ -318,7 +324,9 @@ internal static partial class JobDraft
     // The value of the patients with the event.
     private static string Positive(Column column, List<string> values)
     {
-        var value = Among(Yes, "word") ?? (Among(No, "word") is { } no ? values.Find(one => one != no) : null)
+        var value = Among(Yes, "word") ?? ((Among(No, "word") ?? values.Find(Denial().IsMatch)) is { } no
+            ? values.Find(one => one != no)
+            : null)
             ?? Among(Yes, "number") ?? values[0];
         // A censored patient has had no event. Words such as dead say themselves what they mean.
         if (IsCensoring(column.Name) && !values.Exists(IsCensoring) && !Events.Contains(value.ToLowerInvariant()))

@@ -282,7 +282,7 @@ public sealed record SimulatedJob(
         var earlier = isStatistics ? null : EarlierOf(plan, options, table);
         var (notes, target) = (new List<string>(), Preparation.Of(plan.Model).Target);
         if (!plan.Model.IsUnknownProgram)
-            table = table.WithYesOrNo(target);
+            table = table.WithTarget(target);
         // The count of patients who are left out does not cover single images of a patient.
         if (table.Files is not null && ColumnChecks.WithoutTarget(target, table, mayQuote: true) is { } note)
             notes.Add(note);

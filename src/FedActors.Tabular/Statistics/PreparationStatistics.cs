@@ -33,6 +33,9 @@ public static class PreparationStatistics
     // Among fewer patients, an outcome is often absent by chance.
     private const int EnoughForOutcome = 100;
 
+    private const string OneRowAdvice = "If the values of a patient are in several rows, let the query make one row of "
+        + "them: SELECT id AS patient, max(age) AS age, max(died) AS died FROM ... GROUP BY id.";
+
     /// <summary>The statistics job that must run before this job; null if the job leaves nothing open.</summary>
     public static JobPlan? Needed(JobPlan job) => job.Model.Kind == ModelKind.Statistics
         ? job.Model.Sums == 0 && job.Privacy.Mode == PrivacyMode.Off ? Before(job) : null
@@ -102,8 +105,7 @@ public static class PreparationStatistics
             && preparation.Inputs.Count(input => summaries[input.Column].Known == 0) > preparation.Inputs.Length / 2)
             throw new FaultException(new Fault(
                 FaultNumber.ConstantColumn, "Most columns have no value in the rows that have a target.", "job.inputs",
-                "If the values of a patient are in several rows, let the query make one row of them: "
-                + "SELECT id AS patient, max(age) AS age, max(died) AS died FROM ... GROUP BY id."));
+                OneRowAdvice));
         if (inputs.IsEmpty)
             throw new FaultException(new Fault(FaultNumber.ConstantColumn, "No column can be an input of the model.",
                 "job.inputs", "Check the query. It needs columns with different values beside the target."));
@@ -216,7 +218,7 @@ public static class PreparationStatistics
     private static InputPlan? InputOf(InputPlan input, ColumnSummary summary, long gaps, ICollection<string>? notes)
     {
         if (summary.Known == 0 && input.Values.IsEmpty)
-            return LeftOut("has no value");
+            return LeftOut("has no value in the rows that have a target", $" {OneRowAdvice}");
         var marksMissing = input.Missing == MissingRule.Mean && gaps >= EnoughPatients;
         if (input.Kind == ColumnKind.Category && !input.Values.IsEmpty)
             return input with { MarksMissing = marksMissing };
@@ -283,6 +285,11 @@ public static class PreparationStatistics
 
     private static TargetPlan TargetOf(TargetPlan target, Dictionary<string, ColumnSummary> summaries)
     {
+        if (target.Kind == OutcomeKind.Survival && summaries[target.Time].Known == 0)
+            throw new FaultException(new Fault(FaultNumber.NotANumber,
+                $"No patient has both a number of at least 0 in '{target.Time}' and a value in '{target.Event}'.",
+                "job.target", "Let the query return the time as a plain number, without a unit such as days. "
+                + "'fedactors data describe' shows the values."));
         if (target.Kind == OutcomeKind.Survival)
             return summaries[target.Event] is { IsBinary: true, Mean: > 0 } ? target
                 : throw new FaultException(EventFault(target.Event));

@@ -18,7 +18,7 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Finds columns that would ruin a model, and says why.</summary>
 public static partial class ColumnChecks
 {
-    [GeneratedRegex(@"^(\d{4}[-./]\d\d?[-./]\d\d?|\d\d?[-./]\d\d?[-./]\d{4})([ T]\d.*)?$")]
+    [GeneratedRegex(@"^(\d{4}[-./]\d\d?[-./]\d\d?|\d\d?[-./]\d\d?[-./]\d{4}|\d\d[A-Z]{3}\d{4})([ T]\d.*)?$")]
     private static partial Regex WholeDate();
 
     [GeneratedRegex(
@@ -49,7 +49,8 @@ public static partial class ColumnChecks
 
     /// <summary>Whether a word usually stands for a missing value.</summary>
     public static bool IsMissingMark(string word) =>
-        word.ToUpperInvariant() is "NA" or "N/A" or "#N/A" or "NAN" or "NULL" or "?" or ".";
+        word.ToUpperInvariant() is "NA" or "N/A" or "#N/A" or "NAN" or "NULL" or "?" or "."
+            or ['.', >= 'A' and <= 'Z'];                                        // Stata and SAS
 
     /// <summary>Whether a word stands for a missing value in a column of numbers. Elsewhere, a dash can mean no.
     /// </summary>
@@ -215,7 +216,7 @@ public static partial class ColumnChecks
     /// <param name="mayQuote">Whether the sentence may give the names of files instead of the numbers of rows.</param>
     public static string? WithoutTarget(TargetPlan target, Table table, bool mayQuote)
     {
-        var column = table.WithYesOrNo(target).Find(target.Name);
+        var column = table.WithTarget(target).Find(target.Name);
         var files = mayQuote ? table.Files : null;
         string[] rows = [.. Enumerable.Range(0, column is null ? 0 : table.Rows).Where(row => column!.IsMissing(row))
             .Select(row => files?.Text(row) ?? $"row {row + 1}")];

@@ -118,6 +118,9 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 IsYearFirst: date.AsSpan(0, 4).IndexOfAnyExceptInRange('0', '9') < 0,
                 Colons: date.Count(c => c == ':')))
             .OrderByDescending(group => group.Count()).Select(group => FormatOf([.. group])).Distinct().ToList();
+        // The only other form is that of SAS: 02JAN2015.
+        if (forms.Count == 0)
+            return "'%d%b%Y'";
         return forms.Contains(null) ? null : forms.Count == 1 ? forms[0] : $"[{string.Join(", ", forms)}]";
     }
 

@@ -83,6 +83,15 @@ internal sealed partial class CsvFile(string path)
     public bool HasOnlyHeader => Header.Length > 1 && !BeginsWithPatient && _firstPart.Value.Length < PartBytes / 2
         && !_firstPart.Value.AsSpan().Trim().ContainsAny('\r', '\n');
 
+    /// <summary>The columns that have the word NA in the first lines, as R writes a missing value.</summary>
+    public IEnumerable<string> ColumnsWithNA()
+    {
+        var (header, mark) = (Header, Mark);
+        return _firstPart.Value.Split('\n').Where(line => line.Contains("NA", StringComparison.Ordinal))
+            .Select(line => Cells(line, mark)).Where(cells => cells.Length == header.Length)
+            .SelectMany(cells => header.Where((_, k) => cells[k] == "NA")).Distinct();
+    }
+
     /// <summary>Whether the first lines make no sense in Western European letters.</summary>
     public bool SuggestsOtherAlphabet => OtherAlphabet().IsMatch(_firstPart.Value);
 
@@ -244,11 +253,11 @@ internal sealed partial class CsvFile(string path)
         ? mark
         : null;
 
-    /// <summary>The character between the cells, if decimal commas would divide a line into at least as many cells, as
-    /// in 1,5;2,5. Else null.</summary>
+    /// <summary>The character between the cells, if commas would divide some lines into at least as many cells, as
+    /// in 1,5;2,5. Null if there are no such lines, or if the commas are just as regular.</summary>
     public char? MarkAmongCommas => UsualForm is (not (',' or ' ') and var mark, > 1 and var cells)
-        && FirstLines.Any(line => Cells(line, ',').Length >= cells
-            && Cells(line, mark).Any(cell => cell.Contains(',', StringComparison.Ordinal) && IsNumber(cell)))
+        && FirstLines.Where(line => line.Trim().Length > 0).Select(line => Cells(line, ',').Length).Distinct().ToList()
+            is [_, _, ..] counts && counts.Max() >= cells
         ? mark
         : null;
 

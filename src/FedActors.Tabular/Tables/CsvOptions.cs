@@ -39,6 +39,7 @@ internal sealed partial class CsvOptions(
         var (files, encoding) = InOneEncoding([.. paths.Select(path => new CsvFile(path))]);
         CheckLastLines(files);
         NoteHeaders(files);
+        NoteComparedNA(files);
         var (header, quote) = (HeaderOf(files), QuoteOf(files));
         var forms = files.Select(file =>
             Gives("decimal_separator") || file.Scan is { HasLateQuote: true } && quote.Length == 0 && !Gives("quote")
@@ -65,6 +66,17 @@ internal sealed partial class CsvOptions(
             notes.Add(source.MayQuote && !first.Header.Contains($"{other}_1", StringComparer.OrdinalIgnoreCase)
                 ? $"{first.Name} has two columns named '{one}'. The query calls the second one '{other}_1'."
                 : $"{first.Name} has two columns with the same name. The query adds a number to the second name.");
+    }
+
+    // The query's result no longer shows that status = 'dead' has made false of NA.
+    private void NoteComparedNA(ImmutableArray<CsvFile> files)
+    {
+        if (Gives("nullstr") || source.Query.Contains("'NA'", StringComparison.Ordinal))
+            return;
+        foreach (var name in files.SelectMany(file => file.ColumnsWithNA()).Distinct().Where(name => name.Length > 0
+            && Regex.IsMatch(source.Query, $@"(?i)(?<!\w){Regex.Escape(name)}""?\s*(=|<>|!=|(NOT\s+)?IN\s*\()\s*'")))
+            notes.Add($"The query compares '{name}' with a word. NA in this column then counts as another word. If NA "
+                + "means a missing value, write: read_csv('FILE', nullstr = ['', 'NA']).");
     }
 
     // Such a line would count as a patient, make words of numbers, or hide all other lines.

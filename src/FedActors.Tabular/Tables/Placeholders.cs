@@ -1,5 +1,5 @@
 //  Numbers that stand for a missing value
-//      77, 88, 97, 99, 777, 998, 999.9, ... or -1, -9, -99, ..., far from all other values. A short one must occur
+//      77, 88, 99, 777, 998, 999.9, ... or -1, -9, -99, ..., far from all other values. A short one must occur
 //      twice. A frequent one need only stand apart from the nearest value. A placeholder becomes a missing value,
 //      because a mean with it would scale the column wrongly for all hospitals. Other far values are only named.
 
@@ -23,14 +23,14 @@ public static class Placeholders
     // Few real values lie more standard deviations from the mean than this.
     private const double Rare = 3;
 
-    // A short placeholder such as 99 differs by at least this much from all real values.
-    private const double LeastGap = 10;
+    // Beside values up to this one, 97 and 98 are placeholders too, as in surveys.
+    private const double ShortScale = 20;
 
     private const int MostNamed = 5;
 
     private static readonly HashSet<double> Usual =
     [
-        77, 88, 97, 98, 99, 99.9, 999.9, 999.99, 9999.9, 9999.99, 99999.9,
+        77, 88, 99, 99.9, 999.9, 999.99, 9999.9, 9999.99, 99999.9,
         .. Enumerable.Range(3, 7).Select(digits => Math.Pow(10, digits) - 1)
             .SelectMany(nines => new[] { nines / 9 * 7, nines / 9 * 8, nines - 2, nines - 1, nines }),
     ];
@@ -138,16 +138,18 @@ public static class Placeholders
             var value = column.Number(row);
             (least, most) = (value < least ? value : least, value > most ? value : most);
         }
+        var isScale = most is 97 or 98 or 99 && !rows.Any(row => column.Number(row) is > ShortScale and < 97);
+        bool IsCode(double value) => IsPlaceholder(value) || isScale && value is 97 or 98;
         foreach (var candidate in (double[])[most, least])
         {
-            if (!IsPlaceholder(candidate))
+            if (!IsCode(candidate))
                 continue;
             var (count, others, sum, squares, nearest) = (0, 0, 0.0, 0.0, double.PositiveInfinity);
             foreach (var row in rows)
             {
                 var value = column.Number(row);
                 count += value == candidate ? 1 : 0;
-                if (double.IsNaN(value) || IsPlaceholder(value))
+                if (double.IsNaN(value) || IsCode(value))
                     continue;
                 (others, sum, squares) = (others + 1, sum + value, squares + value * value);
                 nearest = Math.Min(nearest, Math.Abs(value - candidate));
@@ -157,9 +159,6 @@ public static class Placeholders
             if (isLong && others == 0 && count >= Enough / 2)
                 return candidate;
             if (count < (isLong ? 1 : 2) || others < Enough / 2)
-                continue;
-            // An oxygen saturation has 97, 98 and 99 among its real values.
-            if (candidate is > 0 and < 100 && nearest < LeastGap)
                 continue;
             var mean = sum / others;
             var deviation = Math.Sqrt(Math.Max(0, squares / others - mean * mean));
@@ -171,7 +170,7 @@ public static class Placeholders
             // small changes.
             var isAlone = candidate < 0 && nearest >= -candidate && (candidate < -3 || mean - deviation > 0);
             var isFrequent = IsFrequent(count, others)
-                && (isLong || candidate == most && candidate > 0 && nearest > Rare * deviation);
+                && (isLong || candidate == most && most > 0 && nearest > Math.Max(Rare * deviation, most / 3));
             if ((isFrequent || Math.Abs(candidate - mean) > Far * deviation) && nearest > deviation || isAlone)
                 return candidate;
         }
@@ -202,9 +201,8 @@ public static class Placeholders
         if (PatientRoles.IsRole(column.Name))
             return null;
         if (column.HoldsWords)
-            return column.Words.Length > 1
-                && column.NumbersOfWords.Where(double.IsFinite).Take(2).ToList() is [var only] && IsPlaceholder(only)
-                ? AsAnswer(column, only)
+            return column.Words.Length > 1 && MarkAmongWords(column) is { } mark
+                ? AsAnswer(column, mark, Sql.Text(mark))
                 : null;
         var values = new List<double>();
         for (var row = 0; row < rows; row += 1 + rows / Sample)
@@ -218,7 +216,7 @@ public static class Placeholders
             : HasFarZeros(values) ? 0
             : Spike(values);
         if (code is not null)
-            return AsAnswer(column, code.Value);
+            return AsAnswer(column, $"{code}", $"{code}");
         var inner = values.FindAll(value => value > values[0] && value < values[^1]);
         if (inner.Count < 5 * Enough || 2 * inner.Count < values.Count || inner[0] == inner[^1])
             return null;
@@ -229,10 +227,13 @@ public static class Placeholders
             : null;
     }
 
-    private static string AsAnswer(Column column, double code) =>
-        $"In '{column.Name}', {code} counts as an answer. If it means a missing value, write in the query: "
-        + Sql.Replacing(column.Name, $"nullif({Sql.Name(column.Name)}, {(column.HoldsWords ? $"'{code}'" : code)})")
-        + ".";
+    private static string? MarkAmongWords(Column column) => column.Words.FirstOrDefault(ColumnChecks.IsMissingMark)
+        ?? (column.Words.Where((_, k) => double.IsFinite(column.NumbersOfWords[k])).Take(2).ToList() is [var only]
+            && IsPlaceholder(Column.NumberOf(only)) ? only : null);
+
+    private static string AsAnswer(Column column, string value, string inSql) =>
+        $"In '{column.Name}', {value} counts as an answer. If it means a missing value, write in the query: "
+        + $"{Sql.Replacing(column.Name, $"nullif({Sql.Name(column.Name)}, {inSql})")}.";
 
     // As in a blood pressure that some exports write as 0 if nobody measured it.
     private static bool HasFarZeros(List<double> sorted) => sorted is [0, ..]

@@ -260,6 +260,11 @@ internal static partial class QueryFiles
             throw new FaultException(new Fault(
                 FaultNumber.QueryFailed, $"{Path.GetFileName(workbook)} is a workbook of a spreadsheet program.",
                 source.Where, "Save its table as CSV, and name that file."));
+        if (found.FirstOrDefault(file => Path.GetExtension(file).ToLowerInvariant()
+            is ".dta" or ".sav" or ".sas7bdat" or ".xpt" or ".rds" or ".rdata") is { } foreign)
+            throw new FaultException(new Fault(
+                FaultNumber.QueryFailed, $"{Path.GetFileName(foreign)} has the format of a statistics program.",
+                source.Where, "Export its table as CSV or Parquet, and name that file."));
         if (found.FirstOrDefault(file => new FileInfo(file).Length == 0) is { } empty)
             throw new FaultException(new Fault(
                 FaultNumber.EmptyHospital, $"The file {Path.GetFileName(empty)} is empty.",

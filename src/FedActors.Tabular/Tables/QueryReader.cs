@@ -298,7 +298,7 @@ internal static class QueryReader
         // Each value can have a type of its own. GetInt64 would make 7 of 7.4, and GetDouble would make 0 of a word.
         public override void Add(DbDataReader rows, int field) => Add(rows.GetValue(field) switch
         {
-            DBNull => double.NaN,
+            DBNull or "" => double.NaN,
             float single => NumberOf(single),
             BigInteger whole => (double)whole,
             string word => double.Parse(word, NumberStyles.Float, CultureInfo.InvariantCulture),

@@ -77,7 +77,7 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
         Preparation preparation, IDictionary<string, int>? leftOut = null, bool isPrivate = false,
         bool keepsWords = false)
     {
-        if (!keepsWords && Table.WithYesOrNo(preparation.Target, isPrivate) is var table
+        if (!keepsWords && Table.WithTarget(preparation.Target, isPrivate) is var table
             && !ReferenceEquals(table, Table))
             return (this with { Table = table }).Usable(preparation, leftOut, isPrivate);
         if (!keepsWords && isPrivate && Table.WithSpellingsOf(preparation) is var spelled

@@ -63,21 +63,33 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     }
 
     /// <summary>The table with a target of 0 and 1, if this column has only words for yes and no, and marks such as ?
-    /// or NA. The marks become missing values. Else this table.</summary>
+    /// or NA. Such marks become missing values in every target, unless the job lists them as classes.</summary>
+    /// <returns>This table if nothing changes.</returns>
     /// <param name="target">The job's target.</param>
     /// <param name="isPrivate">Whether the job has noise. The word of one patient must then not decide how those of
     /// the others are read. So every other word than yes or no becomes a missing value.</param>
-    public Table WithYesOrNo(TargetPlan target, bool isPrivate = false)
+    public Table WithTarget(TargetPlan target, bool isPrivate = false)
     {
-        if (target.Kind == OutcomeKind.Class || !target.Classes.IsEmpty
-            || Find(target.Name) is not { IsText: true } column)
+        if (Find(target.Name) is not { IsText: true } column)
             return this;
-        var isYesOrNo = isPrivate ? target.Kind is OutcomeKind.Binary or OutcomeKind.Survival
-            : column.Words.All(word => ColumnChecks.IsMissingMark(word) || !double.IsNaN(AnswerOf(word)));
-        if (!isYesOrNo)
+        var hasClasses = target.Kind == OutcomeKind.Class || !target.Classes.IsEmpty;
+        if (!hasClasses && (isPrivate ? target.Kind is OutcomeKind.Binary or OutcomeKind.Survival
+            : column.Words.All(word => IsMark(word) || !double.IsNaN(AnswerOf(word)))))
+            return WithNumbers(row => AnswerOf(column.Text(row) ?? ""));
+        // A job with noise leaves out all rows with a value that it does not expect.
+        if (isPrivate || !column.Words.Any(IsMark))
             return this;
-        double[] answers = [.. Enumerable.Range(0, Rows).Select(row => AnswerOf(column.Text(row) ?? ""))];
-        return this with { Columns = Columns.Replace(column, new Column(column.Name, answers)) };
+        return !hasClasses && !column.HoldsWords
+            && column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).All(IsMark)
+            ? WithNumbers(column.Number)
+            : With(column.With(word => IsMark(word) ? null : word));
+
+        bool IsMark(string word) => ColumnChecks.IsMissingMark(word) && !target.Classes.Contains(word);
+
+        Table WithNumbers(Func<int, double> numberAt) =>
+            With(new Column(column.Name, [.. Enumerable.Range(0, Rows).Select(numberAt)]));
+
+        Table With(Column other) => this with { Columns = Columns.Replace(column, other) };
     }
 
     /// <summary>1 for a word that means yes, 0 for one that means no, else NaN.</summary>
@@ -95,6 +107,8 @@ public sealed partial class Column
     // Codes with so few values can contain a letter. So many different numbers with a comma before three digits are not
     // chance: the commas separate thousands.
     private const int FewWords = 20;
+
+    private const int ShortScale = 6;
 
     // Making one long array longer would copy it, which takes about as long as reading the values.
     private const int BlockBits = 16;
@@ -165,16 +179,19 @@ public sealed partial class Column
             if (!IsText)
                 return false;
             var words = NumbersOfWords.Count(double.IsNaN);
-            if (_isGuessedText && (words > 0 || PaddedRows.Count > 0) && words < Words.Length
-                && Words.Zip(NumbersOfWords).All(one => double.IsNaN(one.Second)
-                    ? ColumnChecks.IsGapAmongNumbers(one.First)
-                    : one.First is not ['0', >= '0' and <= '9', ..]))
+            if (_isGuessedText && (words > 0 || PaddedRows.Count > 0) && words < Words.Length && HasOnlyNumbersAndGaps)
                 return false;
             return words > 0
                 ? words > Words.Length / 10 || Words.Length <= FewWords
                 : !Words.Any(word => word.Contains(',', StringComparison.Ordinal) || HasOtherThousands(word));
         }
     }
+
+    // Beside a short scale, a dash can mean no. Zeros at the front, or a few large numbers, suggest codes.
+    private bool HasOnlyNumbersAndGaps => Words.Zip(NumbersOfWords).All(one => double.IsNaN(one.Second)
+        ? ColumnChecks.IsMissingMark(one.First)
+            || ColumnChecks.IsGapAmongNumbers(one.First) && Words.Length > ShortScale
+        : one.First is not ['0', >= '0' and <= '9', ..] && (Words.Length > FewWords || Math.Abs(one.Second) <= 100));
 
     /// <summary>The different words of a text column.</summary>
     public ImmutableArray<string> Words { get; }
@@ -261,12 +278,12 @@ public sealed partial class Column
     public bool IsMissing(int row) => _numbers is null ? _codes[row] < 0 : double.IsNaN(Number(row));
 
     /// <summary>The same column with other words.</summary>
-    /// <param name="wordFor">Two words can become one.</param>
-    internal Column With(Func<string, string> wordFor)
+    /// <param name="wordFor">Two words can become one. Null stands for a missing value.</param>
+    internal Column With(Func<string, string?> wordFor)
     {
         var different = new OrderedDictionary<string, int>();
         int[] codes = [.. Words.Select(wordFor).Select(word =>
-            different.TryAdd(word, different.Count) ? different.Count - 1 : different[word])];
+            word is null ? -1 : different.TryAdd(word, different.Count) ? different.Count - 1 : different[word])];
         return new Column(Name, Array.ConvertAll(_codes, code => code < 0 ? code : codes[code]), [.. different.Keys]);
     }
 

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
 using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Tables;
@@ -30,7 +31,8 @@ public sealed class QueryReaderTests
     [TestCase(" ", "*", ExpectedResult = false)]
     [TestCase("\u00A0", "k, x", ExpectedResult = false)]
     [TestCase("NA", "*", ExpectedResult = false)]
-    [TestCase("-", "*", ExpectedResult = false)]
+    [TestCase("-", "*", ExpectedResult = true)]                // can mean no
+    [TestCase("NA\n5,8140", "*", ExpectedResult = true)]
     [TestCase("X", "*", ExpectedResult = true)]
     [TestCase("007", "*", ExpectedResult = true)]
     [TestCase(" ", "x::text AS x", ExpectedResult = true)]
@@ -39,6 +41,31 @@ public sealed class QueryReaderTests
     {
         _files.Write("p.csv", $"k,x\n1,3\n2,{cell}\n3,15\n4,7\n");
         return _files.Read($"SELECT {columns} FROM 'p.csv'").Find("x")!.HoldsWords;
+    }
+
+    [Test]
+    public void A_file_is_not_split_at_the_commas_of_lists()
+    {
+        _files.Write("p.csv", "icd;y\n" + string.Concat(Enumerable.Repeat("I10,E11,J41;1\n", 30)));
+        Assert.That(_files.Read("FROM 'p.csv'").Find("icd")!.Text(0), Is.EqualTo("I10,E11,J41"));
+    }
+
+    [TestCase("I", OutcomeKind.Class)]
+    [TestCase("7.5", OutcomeKind.Real)]
+    public void NA_in_a_target_is_missing_unless_the_job_lists_it(string value, OutcomeKind kind)
+    {
+        _files.Write("p.csv", $"k,y\n1,{value}\n2,NA\n");
+        var (table, target) = (_files.Read("FROM 'p.csv'"), new TargetPlan { Column = "y", Kind = kind });
+        Assert.That(Enumerable.Range(0, 2).Select(table.WithTarget(target).Find("y")!.Text), Is.EqualTo(new[] { value, null }));
+        Assert.That(table.WithTarget(target with { Classes = [value, "NA"] }), Is.SameAs(table));
+    }
+
+    [TestCase("'p.csv'", ExpectedResult = 1)]
+    [TestCase("read_csv('p.csv', nullstr = 'NA')", ExpectedResult = 0)]
+    public int A_comparison_that_makes_false_of_NA_gets_a_note(string from)
+    {
+        _files.Write("p.csv", "k,status\n1,dead\n2,NA\n3,alive\n");
+        return _files.Read($"SELECT status = 'dead' AS died FROM {from}").Notes.Length;
     }
 
     [TestCase("age;crea;y\n", "\n")]

@@ -18,6 +18,8 @@ public sealed class JobDraftTests
     [TestCase("cens", "1,0,0", "\"cens\" = '1'")]
     [TestCase("censor_status", "dead,censored,censored", "= 'dead'")]
     [TestCase("status", "progressed,progressed,censored", "= 'progressed'")]
+    [TestCase("died", "Checked,Checked,Unchecked", "= 'Checked'")]
+    [TestCase("status", "Recurred,Recurred,Disease-free", "= 'Recurred'")]
     [TestCase("outcome", "cured,dead,moved", "kind = softmax", "target = outcome")]
     [TestCase("end", "a,b,b", "target = end", "AS \"end\"")]
     [TestCase("a \"b\"", "a,b,b", @"target = ""a \""b\""""", @"data.query = ""SELECT")]
