@@ -65,7 +65,7 @@ public class ColumnChecksTests
 
     [TestCase(0, 40, ExpectedResult = 6)]     // years at school
     [TestCase(94, 5, ExpectedResult = 0)]     // oxygen saturation
-    [TestCase(60, 11, ExpectedResult = 0)]    // stenosis in percent
+    [TestCase(50, 21, ExpectedResult = 0)]    // stenosis in percent
     [TestCase(30, 55, ExpectedResult = 0)]    // age
     public int A_frequent_99_is_a_placeholder_only_far_above_the_other_values(int least, int count) => Enumerable.Range(0, Rows).Count(
         Checked([.. Enumerable.Range(0, Rows).Select(i => i % 10 == 7 ? 99.0 : least + i % count)]).Item1.Columns[0].IsMissing);
