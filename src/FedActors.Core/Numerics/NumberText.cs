@@ -27,8 +27,7 @@ public static class NumberText
     {
         var unit = Math.Pow(10, Math.Floor(Math.Log10(bound)) - digits + 1);
         var text = Of(bound, digits);
-        for (var above = bound + unit; double.Parse(text, CultureInfo.InvariantCulture) < bound; above += unit)
-            text = Of(above, digits);
-        return text;
+        var nearest = double.Parse(text, CultureInfo.InvariantCulture);
+        return nearest < bound ? Of(nearest + unit, digits) : text;
     }
 }

@@ -146,6 +146,7 @@ public sealed class FiguresTests
     [TestCase(0, "0")]
     [TestCase(1, "1")]
     [TestCase(2.00001, "2.001")]
+    [TestCase(1378.5, "1379")]
     [TestCase(1e-5, "1e-5")]
     [TestCase(double.PositiveInfinity, "unbounded")]
     [TestCase(double.NaN, "unbounded")]
