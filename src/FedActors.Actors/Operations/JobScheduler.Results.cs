@@ -46,8 +46,10 @@ public sealed partial class JobScheduler
     {
         var open = FederationJob.Parse(Turn!.Text, finished.Job);
         if (open.Name == finished.Job)
-            return _hub.Trainers?.After(_plan!, finished.Parameters) is { } after && _state.Find(after.Name) is null
-                ? [new SchedulerEvent.JobSubmitted(_hub.Clock.GetUtcNow(), after.Name, Turn.Text), Prepared(after)]
+            return _hub.Trainers?.After(_plan!, finished.Parameters) is { } after
+                && _state.NameFor(after.Name, Turn.Text) is var name && _state.Find(name) is null
+                ? [new SchedulerEvent.JobSubmitted(_hub.Clock.GetUtcNow(), name, Turn.Text),
+                    Prepared(after with { Name = name })]
                 : [];
         if (Turn.Prepared is null)
             return [Prepared(Completed(open, finished.Parameters))];

@@ -42,6 +42,12 @@ public sealed record SchedulerState
 
     public ScheduledJob? Find(string name) => Jobs.Find(job => job.Name == name);
 
+    /// <summary>The name of a job that follows the job with this text. If an operator's job has the wanted name, the
+    /// name ends with a number.</summary>
+    public string NameFor(string wanted, string text) => Enumerable.Range(1, Jobs.Count + 1)
+        .Select(number => number == 1 ? wanted : $"{wanted}-{number}")
+        .First(name => Find(name) is not { } known || known.Text == text);
+
     /// <summary>
     /// Accepts a new job. If the same text is submitted again, a failed or aborted job continues. A job that waits,
     /// runs or is done does not change.

@@ -57,13 +57,10 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     [TestCase("Job small is done")]
     public async Task A_survival_model_gets_the_baseline_of_the_simulation_also_if_the_hub_stops(string moment)
     {
-        var job = WriteJob("model.kind = cox");
-        File.WriteAllText(job, File.ReadAllText(job)
-            .Replace("target = y", "target { time = days, event = y }", StringComparison.Ordinal)
-            .Replace("SELECT hospital,", "SELECT hospital, 30 * nr + 10 AS days,", StringComparison.Ordinal));
+        var job = WriteSurvivalJob();
         var hub = await _federation.StartHub("job = small.conf");
         var said = LogLine.Of(hub.Operators!.Value.System, moment);
-        await StartHospitals((_, text) => text.Replace("SELECT x,", "SELECT 30 * nr + 10 AS days, x,", StringComparison.Ordinal));
+        await StartHospitalsWithDays();
         await said;
         await _federation.StopAsync("hub");
         hub = await _federation.StartHub("job = small.conf");
@@ -75,11 +72,37 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             SimulatedJob.SumsOf(BaselineQuestion.After(simulated.Plan, model.Parameters)!, simulated.Cohort));
         Assert.That(expected.CumulativeHazard[^1], Is.Positive);
         Assert.That($"{model.Baseline?.ToJson()}", Is.EqualTo($"{expected.ToJson()}"));
-        var exported = OperatorPalette.Find("job", "export")!
-            .Run(new OperatorRequest(hub.Operators!.Value.Palette, new Dictionary<string, string> { ["name"] = "small" }), default)
-            .ToBlockingEnumerable().Single();
-        Assert.That(TrainedModel.Of(exported.Document).ToJson(), Is.EqualTo(model.ToJson()));
+        Assert.That(ExportOf(hub).ToJson(), Is.EqualTo(model.ToJson()));
     }
+
+    [Test]
+    public async Task A_survival_model_gets_its_baseline_if_another_job_has_the_name_of_the_baseline()
+    {
+        WriteSurvivalJob();
+        var hub = await _federation.StartHub("job = small.conf");
+        await Submit(hub, _federation.WriteJob("small.baseline", ""));
+        await StartHospitalsWithDays();
+        await EndOf(hub);
+
+        Assert.That(TrainedModel.Read(_federation.ResultFile("small")).Baseline, Is.Not.Null);
+        Assert.That(ExportOf(hub).Baseline, Is.Not.Null);
+    }
+
+    private string WriteSurvivalJob()
+    {
+        var job = WriteJob("model.kind = cox");
+        File.WriteAllText(job, File.ReadAllText(job)
+            .Replace("target = y", "target { time = days, event = y }", StringComparison.Ordinal)
+            .Replace("SELECT hospital,", "SELECT hospital, 30 * nr + 10 AS days,", StringComparison.Ordinal));
+        return job;
+    }
+
+    private Task StartHospitalsWithDays() =>
+        StartHospitals((_, text) => text.Replace("SELECT x,", "SELECT 30 * nr + 10 AS days, x,", StringComparison.Ordinal));
+
+    private static TrainedModel ExportOf(Node hub) => TrainedModel.Of(OperatorPalette.Find("job", "export")!
+        .Run(new OperatorRequest(hub.Operators!.Value.Palette, new Dictionary<string, string> { ["name"] = "small" }), default)
+        .ToBlockingEnumerable().Single().Document);
 
     [TestCase("Job small.statistics begins")]
     [TestCase("Job small.statistics is done")]

@@ -194,8 +194,8 @@ public static partial class OperatorPalette
             document["warning"] = ($"The job is not done. This model is from round {round} of {plan.LastRound}. "
                 + $"Stage of the job: {Word(job.Stage)}. {(string?)document["warning"]}").TrimEnd();
         if (request.Hub.Trainers is { } trainers && trainers.After(plan, [.. model.Parameters]) is { } after
-            && (await request.Hub.ViewAsync(cancel)).Jobs.FirstOrDefault(one => one.Job.Name == after.Name
-                && one.Job.Text == job.Job.Text) is { Stage: JobStage.Done } done)
+            && (await request.Hub.ViewAsync(cancel)).Jobs.FirstOrDefault(one => one.Job.Text == job.Job.Text
+                && one.Job.Name.StartsWith(after.Name, StringComparison.Ordinal)) is { Stage: JobStage.Done } done)
             trainers.AddTo(document, [.. (await request.Hub.ModelAsync(done, 1, cancel)).Parameters]);
         return new OperatorReply(document, document.ToJsonString());
     }
