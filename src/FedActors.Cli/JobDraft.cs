@@ -52,7 +52,7 @@ internal static partial class JobDraft
     private static readonly string[] Targets =
     [
         "outcome", "target", "label", "death", "dead", "died", "mortality", "relapse", "rezidiv", "event", "stroke",
-        "disease", "sick", "diagnosis", "response", "class", "result", "status", "survived", "alive",
+        "disease", "sick", "diagnosis", "response", "class", "result", "status", "survived", "alive", "cnsr",
     ];
 
     // The names in Targets before "stroke". A column with such a name is the target, even if its values are unclear.
@@ -60,12 +60,15 @@ internal static partial class JobDraft
 
     // With one of these events, a column of times makes a survival model.
     private static readonly string[] Events =
-        ["death", "dead", "died", "mortality", "relapse", "rezidiv", "recur", "event", "status", "cens", "zens"];
+    [
+        "death", "dead", "died", "mortality", "relapse", "rezidiv", "recur", "event", "status", "cens", "zens", "cnsr",
+    ];
 
-    private static readonly string[] Times = ["time", "days", "months", "survival", "überleben", "follow"];
+    // AVAL is the name in CDISC.
+    private static readonly string[] Times = ["time", "days", "months", "survival", "überleben", "follow", "aval"];
 
     // A name with one of these wins over prothrombin_time or symptom_days.
-    [GeneratedRegex(@"(?i)^(time|days|months)$|surv|überleben|follow|futime"
+    [GeneratedRegex(@"(?i)^(time|days|months|aval)$|surv|überleben|follow|futime"
         + @"|(^|[_ .])(os|pfs|dfs|rfs|to|event|death)([_ .]|time|$)")]
     private static partial Regex TimeOfSurvival();
 
@@ -201,7 +204,8 @@ internal static partial class JobDraft
             !excluded.Contains(Sql.Name(profile.Name)) && ValueOf(table, profile) != Sql.Name(profile.Name)
             && !(profile == target && IsTwofold(target)))
             .Select(profile => $"{ValueOf(table, profile)} AS {Sql.Name(profile.Name)}").ToList();
-        var condition = !IsTwofold(target) || target.Kind == "yes or no" && !IsCensoring(target.Name) ? null
+        var condition = !IsTwofold(target) || target.Kind == "yes or no" && !ColumnChecks.IsCensoring(target.Name)
+                ? null
             : values[target].Count > 2
                 ? $"{ValueOf(table, target)} IN ({string.Join(", ", values[target].Where(IsYes).Select(Sql.Text))})"
             : $"{ValueOf(table, target)} = {Positive(table.Find(target.Name)!, values[target])}";
@@ -236,10 +240,11 @@ internal static partial class JobDraft
                   : $"{{ time = {Hocon(time.Name)}, event = {Hocon(target.Name)} }}")}}
 
             """);
-        if (kind == "logistic-regression" && inputs <= MostForNewton
-            && rows.Select(table.Find(target.Name)!.Text).Count(values[target][0].Equals) < Rare * table.Rows)
+        // With local steps, Cox regression ends beside the fit of pooled data.
+        if (inputs <= MostForNewton && (kind == "cox" || kind == "logistic-regression"
+            && rows.Select(table.Find(target.Name)!.Text).Count(values[target][0].Equals) < Rare * table.Rows))
             job.Append("""
-                  # The outcome is rare. Newton's method reaches the best fit in far fewer rounds than gradient steps.
+                  # For this target, Newton's method comes closer to the best fit than gradient steps do.
                   training { algorithm = newton, rounds = 15 }
 
                 """);
@@ -329,7 +334,8 @@ internal static partial class JobDraft
             : null)
             ?? Among(Yes, "number") ?? values[0];
         // A censored patient has had no event. Words such as dead say themselves what they mean.
-        if (IsCensoring(column.Name) && !values.Exists(IsCensoring) && !Events.Contains(value.ToLowerInvariant()))
+        if (ColumnChecks.IsCensoring(column.Name) && !values.Exists(ColumnChecks.IsCensoring)
+            && !Events.Contains(value.ToLowerInvariant()))
             value = values.Find(one => one != value)!;
         return column.IsText ? Sql.Text(value) : value;
 
@@ -337,10 +343,6 @@ internal static partial class JobDraft
                 word.Equals(Labelled().Replace(one, $"${{{part}}}"), StringComparison.OrdinalIgnoreCase)))
             .FirstOrDefault(one => one is not null);
     }
-
-    // The tables of R have a column cens in which 1 is the event.
-    private static bool IsCensoring(string name) => name.StartsWith("censor", StringComparison.OrdinalIgnoreCase)
-        || name.StartsWith("zens", StringComparison.OrdinalIgnoreCase);
 
     private static int PlaceIn(string[] words, ColumnProfile profile) =>
         Array.FindIndex(words, word => profile.Name.Contains(word, StringComparison.OrdinalIgnoreCase))

@@ -286,6 +286,8 @@ public sealed record SimulatedJob(
         // The count of patients who are left out does not cover single images of a patient.
         if (table.Files is not null && ColumnChecks.WithoutTarget(target, table, mayQuote: true) is { } note)
             notes.Add(note);
+        if (ColumnChecks.CensoredEvent(target, source.Query) is { } opposite)
+            notes.Add(opposite);
         if (isNetwork)
             table = ImageCheck.Of(table, source, program!, notes, cancel);
         var key = KeyedHoldout.PublicKey(plan.Seed);
@@ -397,7 +399,8 @@ public sealed record SimulatedJob(
             && !column.NamesFiles).ToList();
         foreach (var dates in free.FindAll(ColumnChecks.LooksLikeDates))
         {
-            notes?.Add($"'{dates.Name}' holds dates, so it is not an input. {ColumnChecks.DateAdvice(dates)}");
+            notes?.Add($"'{dates.Name}' holds {ColumnChecks.DateKind(dates)}s, so it is not an input. "
+                + ColumnChecks.DateAdvice(dates));
             free.Remove(dates);
         }
         var inputs = ImmutableArray.CreateBuilder<InputPlan>();

@@ -31,6 +31,9 @@ public static partial class ColumnChecks
     [GeneratedRegex(@"(?i:[ _.-](id|nr))$|\p{Ll}(I[Dd]|Nr)$")]
     private static partial Regex NameOfId();
 
+    [GeneratedRegex("^(censor|zens|cnsr)", RegexOptions.IgnoreCase)]
+    private static partial Regex NameOfCensoring();
+
     // With fewer records, chance can make any column look suspicious.
     private const int Enough = 20;
 
@@ -87,7 +90,8 @@ public static partial class ColumnChecks
     /// <summary>The fault of the first column with dates; null if there is none.</summary>
     public static Fault? DateFault(IEnumerable<Column> columns, string where) =>
         columns.FirstOrDefault(column => column.HoldsDates) is { } dates
-            ? new Fault(FaultNumber.ValueNotAllowed, $"'{dates.Name}' is neither a number nor a word, but a date.",
+            ? new Fault(FaultNumber.ValueNotAllowed,
+                $"'{dates.Name}' is neither a number nor a word, but a {DateKind(dates)}.",
                 where, $"{DateAdvice(dates)} Or leave the column out.")
             : null;
 
@@ -95,11 +99,28 @@ public static partial class ColumnChecks
     public static bool LooksLikeDates(Column column) => column.HoldsDates
         || 2 * column.Words.Take(Glance).Count(WholeDate().IsMatch) > Math.Min(Glance, column.Words.Length);
 
-    /// <summary>What to do about a column of dates.</summary>
-    public static string DateAdvice(Column column) => column.HoldsDates
-        ? $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date). "
-            + "In PostgreSQL, subtract two dates."
-        : "The dates are text. 'fedactors data describe' shows how to convert them.";
+    /// <summary>For a column that <see cref="LooksLikeDates"/>: "time" for values such as 2:15, else "date".</summary>
+    public static string DateKind(Column column) => column.Words is [[_, _, ':', ..], ..] ? "time" : "date";
+
+    /// <summary>What to do about a column of dates or times.</summary>
+    public static string DateAdvice(Column column) =>
+        !column.HoldsDates ? "The dates are text. 'fedactors data describe' shows how to convert them."
+        : DateKind(column) == "time"
+            ? $"Compute a number in the query. This gives minutes: extract(epoch FROM {Sql.Name(column.Name)}) / 60."
+        : $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date). "
+            + "In PostgreSQL, subtract two dates.";
+
+    /// <summary>Whether a column with this name usually has 1 for patients without an event. CNSR is the name in
+    /// CDISC. The tables of R have a column cens in which 1 is the event.</summary>
+    public static bool IsCensoring(string name) => NameOfCensoring().IsMatch(name);
+
+    /// <summary>A sentence about an event that probably means the opposite. Null if the name is unsuspicious, or if the
+    /// query computes the column.</summary>
+    public static string? CensoredEvent(TargetPlan target, string query) =>
+        IsCensoring(target.Event) && !Regex.IsMatch(query, $@"(?i)\bAS\s+""?{Regex.Escape(target.Event)}(?!\w)")
+            ? $"The job takes 1 in '{target.Event}' as the event. If 1 means censored, all results are wrong. "
+                + $"Then write in the query: {Sql.Replacing(target.Event, $"{Sql.Name(target.Event)} = 0")}."
+            : null;
 
     /// <summary>What to do about a column that has one value for some patients, and is empty for the others.</summary>
     public static string TickAdvice(string column) =>

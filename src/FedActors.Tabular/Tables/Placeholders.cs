@@ -85,9 +85,9 @@ public static class Placeholders
                 && !rows.Any(row => column.Number(row) is < 0 and var value && !IsPlaceholder(value));
             // If the training had no missing values, it may have had real negative ones.
             var isNeverNegative = isPositive && input.Centre > (input.MarksMissing ? 1 : Rare) * input.Scale;
-            var without = column.Without(table.Rows, rows,
-                value => IsPlaceholder(value) && (DistanceOf(input, value) > Far || isNeverNegative && value < 0),
-                ref count);
+            var isScale = input.Transform == Transform.None && input.Centre + Rare * input.Scale <= ShortScale;
+            var without = column.Without(table.Rows, rows, value => IsPlaceholder(value, isScale)
+                && (DistanceOf(input, value) > Far || isNeverNegative && value < 0), ref count);
             if (rows.Select(without.Number).Count(value => isPositive && value < 0
                 || value > 100 && IsPlaceholder(value) && DistanceOf(input, value) > Rare) is > 0 and var kept)
                 notes.Add($"Values of '{input.Column}' such as -1 or 999: {kept:#,0}. They count as numbers. "
@@ -139,17 +139,16 @@ public static class Placeholders
             (least, most) = (value < least ? value : least, value > most ? value : most);
         }
         var isScale = most is 97 or 98 or 99 && !rows.Any(row => column.Number(row) is > ShortScale and < 97);
-        bool IsCode(double value) => IsPlaceholder(value) || isScale && value is 97 or 98;
         foreach (var candidate in (double[])[most, least])
         {
-            if (!IsCode(candidate))
+            if (!IsPlaceholder(candidate, isScale))
                 continue;
             var (count, others, sum, squares, nearest) = (0, 0, 0.0, 0.0, double.PositiveInfinity);
             foreach (var row in rows)
             {
                 var value = column.Number(row);
                 count += value == candidate ? 1 : 0;
-                if (double.IsNaN(value) || IsCode(value))
+                if (double.IsNaN(value) || IsPlaceholder(value, isScale))
                     continue;
                 (others, sum, squares) = (others + 1, sum + value, squares + value * value);
                 nearest = Math.Min(nearest, Math.Abs(value - candidate));
@@ -182,6 +181,9 @@ public static class Placeholders
 
     private static bool IsShortScale(IEnumerable<double> values) => values.Contains(0)
         && values.All(value => double.IsNaN(value) || value is >= -1 and <= 4 && double.IsInteger(value));
+
+    private static bool IsPlaceholder(double value, bool isOnShortScale) =>
+        IsPlaceholder(value) || isOnShortScale && value is 97 or 98;
 
     private static bool IsPlaceholder(double value) =>
         (value < 0 || value >= 77) && (value is -1 or -3 or -7 or -8 or -9 || Usual.Contains(Math.Abs(value)));

@@ -162,6 +162,7 @@ public sealed class OwnTablesTests
     [TestCase("if(range % 5 = 0, 'x', NULL) AS box", "If empty means no")]
     [TestCase("if(range % 5 = 0, 1, NULL) AS box", "If empty means no")]
     [TestCase("(1950 + range % 9) || if(range % 7 = 0, '', '-0' || (1 + range % 2) || '-15') AS born", "'born' holds dates")]
+    [TestCase("make_time(range % 5, range % 60, 0) AS surgery", "'surgery' holds times")]
     [TestCase("if(range % 50 = 0, '<5', (5 + range % 97)::text) AS crp", "To take the limit as the value")]
     public void A_column_that_cannot_be_used_as_it_is_gets_advice_that_fits(string column, string says) => Assert.That(
         SimulatedJob.Load(MadeUp($"hash(range) % 2 = 0 AS died, range % 47 AS age, {column}"), default).Notes,

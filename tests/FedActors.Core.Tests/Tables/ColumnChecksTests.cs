@@ -108,6 +108,19 @@ public class ColumnChecksTests
         Assert.That(notes.Single(), Does.Contain("6 at berlin"));
     }
 
+    [TestCase(3, ExpectedResult = true)]
+    [TestCase(40, ExpectedResult = false)]
+    public bool A_model_takes_98_for_a_missing_value_only_on_a_short_scale(double centre) => Placeholders.Remove(
+        new Table([new Column("x", [98])], 1),
+        new Preparation([new InputPlan("x") { Kind = ColumnKind.Number, Centre = centre, Scale = 2 }], new TargetPlan()),
+        []).Columns[0].IsMissing(0);
+
+    [TestCase("CNSR", "SELECT AVAL, CNSR FROM 't.csv'", ExpectedResult = true)]
+    [TestCase("CNSR", "SELECT AVAL, CNSR = 0 AS \"CNSR\" FROM 't.csv'", ExpectedResult = false)]
+    [TestCase("cens", "FROM 't.csv'", ExpectedResult = false)]
+    public bool An_event_with_the_name_of_censoring_is_named_unless_the_query_computes_it(string name, string query) =>
+        ColumnChecks.CensoredEvent(new TargetPlan { Time = "AVAL", Event = name }, query) is not null;
+
     [Test]
     public void A_model_takes_a_placeholder_of_a_single_patient_for_a_missing_value()
     {

@@ -102,6 +102,11 @@ public sealed class JobDraftTests
     }
 
     [Test]
+    public void A_table_of_CDISC_gives_a_survival_model_whose_event_is_not_censored() => Assert.That(
+        Draft(Words("site", "x,y,z"), Numbers("AVAL"), Words("CNSR", "1,0,0"), Words("arm", "a,a,b")),
+        Does.Contain("time = AVAL").And.Contain("\"CNSR\" = '0'").And.Contain("algorithm = newton"));
+
+    [Test]
     public void Two_hospitals_can_train()
     {
         var job = Draft(Words("ward", "x,y,y"), Words("died", "yes,no,no"), Numbers("age"));
