@@ -20,6 +20,7 @@ public sealed class PatientTable
     private double[]? _squaredNorms;
     private double[]? _singleSquaredNorms;
     private float[]? _singleValues;
+    private double? _largestCurvature;
 
     /// <param name="features">Names of the columns, in order.</param>
     /// <param name="values">Row-major, labels.Length × features.Length, all finite.
@@ -111,6 +112,10 @@ public sealed class PatientTable
     /// <summary>The squared Euclidean length of every row. Computed once.</summary>
     public ReadOnlySpan<double> SquaredNorms => _squaredNorms ??= SquaredNormsOf();
 
+    /// <summary>The largest eigenvalue of X'X / rows, where X has a last column of ones. A gradient step of a linear
+    /// regression diverges if its rate is above 2 divided by this value. Estimated from below, and once.</summary>
+    internal double LargestCurvature => _largestCurvature ??= LargestCurvatureOf();
+
     /// <summary><see cref="Values"/> in single precision. Computed once, for models that use single
     /// precision.</summary>
     internal ReadOnlySpan<float> SingleValues => _singleValues ??= SingleValuesOf();
@@ -176,6 +181,26 @@ public sealed class PatientTable
             ? [.. starts, rows]
             : throw new ArgumentException(
                 $"There are {unitOfRow.Length} patient numbers for {rows} rows.", nameof(unitOfRow));
+    }
+
+    // Power iteration (Golub and Van Loan, Matrix Computations, section 7.3). Its start has no pattern, so that the
+    // start is not at a right angle to the direction of the largest curvature.
+    private double LargestCurvatureOf()
+    {
+        var next = Enumerable.Range(1, Features + 1).Select(k => 0.5 + k * 0.6180339887498949 % 1).ToArray();
+        var direction = new double[next.Length];
+        for (var pass = 0; pass < 20; pass++)
+        {
+            TensorPrimitives.Divide(next, Math.Sqrt(EightLanes.Dot(next, next)), direction);
+            Array.Clear(next);
+            for (var row = 0; row < Rows; row++)
+            {
+                var score = (EightLanes.Dot(Row(row), direction.AsSpan(..^1)) + direction[^1]) / Rows;
+                TensorPrimitives.MultiplyAdd(Row(row), score, next.AsSpan(..^1), next.AsSpan(..^1));
+                next[^1] += score;
+            }
+        }
+        return Math.Sqrt(EightLanes.Dot(next, next));
     }
 
     private float[] SingleValuesOf()

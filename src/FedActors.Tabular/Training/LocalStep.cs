@@ -10,6 +10,10 @@
 //  Rare:     the curvature for the bias is about p (1 - p), where p is the share of the outcome. So a logistic
 //            regression moves its bias in longer steps for a rare outcome. The weights keep the usual steps: a few
 //            patients at high risk can give them a far larger curvature, and longer steps then oscillate.
+//  Parts:    inputs are scaled over all hospitals. So the inputs of a children's hospital are far from 0, and a step
+//            that suits the others diverges there. In a linear regression, such a hospital takes each step in several
+//            equal parts. The parts add up to the same length, so the hospital counts as much as before. A round of
+//            one step needs no parts, because the mean of such steps is a step on the pooled patients.
 
 using System.Numerics.Tensors;
 using FedActors.Core.Jobs;
@@ -82,6 +86,14 @@ public static class LocalStep
         // A step goes at most 1/32 of the way to the minimum, because one hospital can have far more cases.
         return Math.Max(1, 1 / (32 * Math.Max(0.5, plan.LearningRate) * curvature));
     }
+
+    /// <summary>
+    /// The number of equal parts, 1 to 64, in which a linear regression takes a step so that the step does not diverge.
+    /// A rate that would need more parts is a mistake in the job. The step then stays whole, and the hub warns.
+    /// </summary>
+    /// <param name="curvature">The largest curvature of the hospital's loss.</param>
+    public static int Parts(double rate, double curvature) =>
+        Math.Ceiling(rate * curvature / 1.8) is > 1 and <= 64 and var parts ? (int)parts : 1;
 
     private static void Centre(
         Span<double> gradient, ReadOnlySpan<(int Feature, double Share)> shares, bool hasBias, double rate,

@@ -178,12 +178,22 @@ public static class LocalTraining
                 plan, parameters, shares, isCentred && model is LogisticRegression ? patients.OutcomeShare : null);
             if (!batches.IsFull)
                 incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
+            var parts = model is LinearRegression && plan.LocalSteps > 1
+                ? LocalStep.Parts(plan.LearningRate, patients.LargestCurvature)
+                : 1;
+            if (parts > 1)
+                plan = plan with { LearningRate = plan.LearningRate / parts };
             for (var step = 0; step < plan.LocalSteps; step++)
             {
-                var loss = model.LossAndGradient(local, batches.Next(), gradient);
-                if (step == 0 && batches.IsFull)
-                    incomingLoss = loss;
-                LocalStep.Take(plan, totalPatients, model.Layout, parameters, drift, local, gradient, shares, speedUp);
+                var batch = batches.Next();
+                for (var part = 0; part < parts; part++)
+                {
+                    var loss = model.LossAndGradient(local, batch, gradient);
+                    if (step == 0 && part == 0 && batches.IsFull)
+                        incomingLoss = loss;
+                    LocalStep.Take(
+                        plan, totalPatients, model.Layout, parameters, drift, local, gradient, shares, speedUp);
+                }
             }
         }
         TensorPrimitives.Subtract(local, parameters, update);

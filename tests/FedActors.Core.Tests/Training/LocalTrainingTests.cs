@@ -34,6 +34,34 @@ public class LocalTrainingTests
         Assert.That(outcome, Is.EqualTo(new LocalOutcome.Trained(Model.Loss(start, PatientBatch.All(Patients)))));
     }
 
+    [TestCase(Algorithm.FedAvg, null)]
+    [TestCase(Algorithm.FedAvg, 4)]
+    [TestCase(Algorithm.FedProx, null)]
+    public void A_linear_regression_does_not_diverge_at_a_hospital_whose_inputs_are_far_from_zero(
+        Algorithm algorithm, int? batch)
+    {
+        // Age and weight at a children's hospital, scaled with the statistics of adults.
+        var values = MadeUpPatients.Normals(new SplitMix64(7), 40).Select(value => value / 4 - 4).ToArray();
+        var children = new PatientTable(["age", "weight"], values, Outcomes.Real([.. values.Chunk(2).Select(row => row[0])]));
+        var (update, model) = (new double[3], new LinearRegression(2));
+
+        var outcome = LocalTraining.Run(new TrainingPlan(algorithm, 1, LocalSteps: 5, LearningRate: 0.5, batch, L2: 1),
+            100, model, new double[3], children, 3, update, new TrainingScratch());
+
+        var before = model.Loss(new double[3], PatientBatch.All(children));
+        Assert.That(outcome, Is.EqualTo(new LocalOutcome.Trained(before)));
+        Assert.That(model.Loss(update, PatientBatch.All(children)), Is.LessThan(before / 100));
+    }
+
+    [TestCase(0.5, 3.6, 1)]
+    [TestCase(0.5, 3.7, 2)]
+    [TestCase(0.5, 33, 10)]
+    [TestCase(100, 3, 1)]
+    [TestCase(0.5, double.NaN, 1)]
+    public void A_step_has_parts_only_if_it_could_diverge_and_its_rate_is_not_absurd(
+        double rate, double curvature, int parts) =>
+        Assert.That(LocalStep.Parts(rate, curvature), Is.EqualTo(parts));
+
     [Test]
     public void Every_pass_of_minibatches_sees_every_patient_once()
     {
