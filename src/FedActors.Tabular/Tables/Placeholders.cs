@@ -24,7 +24,7 @@ public static class Placeholders
     private const double Rare = 3;
 
     // Beside values up to this one, 97 and 98 are placeholders too, as in surveys.
-    private const double ShortScale = 20;
+    private const double ShortScale = 60;
 
     private const int MostNamed = 5;
 
@@ -85,11 +85,12 @@ public static class Placeholders
                 && !rows.Any(row => column.Number(row) is < 0 and var value && !IsPlaceholder(value));
             // If the training had no missing values, it may have had real negative ones.
             var isNeverNegative = isPositive && input.Centre > (input.MarksMissing ? 1 : Rare) * input.Scale;
-            var isScale = input.Transform == Transform.None && input.Centre + Rare * input.Scale <= ShortScale;
+            var isScale = input.Transform == Transform.None
+                && input.Centre <= ShortScale / 2 && input.Centre + Rare * input.Scale <= ShortScale;
             var without = column.Without(table.Rows, rows, value => IsPlaceholder(value, isScale)
                 && (DistanceOf(input, value) > Far || isNeverNegative && value < 0), ref count);
             if (rows.Select(without.Number).Count(value => isPositive && value < 0
-                || value > 100 && IsPlaceholder(value) && DistanceOf(input, value) > Rare) is > 0 and var kept)
+                || value >= 97 && IsPlaceholder(value, isScale) && DistanceOf(input, value) > Rare) is > 0 and var kept)
                 notes.Add($"Values of '{input.Column}' such as -1 or 999: {kept:#,0}. They count as numbers. "
                     + "If they mean a missing value, make them NULL in a query.");
             if (count > 0)

@@ -115,6 +115,22 @@ public class ColumnChecksTests
         new Preparation([new InputPlan("x") { Kind = ColumnKind.Number, Centre = centre, Scale = 2 }], new TargetPlan()),
         []).Columns[0].IsMissing(0);
 
+    [Test]
+    public void Both_98_and_99_beside_a_score_up_to_30_are_placeholders()
+    {
+        var score = new Column("x", [.. Enumerable.Range(0, 310).Select(i => i < 20 ? 98.0 + i % 2 : i % 31)]);
+        var table = Placeholders.Remove(new Table([score], 310), [("", [.. Enumerable.Range(0, 310)])], []);
+        Assert.That(Enumerable.Range(0, 310).Count(table.Columns[0].IsMissing), Is.EqualTo(20));
+    }
+
+    [Test]
+    public void A_model_names_a_99_that_is_rare_but_possible()
+    {
+        var (bmi, notes) = (new InputPlan("x") { Kind = ColumnKind.Number, Centre = 29, Scale = 7.5 }, new List<string>());
+        Placeholders.Remove(new Table([new Column("x", [99])], 1), new Preparation([bmi], new TargetPlan()), notes);
+        Assert.That(notes, Has.One.Contains("They count as numbers."));
+    }
+
     [TestCase("CNSR", "SELECT AVAL, CNSR FROM 't.csv'", ExpectedResult = true)]
     [TestCase("CNSR", "SELECT AVAL, CNSR = 0 AS \"CNSR\" FROM 't.csv'", ExpectedResult = false)]
     [TestCase("cens", "FROM 't.csv'", ExpectedResult = false)]
