@@ -88,7 +88,7 @@ internal static partial class JobDraft
     private static readonly string[] No =
         ["no", "n", "nein", "non", "false", "negative", "negativ", "alive", "living", "lebend", "lebt",
             "vivant", "vivo", "normal", "benign", "healthy", "control", "censored", "zensiert", "unchecked", "stable",
-            "0"];
+            "survivor", "0"];
 
     // Such a value says that something has not happened.
     [GeneratedRegex(@"(?i)^(no|not|non|without|kein\w*|ohne)\b.|[ -]free$")]
@@ -335,7 +335,8 @@ internal static partial class JobDraft
             ?? Among(Yes, "number") ?? values[0];
         // A censored patient has had no event. Words such as dead say themselves what they mean.
         if (ColumnChecks.IsCensoring(column.Name) && !values.Exists(ColumnChecks.IsCensoring)
-            && !Events.Contains(value.ToLowerInvariant()))
+            && (!column.HoldsWords || Yes[..Array.IndexOf(Yes, "dead")].Concat(["checked", "1", "2"])
+                .Contains(Labelled().Replace(value, "${word}"), StringComparer.OrdinalIgnoreCase)))
             value = values.Find(one => one != value)!;
         return column.IsText ? Sql.Text(value) : value;
 

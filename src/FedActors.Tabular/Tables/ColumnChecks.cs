@@ -31,7 +31,7 @@ public static partial class ColumnChecks
     [GeneratedRegex(@"(?i:[ _.-](id|nr))$|\p{Ll}(I[Dd]|Nr)$")]
     private static partial Regex NameOfId();
 
-    [GeneratedRegex("^(censor|zens|cnsr)", RegexOptions.IgnoreCase)]
+    [GeneratedRegex("(^|(?<!not|non)[_ .])(censor|zens|cnsr)", RegexOptions.IgnoreCase)]
     private static partial Regex NameOfCensoring();
 
     // With fewer records, chance can make any column look suspicious.
