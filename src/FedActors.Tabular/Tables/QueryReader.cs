@@ -263,7 +263,7 @@ internal static class QueryReader
 
         public override void Add(DbDataReader rows, int field)
         {
-            if (rows.IsDBNull(field))
+            if (rows.IsDBNull(field) || rows.GetValue(field) is "")
                 AddMissing();
             else
                 (_reader ?? Begin(readerOf(rows))).Add(rows, field);
@@ -443,6 +443,7 @@ internal static class QueryReader
 
         private string TextOf(object? value) => holdsDates && value is IFormattable date
             ? date.ToString("O", CultureInfo.InvariantCulture)
+            : value is byte[] ? throw new InvalidCastException("All blobs would have the same text.")
             : value as string ?? Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
         private void Add(string word)

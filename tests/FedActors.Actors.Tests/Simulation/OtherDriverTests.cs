@@ -19,6 +19,15 @@ public sealed class OtherDriverTests
         () => Read("SELECT 7.4 AS x UNION ALL SELECT 'Meier'"),
         Throws.TypeOf<FaultException>().With.Message.Contains("'x' in row 2").And.Not.Message.Contains("Meier"));
 
+    [Test]
+    public void An_empty_text_in_the_first_row_makes_no_words_of_numbers() =>
+        Assert.That(Read("SELECT '' AS x UNION ALL SELECT 7").Columns[0].IsText, Is.False);
+
+    [Test]
+    public void A_blob_among_words_is_refused() => Assert.That(
+        () => Read("SELECT 'a' AS x UNION ALL SELECT x'01'"),
+        Throws.TypeOf<FaultException>().With.Message.Contains("'x' in row 2"));
+
     [TestCase("DROP TABLE p")]
     [TestCase("DELETE FROM p RETURNING x")]
     [TestCase("WITH one AS (SELECT 1) DELETE FROM p RETURNING x")]
