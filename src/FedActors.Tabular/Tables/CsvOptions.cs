@@ -74,7 +74,8 @@ internal sealed partial class CsvOptions(
         if (Gives("nullstr") || source.Query.Contains("'NA'", StringComparison.Ordinal))
             return;
         foreach (var name in files.SelectMany(file => file.ColumnsWithNA()).Distinct().Where(name => name.Length > 0
-            && Regex.IsMatch(source.Query, $@"(?i)(?<!\w){Regex.Escape(name)}""?\s*(=|<>|!=|(NOT\s+)?IN\s*\()\s*'")))
+            && Regex.IsMatch(source.Query, $@"(?i)(?<!\w){Regex.Escape(name)}""?[\s)]*"
+                + @"(=|<>|!=|(NOT\s+)?(I?LIKE|IN\s*\())\s*'")))
             notes.Add($"The query compares '{name}' with a word. NA in this column then counts as another word. If NA "
                 + "means a missing value, write: read_csv('FILE', nullstr = ['', 'NA']).");
     }
