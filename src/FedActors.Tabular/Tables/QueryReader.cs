@@ -443,7 +443,7 @@ internal static class QueryReader
 
         private string TextOf(object? value) => holdsDates && value is IFormattable date
             ? date.ToString("O", CultureInfo.InvariantCulture)
-            : value is byte[] ? throw new InvalidCastException("All blobs would have the same text.")
+            : value is byte[]? throw new InvalidCastException("All blobs would have the same text.")
             : value as string ?? Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
         private void Add(string word)
