@@ -145,7 +145,7 @@ public class ColumnChecksTests
         var notes = new List<string>();
         var table = Placeholders.Remove(new Table([new Column("x", [60, 999, 99, 400])], 4), preparation, notes);
         Assert.That(Enumerable.Range(0, 4).Where(table.Columns[0].IsMissing), Is.EqualTo(new[] { 1 }));
-        Assert.That(notes, Is.EqualTo(new[] { "missing", "unit" }).Using<string, string>((note, word) => note.Contains(word, StringComparison.Ordinal)));
+        Assert.That(notes, Is.EqualTo(new[] { "count as numbers", "count as missing", "unit" }).Using<string, string>((note, word) => note.Contains(word, StringComparison.Ordinal)));
         Assert.That(notes, Has.All.Contains(": 1."));
     }
 
