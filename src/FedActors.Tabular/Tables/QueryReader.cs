@@ -34,7 +34,7 @@ internal static class QueryReader
         using var rows = query.ExecuteReader();
         var columns = ReadersOf(
             [.. Enumerable.Range(0, rows.FieldCount).Select(i => (rows.GetName(i), TypeAt(rows, i, isName)))],
-            isName, source);
+            isName, source, QueryServer.HasOtherDriver(source) ? field => TypeAt(rows, field, isName) : null);
         var count = 0;
         while (rows.Read())
         {
@@ -42,7 +42,7 @@ internal static class QueryReader
             {
                 try
                 {
-                    columns[i].Add(rows, i);
+                    columns[i].AddOne(rows.GetValue(i));
                 }
                 catch (Exception e) when (IsUnreadable(e))
                 {
@@ -160,8 +160,9 @@ internal static class QueryReader
         _ => null,
     };
 
-    private static Reader[] ReadersOf(
-        ImmutableArray<(string Name, Type Type)> columns, Func<string, bool> isName, PatientSource source)
+    // typeNow: the type of a field in the current row. Null if each column has one type.
+    private static Reader[] ReadersOf(ImmutableArray<(string Name, Type Type)> columns, Func<string, bool> isName,
+        PatientSource source, Func<int, Type>? typeNow = null)
     {
         var where = source.Where;
         // The keys of a JSON object become columns. They can be the names of patients.
@@ -179,9 +180,10 @@ internal static class QueryReader
         Reader[] readers = [.. columns.Select((column, field) =>
         {
             var name = Letters.HasLooseAccents(column.Name) ? Letters.Joined(column.Name) : column.Name;
-            return QueryServer.HasOtherDriver(source)
-                ? new LateReader(name, rows => ReaderOf(name, TypeAt(rows, field, isName), isName, where))
-                : ReaderOf(name, column.Type, isName, where);
+            return typeNow is null
+                ? ReaderOf(name, column.Type, isName, where)
+                : new MixedReader(name, () => ReaderOf(name, typeNow(field), isName, where),
+                    mayGuess: !source.KeepsPatientsApart && !isName(name));
         })];
         foreach (var twin in readers.GroupBy(column => column.Name, StringComparer.OrdinalIgnoreCase))
         {
@@ -243,47 +245,52 @@ internal static class QueryReader
         /// <summary>About how much memory the values need.</summary>
         public abstract long Bytes { get; }
 
-        public abstract void Add(DbDataReader rows, int field);
+        /// <param name="value">DBNull or an empty text if the value is missing.</param>
+        public abstract void AddOne(object value);
 
         /// <summary>Adds the values of many rows.</summary>
         public abstract void Add(IArrowArray values);
 
-        public abstract void AddMissing();
-
         public abstract Column End();
     }
 
-    // In databases such as SQLite, only values have a type. So the first value of a column decides.
-    private sealed class LateReader(string name, Func<DbDataReader, Reader> readerOf) : Reader(name)
+    // In databases such as SQLite, only values have a type. A column with numbers and texts is read like one of a CSV
+    // file. With a privacy ledger, one patient's word must not change the other rows, so such a word is refused.
+    private sealed class MixedReader(string name, Func<Reader> readerOfValue, bool mayGuess) : Reader(name)
     {
         private Reader? _reader;
-        private int _missing;
+        private int _rows;
+        private bool _hasNumbers;
 
         public override long Bytes => _reader?.Bytes ?? 0;
 
-        public override void Add(DbDataReader rows, int field)
+        public override void AddOne(object value)
         {
-            if (rows.IsDBNull(field) || rows.GetValue(field) is "")
-                AddMissing();
-            else
-                (_reader ?? Begin(readerOf(rows))).Add(rows, field);
+            if (value is not (DBNull or ""))
+                _reader ??= Filled(readerOfValue(), _ => null);
+            if (mayGuess && _reader is NumberReader && value is string and not "" and var word
+                && !Column.IsShortestNumber(word))
+                _reader = Filled(new WordReader(Name), _reader.End().Text);
+            _hasNumbers |= value is long or double;
+            _reader?.AddOne(value);
+            _rows++;
         }
 
         public override void Add(IArrowArray values) => throw new NotSupportedException("These values have a type.");
 
-        public override void AddMissing()
+        public override Column End()
         {
-            _missing++;
-            _reader?.AddMissing();
+            var column = (_reader ?? Filled(new NumberReader(Name, typeof(int)), _ => null)).End();
+            return !mayGuess || !_hasNumbers || !column.IsText ? column
+                : column.HasOnlyPlainNumbers ? new Column(Name, [.. Enumerable.Range(0, _rows).Select(column.Number)])
+                : column.AsGuessedText();
         }
 
-        public override Column End() => (_reader ?? Begin(new NumberReader(Name, typeof(int)))).End();
-
-        private Reader Begin(Reader reader)
+        private Reader Filled(Reader reader, Func<int, string?> textAt)
         {
-            for (var row = 0; row < _missing; row++)
-                reader.AddMissing();
-            return _reader = reader;
+            for (var row = 0; row < _rows; row++)
+                reader.AddOne(textAt(row) ?? "");
+            return reader;
         }
     }
 
@@ -296,16 +303,15 @@ internal static class QueryReader
         public override long Bytes => sizeof(double) * ((long)_full.Count * Column.RowsInBlock + _count);
 
         // Each value can have a type of its own. GetInt64 would make 7 of 7.4, and GetDouble would make 0 of a word.
-        public override void Add(DbDataReader rows, int field) => Add(rows.GetValue(field) switch
+        public override void AddOne(object value) => Add(value switch
         {
             DBNull or "" => double.NaN,
             float single => NumberOf(single),
             BigInteger whole => (double)whole,
-            string word => double.Parse(word, NumberStyles.Float, CultureInfo.InvariantCulture),
-            var value => Convert.ToDouble(value, CultureInfo.InvariantCulture),
+            string word => Column.IsShortestNumber(word) ? Column.NumberOf(word)
+                : throw new FormatException("As numbers, the codes 250.0 and 250.00 would become one."),
+            _ => Convert.ToDouble(value, CultureInfo.InvariantCulture),
         });
-
-        public override void AddMissing() => Add(double.NaN);
 
         public override void Add(IArrowArray values)
         {
@@ -398,8 +404,7 @@ internal static class QueryReader
         // A word also needs an object, and its entries in the list and in the dictionary.
         public override long Bytes => (long)sizeof(int) * _rows.Count + sizeof(char) * _letters + 64L * _words.Count;
 
-        public override void Add(DbDataReader rows, int field) =>
-            Add(rows.IsDBNull(field) ? "" : TextOf(rows.GetValue(field)));
+        public override void AddOne(object value) => Add(TextOf(value));
 
         public override void Add(IArrowArray values)
         {
@@ -439,12 +444,12 @@ internal static class QueryReader
             }
         }
 
-        public override void AddMissing() => Add("");
-
-        private string TextOf(object? value) => holdsDates && value is IFormattable date
-            ? date.ToString("O", CultureInfo.InvariantCulture)
-            : value is byte[]? throw new InvalidCastException("All blobs would have the same text.")
-            : value as string ?? Convert.ToString(value, CultureInfo.InvariantCulture)!;
+        private string TextOf(object? value) => value switch
+        {
+            byte[] => throw new InvalidCastException("All blobs would have the same text."),
+            IFormattable date when holdsDates => date.ToString("O", CultureInfo.InvariantCulture),
+            _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
+        };
 
         private void Add(string word)
         {

@@ -191,7 +191,13 @@ public sealed partial class Column
     private bool HasOnlyNumbersAndGaps => Words.Zip(NumbersOfWords).All(one => double.IsNaN(one.Second)
         ? ColumnChecks.IsMissingMark(one.First)
             || ColumnChecks.IsGapAmongNumbers(one.First) && Words.Length > ShortScale
-        : one.First is not ['0', >= '0' and <= '9', ..] && (Words.Length > FewWords || Math.Abs(one.Second) <= 100));
+        : !HasZeroInFront(one.First) && (Words.Length > FewWords || Math.Abs(one.Second) <= 100));
+
+    /// <summary>Whether each word spells another number, and none has a zero at the front.</summary>
+    internal bool HasOnlyPlainNumbers =>
+        NumbersOfWords.Where(double.IsFinite).Distinct().Count() == Words.Length && !Words.Any(HasZeroInFront);
+
+    private static bool HasZeroInFront(string word) => word is ['0', >= '0' and <= '9', ..];
 
     /// <summary>The different words of a text column.</summary>
     public ImmutableArray<string> Words { get; }

@@ -15,9 +15,22 @@ public sealed class OtherDriverTests
     }
 
     [Test]
-    public void A_word_among_numbers_is_refused_and_not_shown() => Assert.That(
-        () => Read("SELECT 7.4 AS x UNION ALL SELECT 'Meier'"),
-        Throws.TypeOf<FaultException>().With.Message.Contains("'x' in row 2").And.Not.Message.Contains("Meier"));
+    public void With_a_ledger_a_word_among_numbers_is_refused_and_not_shown([Values("Meier", "250.00")] string word) =>
+        Assert.That(() => Read($"SELECT 7.4 AS x UNION ALL SELECT '{word}'", hasLedger: true),
+            Throws.TypeOf<FaultException>().With.Message.Contains("'x' in row 2").And.Not.Message.Contains(word));
+
+    [TestCase("250, '250.0', NULL, '250.00'", ExpectedResult = "words 250,250.0,,250.00")]
+    [TestCase("7, '007'", ExpectedResult = "words 7,007")]
+    [TestCase("7.4, '7.50'", ExpectedResult = "numbers 7.4,7.5")]
+    [TestCase("7.4, 'NA'", ExpectedResult = "numbers 7.4,NA")]
+    [TestCase("'NA', 7.4", ExpectedResult = "numbers NA,7.4")]
+    [TestCase("'1', '2'", ExpectedResult = "words 1,2")]
+    public string A_column_with_numbers_and_texts_merges_no_codes(string values)
+    {
+        var table = Read(string.Join(" UNION ALL ", values.Split(", ").Select(value => $"SELECT {value} AS x")));
+        var column = table.Columns[0];
+        return (column.HoldsWords ? "words " : "numbers ") + string.Join(',', Enumerable.Range(0, table.Rows).Select(column.Text));
+    }
 
     [Test]
     public void An_empty_text_in_the_first_row_makes_no_words_of_numbers() =>
@@ -36,9 +49,10 @@ public sealed class OtherDriverTests
     public void A_query_that_could_write_is_refused(string query) =>
         Assert.That(() => Read(query), Throws.TypeOf<FaultException>().With.Message.Contains("could change the database"));
 
-    private static Table Read(string query) => PatientQuery.Read(new PatientSource(query, "node.conf")
+    private static Table Read(string query, bool hasLedger = false) => PatientQuery.Read(new PatientSource(query, "node.conf")
     {
         Database = "Microsoft.Data.Sqlite.SqliteFactory, Microsoft.Data.Sqlite",
         Connection = "Data Source=:memory:",
+        KeepsPatientsApart = hasLedger,
     }, PatientRoles.IsName);
 }
