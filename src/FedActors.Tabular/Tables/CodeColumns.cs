@@ -29,19 +29,20 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     /// <summary>The option of read_csv that reads the codes as text. Empty if no option is needed.</summary>
     /// <param name="arguments">The files and all other options of the call.</param>
     /// <param name="given">The names of the options that the query gives.</param>
-    public string OptionFor(string arguments, IReadOnlySet<string> given)
+    /// <param name="hexadecimal">The columns with codes such as 0x1F.</param>
+    public string OptionFor(string arguments, IReadOnlySet<string> given, IReadOnlyCollection<string> hexadecimal)
     {
-        if (!uses.HasCodes && isCopied is null)
+        if (!uses.HasCodes && isCopied is null && hexadecimal.Count == 0)
             return "";
         var hasAllTypes = given.Overlaps(["columns", "all_varchar"]);
         var mayAddTypes = !hasAllTypes && !given.Overlaps(["types", "dtypes", "column_types"]);
         var asText = new List<string>();
         foreach (var (name, type) in Sql.TryTypesOf(connection, $"FROM read_csv({arguments})"))
         {
-            // Whole numbers keep their spelling anyway. Dates become ISO dates.
-            var isText = mayAddTypes && type is "DOUBLE" or "BOOLEAN"
-                && (uses.IsOnlyText(name, type == "DOUBLE")
-                    || isCopied?.Invoke(name) == true && uses.IsUntouched(name));
+            // Other whole numbers keep their spelling anyway. Dates become ISO dates.
+            var isText = mayAddTypes && (type == "BIGINT" && hexadecimal.Contains(name)
+                || type is "DOUBLE" or "BOOLEAN" && (uses.IsOnlyText(name, type == "DOUBLE")
+                    || isCopied?.Invoke(name) == true && uses.IsUntouched(name)));
             if (isText)
                 asText.Add($"{Sql.Text(name)}: 'VARCHAR'");
             _columns.Add(new CsvColumn(

@@ -27,7 +27,7 @@ internal sealed partial class CsvFile(string path)
 
     private const string Marks = ",;\t|";
 
-    private const int PartBytes = 1 << 16;
+    private const int PartBytes = 1 << 16, MarkBytes = 1 << 21;
 
     // Stands for bytes that are not UTF-8.
     private const char Strange = '\uFFFD';
@@ -46,6 +46,9 @@ internal sealed partial class CsvFile(string path)
     [GeneratedRegex(@"\p{L}+|\d+")]
     private static partial Regex Runs();
 
+    [GeneratedRegex(@"\b0(x[0-9a-f]+|b[01]+)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex Hexadecimal();
+
     // Read as Latin-1, Cyrillic and Greek words have only accented letters, and Polish words have signs inside.
     [GeneratedRegex(@"[À-ÿ]{4}|\b[À-ÿ]{3}\b|\p{L}[³¹¿]\p{L}")]
     private static partial Regex OtherAlphabet();
@@ -57,7 +60,7 @@ internal sealed partial class CsvFile(string path)
     /// <param name="Subtotal">How the first cell begins if the file has such a line for each group. Else empty.</param>
     public sealed record NoPatient(ImmutableArray<string> Cells, int Columns, string FirstColumn, string Subtotal);
 
-    private readonly Lazy<string> _firstPart = new(() => FirstPart(path));
+    private readonly Lazy<string> _firstPart = new(() => FirstPart(path, PartBytes));
 
     private (bool IsDone, CsvScan? Result) _scan;
 
@@ -83,13 +86,23 @@ internal sealed partial class CsvFile(string path)
     public bool HasOnlyHeader => Header.Length > 1 && !BeginsWithPatient && _firstPart.Value.Length < PartBytes / 2
         && !_firstPart.Value.AsSpan().Trim().ContainsAny('\r', '\n');
 
-    /// <summary>The columns that have the word NA in the first lines, as R writes a missing value.</summary>
-    public IEnumerable<string> ColumnsWithNA()
+    /// <summary>The marks for missing values in the first megabytes, such as NA, with their columns.</summary>
+    public IEnumerable<(string Column, string Cell)> MissingMarks() =>
+        CellsIn(FirstPart(path, MarkBytes), ColumnChecks.IsMissingMark);
+
+    /// <summary>The columns with codes such as 0x1F in the first lines. The database would read them as numbers.
+    /// </summary>
+    public IEnumerable<string> HexadecimalColumns() => Hexadecimal().IsMatch(_firstPart.Value)
+        ? CellsIn(_firstPart.Value, Hexadecimal().IsMatch).Select(one => one.Column)
+        : [];
+
+    // The last line of the text can be cut off.
+    private IEnumerable<(string Column, string Cell)> CellsIn(string text, Func<string, bool> isWanted)
     {
         var (header, mark) = (Header, Mark);
-        return _firstPart.Value.Split('\n').Where(line => line.Contains("NA", StringComparison.Ordinal))
-            .Select(line => Cells(line, mark)).Where(cells => cells.Length == header.Length)
-            .SelectMany(cells => header.Where((_, k) => cells[k] == "NA")).Distinct();
+        return text.Split('\n').Skip(1).SkipLast(1).Select(line => Cells(line, mark))
+            .Where(cells => cells.Length == header.Length)
+            .SelectMany(cells => header.Zip(cells).Where(one => isWanted(one.Second))).Distinct();
     }
 
     /// <summary>Whether the first lines make no sense in Western European letters.</summary>
@@ -306,9 +319,9 @@ internal sealed partial class CsvFile(string path)
         ? new GZipStream(File.OpenRead(path), CompressionMode.Decompress)
         : File.OpenRead(path);
 
-    private static string FirstPart(string path) => Text(path, file =>
+    private static string FirstPart(string path, int most) => Text(path, file =>
     {
-        var bytes = new byte[PartBytes];
+        var bytes = new byte[most];
         return bytes[..file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false)];
     });
 

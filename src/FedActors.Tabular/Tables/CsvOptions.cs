@@ -39,7 +39,7 @@ internal sealed partial class CsvOptions(
         var (files, encoding) = InOneEncoding([.. paths.Select(path => new CsvFile(path))]);
         CheckLastLines(files);
         NoteHeaders(files);
-        NoteComparedNA(files);
+        NoteComparedMarks(files);
         var (header, quote) = (HeaderOf(files), QuoteOf(files));
         var forms = files.Select(file =>
             Gives("decimal_separator") || file.Scan is { HasLateQuote: true } && quote.Length == 0 && !Gives("quote")
@@ -69,15 +69,20 @@ internal sealed partial class CsvOptions(
     }
 
     // The query's result no longer shows that status = 'dead' has made false of NA.
-    private void NoteComparedNA(ImmutableArray<CsvFile> files)
+    private void NoteComparedMarks(ImmutableArray<CsvFile> files)
     {
-        if (Gives("nullstr") || source.Query.Contains("'NA'", StringComparison.Ordinal))
+        if (Gives("nullstr"))
             return;
-        foreach (var name in files.SelectMany(file => file.ColumnsWithNA()).Distinct().Where(name => name.Length > 0
-            && Regex.IsMatch(source.Query, $@"(?i)(?<!\w){Regex.Escape(name)}""?[\s)]*"
-                + @"(=|<>|!=|(NOT\s+)?(I?LIKE|IN\s*\())\s*'")))
-            notes.Add($"The query compares '{name}' with a word. NA in this column then counts as another word. If NA "
-                + "means a missing value, write: read_csv('FILE', nullstr = ['', 'NA']).");
+        var compared = files.SelectMany(file => file.Header).Distinct().Where(name => name.Length > 0
+            && Regex.IsMatch(source.Query, $@"(?i)(?<!\w){Regex.Escape(name)}""?(::\w+)?[\s)]*"
+                + @"(=|<>|!=|(NOT\s+)?(I?LIKE|IN\s*\())\s*'")).ToHashSet();
+        foreach (var marks in files.Where(file => compared.Overlaps(file.Header)).SelectMany(file => file.MissingMarks())
+            .Distinct().Where(one => compared.Contains(one.Column)
+                && !source.Query.Contains(Sql.Text(one.Cell), StringComparison.Ordinal))
+            .GroupBy(one => one.Column, one => Sql.Text(one.Cell)))
+            notes.Add($"The query compares '{marks.Key}' with a word. {marks.First()} in this column then counts as "
+                + "another word. If it means a missing value, write: "
+                + $"read_csv('FILE', nullstr = ['', {string.Join(", ", marks)}]).");
     }
 
     // Such a line would count as a patient, make words of numbers, or hide all other lines.

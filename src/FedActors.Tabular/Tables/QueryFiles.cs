@@ -148,7 +148,8 @@ internal static partial class QueryFiles
         var mayBeMixed = false;
         var query = Rewrite(reading => codes is null || reading.Own is not { } own ? "" : reading.Reader switch
         {
-            "read_csv" => codes.OptionFor(reading.Arguments + own, OptionsIn(own)),
+            "read_csv" => codes.OptionFor(reading.Arguments + own, OptionsIn(own),
+                [.. reading.Paths.SelectMany(path => new CsvFile(path).HexadecimalColumns())]),
             "read_json" => FileTypes.OfJson(
                 connection, $"read_json({reading.Arguments}{own}", OptionsIn(own), codes, ref mayBeMixed),
             "read_parquet" => OfParquet(reading, own, codes),

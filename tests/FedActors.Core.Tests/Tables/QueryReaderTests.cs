@@ -68,6 +68,22 @@ public sealed class QueryReaderTests
         return _files.Read($"SELECT status = 'dead' AS died FROM {from}").Notes.Length;
     }
 
+    [TestCase(".", "status = 'dead'")]
+    [TestCase("#N/A", "lower(status) = 'dead'")]
+    [TestCase("N/A", "status LIKE 'dea%'")]
+    public void The_note_about_a_comparison_names_the_mark_also_far_down_in_a_file(string mark, string died)
+    {
+        _files.Write("p.csv", $"k,status\n{string.Concat(Enumerable.Repeat("1,dead\n", 20_000))}2,{mark}\n3,alive\n");
+        Assert.That(_files.Read($"SELECT {died} AS died FROM 'p.csv'").Notes, Has.One.Contains($"nullstr = ['', '{mark}']"));
+    }
+
+    [Test]
+    public void Hexadecimal_ids_keep_their_spelling()
+    {
+        _files.Write("p.csv", "patient,age\n0x1F,50\n31,60\n0x001F,70\n");
+        Assert.That(_files.Read("FROM 'p.csv'").Find("patient")!.Words, Is.EqualTo(new[] { "0x1F", "31", "0x001F" }));
+    }
+
     [TestCase("age;crea;y\n", "\n")]
     [TestCase("sep=;\nage;crea;y\n", "")]
     [TestCase("Export of ward 3\nage;crea;y\n", "")]
