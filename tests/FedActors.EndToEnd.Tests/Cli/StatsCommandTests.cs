@@ -88,6 +88,15 @@ public sealed class StatsCommandTests
     }
 
     [Test]
+    public void Survival_with_times_that_are_tied_at_visits_is_that_of_Kaplan_and_Meier([Values(42, 90, 365)] int days)
+    {
+        var curve = Described(Survival, $"{days} * (1 + range % 5) AS years, range % 2 = 0 AS died", 200)["survival"]!
+            .Deserialize<SurvivalCurve>(JsonSerializerOptions.Web)!;
+        Assert.That(curve.ShareAt(2 * days - 1), Is.EqualTo(180 / 200.0).Within(1e-12));
+        Assert.That(curve.ShareAt(2 * days), Is.EqualTo(180 / 200.0 * 140 / 160).Within(1e-12));
+    }
+
+    [Test]
     public void Patients_with_the_time_0_count_exactly_and_a_patient_is_observed_until_the_own_time()
     {
         var curve = Described(Survival, "range % 5 AS years, range % 2 = 0 AS died", 200)["survival"]!
