@@ -196,12 +196,17 @@ internal static class DataCommands
                 + "needs the columns file and the target.",
             HelpName = "PAGE.html",
         };
+        var keeps = new Option<bool>("--keep-placeholders")
+        {
+            Description = "Takes values such as 999 as numbers, not as missing. Use this if the job had "
+                + "keep-placeholders = on.",
+        };
         var command = new CommandWithExample(
             "predict",
             "Applies a trained model to new patients. Repeats their table with one more column, prediction: "
             + "the probability, the number, the class, or the risk until the model's horizon.",
             "fedactors predict out/breast-tumour --data new.csv --out answers.csv")
-        { result, data, query, output, report };
+        { result, data, query, output, report, keeps };
         command.SetAction(async (parsed, cancel) =>
         {
             var model = TrainedModel.Read(parsed.GetValue(result)!);
@@ -230,7 +235,7 @@ internal static class DataCommands
             ImmutableArray<string> folders = [.. images.Select(Path.GetFullPath), .. FoldersOf(files)];
             var numbers = model.Model.Network.Length > 0
                 ? await NetworkPrediction.PredictAsync(model, table, folders, notes, cancel)
-                : model.Predict(Placeholders.Remove(table, preparation, notes));
+                : model.Predict(Placeholders.Remove(table, preparation, notes, parsed.GetValue(keeps)));
             var answers = AnswersOf(model, numbers, table.Rows);
             if (page is not null)
             {

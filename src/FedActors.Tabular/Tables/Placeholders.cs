@@ -24,7 +24,7 @@ public static class Placeholders
     private const double Rare = 3;
 
     // Beside values up to this one, 97 and 98 are placeholders too, as in surveys.
-    private const double ShortScale = 60;
+    private const double HighestScore = 60;
 
     private const int MostNamed = 5;
 
@@ -70,7 +70,8 @@ public static class Placeholders
     /// Replaces placeholders by missing values, as the training of a model did. The model's mean and deviation decide.
     /// </summary>
     /// <param name="notes">Receives one sentence for each column with placeholders.</param>
-    public static Table Remove(Table table, Preparation preparation, ICollection<string> notes)
+    /// <param name="keeps">Whether placeholders count as numbers. They then get the notes about far values.</param>
+    public static Table Remove(Table table, Preparation preparation, ICollection<string> notes, bool keeps = false)
     {
         var (columns, far) = (table.Columns.ToBuilder(), new List<string>());
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
@@ -79,26 +80,21 @@ public static class Placeholders
         {
             if (table.Find(input.Column) is not { } column)
                 continue;
-            var (at, count) = (columns.IndexOf(column), 0);
+            var count = 0;
             // As in training, a negative placeholder among positive numbers need not be far away.
             var isPositive = input.Transform == Transform.None && input.Centre > 0
                 && !rows.Any(row => column.Number(row) is < 0 and var value && !IsPlaceholder(value));
             // If the training had no missing values, it may have had real negative ones.
             var isNeverNegative = isPositive && input.Centre > (input.MarksMissing ? 1 : Rare) * input.Scale;
-            var isScale = input.Transform == Transform.None
-                && input.Centre <= ShortScale / 2 && input.Centre + Rare * input.Scale <= ShortScale;
-            var without = column.Without(table.Rows, rows, value => IsPlaceholder(value, isScale)
+            var isScore = input.Transform == Transform.None
+                && input.Centre <= HighestScore / 2 && input.Centre + Rare * input.Scale <= HighestScore;
+            var without = column.Without(table.Rows, rows, value => !keeps && IsPlaceholder(value, isScore)
                 && (DistanceOf(input, value) > Far || isNeverNegative && value < 0), ref count);
-            if (rows.Select(without.Number).Count(value => isPositive && value < 0
-                || value >= 97 && IsPlaceholder(value, isScale) && DistanceOf(input, value) > Rare) is > 0 and var kept)
+            if (!keeps && rows.Select(without.Number).Count(value => isPositive && value < 0
+                || value >= 97 && IsPlaceholder(value, isScore) && DistanceOf(input, value) > Rare) is > 0 and var kept)
                 notes.Add($"Values of '{input.Column}' such as -1 or 999: {kept:#,0}. They count as numbers. "
                     + "If they mean a missing value, make them NULL in a query.");
-            if (count > 0)
-            {
-                columns[at] = without;
-                notes.Add($"Values of '{input.Column}' that look like placeholders, such as 999 or -1: "
-                    + $"{count:#,0}. They count as missing.");
-            }
+            Replace(input, column, without, count);
             if (rows.Count(row => !double.IsNaN(PreparedTable.NumberOf(input, without, row))
                 && DistanceOf(input, without.Number(row)) > Far) is > 0 and var others)
                 far.Add($"Values of '{input.Column}' far from all that the model knows: {others:#,0}. "
@@ -111,8 +107,14 @@ public static class Placeholders
         }
         foreach (var input in preparation.Inputs.Where(input => input is { Kind: ColumnKind.Number, Shares: [_] }))
         {
-            if (table.Find(input.Column) is { } column
-                && rows.Count(row => column.Number(row) is not (0 or 1 or double.NaN)) is > 0 and var others)
+            if (table.Find(input.Column) is not { } column)
+                continue;
+            // Some databases write yes as -1.
+            var count = 0;
+            var without = column.Without(table.Rows, rows,
+                value => !keeps && value != -1 && IsPlaceholder(value, isBesideScores: true), ref count);
+            Replace(input, column, without, count);
+            if (rows.Count(row => without.Number(row) is not (0 or 1 or double.NaN)) is > 0 and var others)
                 far.Add($"Values of '{input.Column}' other than 0 and 1: {others:#,0}. The model knows only these two, "
                     + "so the answers for these rows mean nothing.");
         }
@@ -121,6 +123,15 @@ public static class Placeholders
             : [far[0], $"{far.Count - 1:#,0} more columns have values far from all that the model knows."])
             notes.Add(note);
         return table with { Columns = columns.ToImmutable() };
+
+        void Replace(InputPlan input, Column column, Column without, int count)
+        {
+            if (count == 0)
+                return;
+            columns[table.Columns.IndexOf(column)] = without;
+            notes.Add($"Values of '{input.Column}' that look like placeholders, such as 999 or -1: {count:#,0}. "
+                + "They count as missing. To keep them, add --keep-placeholders.");
+        }
     }
 
     // From the model's mean, in standard deviations.
@@ -139,17 +150,18 @@ public static class Placeholders
             var value = column.Number(row);
             (least, most) = (value < least ? value : least, value > most ? value : most);
         }
-        var isScale = most is 97 or 98 or 99 && !rows.Any(row => column.Number(row) is > ShortScale and < 97);
+        var isScore = most is 97 or 98 or 99
+            && !rows.Any(row => column.Number(row) is > HighestScore and < 97 and var value && !IsPlaceholder(value));
         foreach (var candidate in (double[])[most, least])
         {
-            if (!IsPlaceholder(candidate, isScale))
+            if (!IsPlaceholder(candidate, isScore))
                 continue;
             var (count, others, sum, squares, nearest) = (0, 0, 0.0, 0.0, double.PositiveInfinity);
             foreach (var row in rows)
             {
                 var value = column.Number(row);
                 count += value == candidate ? 1 : 0;
-                if (double.IsNaN(value) || IsPlaceholder(value, isScale))
+                if (double.IsNaN(value) || IsPlaceholder(value, isScore))
                     continue;
                 (others, sum, squares) = (others + 1, sum + value, squares + value * value);
                 nearest = Math.Min(nearest, Math.Abs(value - candidate));
@@ -183,8 +195,8 @@ public static class Placeholders
     private static bool IsShortScale(IEnumerable<double> values) => values.Contains(0)
         && values.All(value => double.IsNaN(value) || value is >= -1 and <= 4 && double.IsInteger(value));
 
-    private static bool IsPlaceholder(double value, bool isOnShortScale) =>
-        IsPlaceholder(value) || isOnShortScale && value is 97 or 98;
+    private static bool IsPlaceholder(double value, bool isBesideScores) =>
+        IsPlaceholder(value) || isBesideScores && value is 97 or 98;
 
     private static bool IsPlaceholder(double value) =>
         (value < 0 || value >= 77) && (value is -1 or -3 or -7 or -8 or -9 || Usual.Contains(Math.Abs(value)));
