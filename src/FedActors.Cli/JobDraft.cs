@@ -62,10 +62,12 @@ internal static partial class JobDraft
     private static readonly string[] Events =
     [
         "death", "dead", "died", "mortality", "relapse", "rezidiv", "recur", "event", "status", "cens", "zens", "cnsr",
+        "alive", "survived",
     ];
 
     // AVAL is the name in CDISC.
-    private static readonly string[] Times = ["time", "days", "months", "survival", "überleben", "follow", "aval"];
+    [GeneratedRegex("(?i)time|days|months|survival|überleben|follow|^(aval|os|pfs|dfs|rfs)$")]
+    private static partial Regex NameOfTime();
 
     // A name with one of these wins over prothrombin_time or symptom_days.
     [GeneratedRegex(@"(?i)^(time|days|months|aval)$|surv|überleben|follow|futime"
@@ -76,13 +78,16 @@ internal static partial class JobDraft
     [GeneratedRegex(@"(?i)(^|[_ .])(age|alter|year|jahr|date|zip|plz|postcode|code|id)([_ .]|$)")]
     private static partial Regex NoMeasurement();
 
+    // Such a value names the event, whatever the name of its column is.
+    private static readonly string[] Happened =
+    [
+        "dead", "died", "deceased", "death", "verstorben", "gestorben", "tot", "exitus", "décédé", "muerto", "event",
+        "relapse", "relapsed", "recurrence", "progression", "progressed",
+    ];
+
     // The value that means yes. In a column of 1 and 2, it is 2.
     private static readonly string[] Yes =
-    [
-        "yes", "y", "ja", "j", "oui", "si", "sí", "true", "positive", "positiv", "dead", "died", "deceased",
-        "death", "verstorben", "gestorben", "tot", "exitus", "décédé", "muerto", "checked", "event", "relapse",
-        "relapsed", "recurrence", "progression", "progressed", "2", "1",
-    ];
+        ["yes", "y", "ja", "j", "oui", "si", "sí", "true", "positive", "positiv", .. Happened, "checked", "2", "1"];
 
     // The value that means no. The other one then means yes.
     private static readonly string[] No =
@@ -149,7 +154,8 @@ internal static partial class JobDraft
                     || values[profile].Count == 1 && profile.Missing > 0)
                 && ((isNamed ? Outcomes.Contains(profile.Name.ToLowerInvariant())
                         : PlaceIn(Outcomes, profile) < Outcomes.Length)
-                    || profile.Name.ToLowerInvariant() is "status" or "vital_status"));
+                    || profile.Name.ToLowerInvariant() is "status" or "vital_status"
+                    || ColumnChecks.IsCensoring(profile.Name)));
             if (unclear is not null)
                 throw new FaultException(new Fault(FaultNumber.ValueNotAllowed, values[unclear] is [var only]
                         ? $"'{unclear.Name}' looks like the target, but it has only the value {only}."
@@ -173,7 +179,7 @@ internal static partial class JobDraft
         var time = IsTwofold(target) && PlaceIn(Events, target) < Events.Length
             ? free.Where(profile => profile != target && profile.Kind is "number" or "whole number"
                 // A time that is known only for patients who died is not a follow-up time.
-                && PlaceIn(Times, profile) < Times.Length && profile.Missing < table.Rows / 5)
+                && NameOfTime().IsMatch(profile.Name) && profile.Missing < table.Rows / 5)
                 .OrderBy(profile => !TimeOfSurvival().IsMatch(profile.Name)).FirstOrDefault()
             : null;
         var inputs = free.Count(profile => profile.IsInput && profile != target && profile != ofFiles);
@@ -204,11 +210,14 @@ internal static partial class JobDraft
             !excluded.Contains(Sql.Name(profile.Name)) && ValueOf(table, profile) != Sql.Name(profile.Name)
             && !(profile == target && IsTwofold(target)))
             .Select(profile => $"{ValueOf(table, profile)} AS {Sql.Name(profile.Name)}").ToList();
-        var condition = !IsTwofold(target) || target.Kind == "yes or no" && !ColumnChecks.IsCensoring(target.Name)
-                ? null
+        // A classifier may predict who is alive. A survival model needs the event.
+        var isDenied = time is null ? ColumnChecks.IsCensoring(target.Name) : ColumnChecks.DeniesEvent(target.Name);
+        var condition = !IsTwofold(target) || target.Kind == "yes or no" && !isDenied ? null
             : values[target].Count > 2
-                ? $"{ValueOf(table, target)} IN ({string.Join(", ", values[target].Where(IsYes).Select(Sql.Text))})"
-            : $"{ValueOf(table, target)} = {Positive(table.Find(target.Name)!, values[target])}";
+                ? $"{ValueOf(table, target)} IN ({string.Join(", ", values[target]
+                    .Where(value => IsYes(value) != (isDenied && !values[target].Exists(HasHappened)))
+                    .Select(Sql.Text))})"
+            : $"{ValueOf(table, target)} = {Positive(table.Find(target.Name)!, values[target], isDenied)}";
         if (condition is not null)
             changed.Insert(0, $"{condition} AS {Sql.Name(target.Name)}");
         if (changed.Count > 0)
@@ -326,17 +335,19 @@ internal static partial class JobDraft
         return places.Count(one => one.Value > 1) > places.Count / 2;
     }
 
-    // The value of the patients with the event.
-    private static string Positive(Column column, List<string> values)
+    private static bool HasHappened(string value) =>
+        Happened.Contains(Labelled().Replace(value, "${word}"), StringComparer.OrdinalIgnoreCase);
+
+    // The value of the patients with the event. isDenied: whether yes means that the patient has had no event.
+    private static string Positive(Column column, List<string> values, bool isDenied)
     {
         var value = Among(Yes, "word") ?? ((Among(No, "word") ?? values.Find(Denial().IsMatch)) is { } no
             ? values.Find(one => one != no)
             : null)
             ?? Among(Yes, "number") ?? values[0];
-        // A censored patient has had no event. Words such as dead say themselves what they mean.
-        if (ColumnChecks.IsCensoring(column.Name) && !values.Exists(ColumnChecks.IsCensoring)
-            && (!column.HoldsWords || Yes[..Array.IndexOf(Yes, "dead")].Concat(["checked", "1", "2"])
-                .Contains(Labelled().Replace(value, "${word}"), StringComparer.OrdinalIgnoreCase)))
+        // Words such as dead or censored say themselves what they mean.
+        if (isDenied && !values.Exists(ColumnChecks.IsCensoring) && !HasHappened(value) && (!column.HoldsWords
+            || Yes.Contains(Labelled().Replace(value, "${word}"), StringComparer.OrdinalIgnoreCase)))
             value = values.Find(one => one != value)!;
         return column.IsText ? Sql.Text(value) : value;
 

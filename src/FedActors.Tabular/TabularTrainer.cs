@@ -39,6 +39,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     private ElementType _element;
     private ImmutableArray<GroupsQuestion>? _counts;                            // statistics with noise
     private Action<string>? _log;                                               // null in a simulation
+    private string _query = "";
 
     /// <param name="records">The patients that the hospital trains on.</param>
     /// <param name="heldOut">The patients that it evaluates on. If there are none, it uses the training
@@ -69,7 +70,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         var cohort = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout(holdoutKey),
             !patients.KeepsPatientsApart && !patients.KeepsPlaceholders, patients.Where);
         var own = cohort.Hospitals[0];
-        var tables = new TabularTrainer(own.Train, own.Test) { _log = programs.Log };
+        var tables = new TabularTrainer(own.Train, own.Test) { _log = programs.Log, _query = patients.Query };
         var (trainer, notes, starts) = HospitalTrainers.Open(
             tables, programs, new PatientFolder(own.Train, own.Test, patients));
         return new LoadedTrainer(trainer, own.Train.Count, own.Test.Count)
@@ -112,7 +113,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
 
     private IEnumerable<string> NotesOn(Preparation preparation, long patients) =>
         PreparationStatistics.Differences(preparation, _records!, patients)
-            .Append(ColumnChecks.WithoutTarget(preparation.Target, _records!.Table, mayQuote: false)).OfType<string>()
+            .Append(ColumnChecks.WithoutTarget(preparation.Target, _records!.Table, mayQuote: false))
+            .Append(ColumnChecks.CensoredEvent(preparation.Target, _query)).OfType<string>()
             .Concat(_leftOut.Select(one => $"Patients who are left out: {one.Value:#,0}. The reason: {one.Key}."))
             .Concat(ColumnChecks.OutOfRange(preparation, _records!.Table))
             .Concat(ColumnChecks.UnknownWords(preparation, _records!))

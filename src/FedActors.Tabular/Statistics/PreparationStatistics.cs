@@ -281,7 +281,9 @@ public static class PreparationStatistics
     internal static Fault EventFault(string column) => new(FaultNumber.OneClassOnly,
         $"'{column}' does not tell who had the event: it is never true, or has other values than true and false.",
         "job.target.event",
-        $"Write a condition in the query, for example: {Sql.Replacing(column, $"{Sql.Name(column)} = 2")}.");
+        "Write a condition in the query, for example: "
+        + Sql.Replacing(column, $"{Sql.Name(column)} = {(ColumnChecks.DeniesEvent(column) ? 0 : 2)}")
+        + ". Make codes for an unknown outcome NULL.");
 
     private static TargetPlan TargetOf(TargetPlan target, Dictionary<string, ColumnSummary> summaries)
     {

@@ -34,6 +34,14 @@ public static partial class ColumnChecks
     [GeneratedRegex("(^|(?<!not|non)[_ .])(censor|zens|cnsr)", RegexOptions.IgnoreCase)]
     private static partial Regex NameOfCensoring();
 
+    // A name such as relapse_free_survival usually has 1 for the event.
+    [GeneratedRegex("(free|frei|alive|survived|survivor)$(?<!(not|non)[_ .-]?[a-z]+)", RegexOptions.IgnoreCase)]
+    private static partial Regex NameOfSurvivor();
+
+    // An item of a SELECT that at most changes the type of a column, up to the item's AS.
+    private const string PlainColumn =
+        @"(SELECT|[,(])\s*((TRY_)?CAST\s*\(\s*)?(\w+\.)?""?(?<column>\w+)""?(\s*::\s*\w+|\s+AS\s+\w+\s*\))?\s+";
+
     // With fewer records, chance can make any column look suspicious.
     private const int Enough = 20;
 
@@ -114,13 +122,23 @@ public static partial class ColumnChecks
     /// CDISC. The tables of R have a column cens in which 1 is the event.</summary>
     public static bool IsCensoring(string name) => NameOfCensoring().IsMatch(name);
 
+    /// <summary>Whether 1 in a column with this name usually means that the event has not happened.</summary>
+    public static bool DeniesEvent(string name) => IsCensoring(name) || NameOfSurvivor().IsMatch(name);
+
     /// <summary>A sentence about an event that probably means the opposite. Null if the name is unsuspicious, or if the
     /// query computes the column.</summary>
-    public static string? CensoredEvent(TargetPlan target, string query) =>
-        IsCensoring(target.Event) && !Regex.IsMatch(query, $@"(?i)\bAS\s+""?{Regex.Escape(target.Event)}(?!\w)")
-            ? $"The job takes 1 in '{target.Event}' as the event. If 1 means censored, all results are wrong. "
-                + $"Then write in the query: {Sql.Replacing(target.Event, $"{Sql.Name(target.Event)} = 0")}."
+    public static string? CensoredEvent(TargetPlan target, string query)
+    {
+        var alias = $@"\bAS\s+""?{Regex.Escape(target.Event)}(?!\w)";
+        var column = Regex.Match(query, PlainColumn + alias, RegexOptions.IgnoreCase) is { Success: true } renamed
+            ? renamed.Groups["column"].Value
+            : Regex.IsMatch(query, alias, RegexOptions.IgnoreCase) ? "" : target.Event;
+        return target.Event.Length > 0 && DeniesEvent(column)
+            ? $"The job takes 1 in '{column}' as the event. If 1 means censored, all results are wrong. "
+                + $"Then write in the query: {Sql.Name(column)} = 0 AS {Sql.Name(target.Event)}."
+                + (column == target.Event ? " After a *, put this into REPLACE (...)." : "")
             : null;
+    }
 
     /// <summary>What to do about a column that has one value for some patients, and is empty for the others.</summary>
     public static string TickAdvice(string column) =>

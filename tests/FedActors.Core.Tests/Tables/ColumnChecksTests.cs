@@ -109,8 +109,9 @@ public class ColumnChecksTests
     }
 
     [TestCase(3, ExpectedResult = true)]
+    [TestCase(27, ExpectedResult = true)]
     [TestCase(40, ExpectedResult = false)]
-    public bool A_model_takes_98_for_a_missing_value_only_on_a_short_scale(double centre) => Placeholders.Remove(
+    public bool A_model_takes_98_for_a_missing_value_only_beside_a_score(double centre) => Placeholders.Remove(
         new Table([new Column("x", [98])], 1),
         new Preparation([new InputPlan("x") { Kind = ColumnKind.Number, Centre = centre, Scale = 2 }], new TargetPlan()),
         []).Columns[0].IsMissing(0);
@@ -124,6 +125,24 @@ public class ColumnChecksTests
     }
 
     [Test]
+    public void The_codes_88_97_98_and_99_beside_a_score_up_to_10_are_placeholders()
+    {
+        var score = new Column("x", [.. Enumerable.Range(0, 310).Select(i => i < 20 ? i % 4 == 0 ? 88 : 96.0 + i % 4 : i % 11)]);
+        var table = Placeholders.Remove(new Table([score], 310), [("", [.. Enumerable.Range(0, 310)])], []);
+        Assert.That(Enumerable.Range(0, 310).Count(table.Columns[0].IsMissing), Is.EqualTo(20));
+    }
+
+    // Some databases write yes as -1.
+    [TestCase(99, ExpectedResult = true)]
+    [TestCase(-9, ExpectedResult = true)]
+    [TestCase(-1, ExpectedResult = false)]
+    [TestCase(2, ExpectedResult = false)]
+    public bool A_model_takes_a_placeholder_among_0_and_1_for_a_missing_value(double value) => Placeholders.Remove(
+        new Table([new Column("x", [value])], 1),
+        new Preparation([new InputPlan("x") { Kind = ColumnKind.Number, Centre = 0, Scale = 1, Shares = [0.3] }], new TargetPlan()),
+        []).Columns[0].IsMissing(0);
+
+    [Test]
     public void A_model_names_a_99_that_is_rare_but_possible()
     {
         var (bmi, notes) = (new InputPlan("x") { Kind = ColumnKind.Number, Centre = 29, Scale = 7.5 }, new List<string>());
@@ -134,6 +153,11 @@ public class ColumnChecksTests
     [TestCase("CNSR", "SELECT AVAL, CNSR FROM 't.csv'", ExpectedResult = true)]
     [TestCase("CNSR", "SELECT AVAL, CNSR = 0 AS \"CNSR\" FROM 't.csv'", ExpectedResult = false)]
     [TestCase("cens", "FROM 't.csv'", ExpectedResult = false)]
+    [TestCase("CNSR", "SELECT AVAL, CNSR::int AS CNSR FROM 't.csv'", ExpectedResult = true)]
+    [TestCase("died", "SELECT AVAL, CAST(t.CNSR AS int) AS died FROM 't.csv' t", ExpectedResult = true)]
+    [TestCase("died", "SELECT AVAL, 1 - CNSR AS died FROM 't.csv'", ExpectedResult = false)]
+    [TestCase("relapse_free", "FROM 't.csv'", ExpectedResult = true)]
+    [TestCase("non_survivor", "FROM 't.csv'", ExpectedResult = false)]
     public bool An_event_with_the_name_of_censoring_is_named_unless_the_query_computes_it(string name, string query) =>
         ColumnChecks.CensoredEvent(new TargetPlan { Time = "AVAL", Event = name }, query) is not null;
 

@@ -59,6 +59,23 @@ public sealed class JobDraftTests
         Draft(Words("ward", "x,y,z"), Numbers("prothrombin_time"), Numbers("os_days"), Words("died", "yes,no,no")),
         Does.Contain("time = os_days"));
 
+    [TestCase("relapse_free", "yes,no,no", "= 'no'")]
+    [TestCase("alive", "1,0,0", "= '0'")]
+    [TestCase("alive", "alive,dead,dead", "= 'dead'")]
+    [TestCase("alive", "yes,nein,ja", "IN ('nein')")]
+    [TestCase("relapse_free_survival_event", "1,0,0", "= '1'")]
+    public void A_survival_model_takes_the_event_also_from_a_column_that_says_the_opposite(
+        string name, string values, string condition) => Assert.That(
+        Draft(Words("ward", "x,y,z"), Numbers("days"), Words(name, values)), Does.Contain("kind = cox").And.Contain(condition));
+
+    [Test]
+    public void Several_reasons_for_censoring_are_named()
+    {
+        var reasons = new Column("CNSR", [.. Enumerable.Range(0, 30).Select(i => i % 3.0)]);
+        Assert.That(() => Draft(Words("ward", "x,y,z"), Words("SAFFL", "Y,Y,N"), Numbers("AVAL"), reasons),
+            Throws.TypeOf<FaultException>().With.Message.Contains("'CNSR' looks like the target"));
+    }
+
     [Test]
     public void Hospitals_can_say_yes_in_different_languages() => Assert.That(
         Draft(Words("ward", "x,y,z"), Words("died", "yes,nein,ja")), Does.Contain("\"died\" IN ('yes', 'ja') AS \"died\""));
