@@ -90,15 +90,23 @@ public sealed record RoundState
     }
 
     /// <summary>Hospitals that have gone away and that the attempt does not wait for. If too few others are left, this
-    /// is empty, and the attempt waits for all until its deadline.</summary>
+    /// is empty, and the attempt waits for all until its deadline. But if so many hospitals have declined to train that
+    /// no return can save the attempt, it does not wait.</summary>
     /// <param name="isGone">Whether a hospital has been away for longer than the hub's patience.</param>
     /// <param name="needed">Hospitals that the sum must hold.</param>
     public ImmutableArray<HospitalId> NotAwaited(Func<HospitalId, bool> isGone, int needed)
     {
         var left = Cohort.Where(hospital => !Dropped.ContainsKey(hospital) && !Unheard.ContainsKey(hospital));
         var gone = left.Where(isGone).ToImmutableArray();
-        var there = left.Except(gone).ToArray();
-        return there.Length >= needed && Rules.Require.All(there.Contains) ? gone : [];
+        return AreEnough([.. left.Except(gone)])
+            || Phase == RoundPhase.Training && !AreEnough([.. Cohort.Where(MayCount)])
+            ? gone
+            : [];
+
+        bool AreEnough(HospitalId[] hospitals) => hospitals.Length >= needed && Rules.Require.All(hospitals.Contains);
+
+        // The update of a silent hospital can still arrive.
+        bool MayCount(HospitalId hospital) => Dropped.GetValueOrDefault(hospital)?.Reason is null or DropReason.Silent;
     }
 
     /// <summary>

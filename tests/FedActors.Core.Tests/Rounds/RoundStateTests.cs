@@ -48,6 +48,11 @@ public sealed class RoundStateTests
             "another left");
     }
 
+    [TestCase(DropReason.Diverged, ExpectedResult = 1)]
+    [TestCase(DropReason.Silent, ExpectedResult = 0)]
+    public int A_hospital_that_is_gone_is_not_awaited_if_its_return_cannot_save_the_round(DropReason ofOther) =>
+        Opened().Drop(Cohort[0], ofOther, "").NotAwaited(hospital => hospital == Cohort[1], Cohort.Length).Length;
+
     [Test]
     public void A_cohort_below_the_minimum_never_opens() =>
         Assert.That(
