@@ -166,7 +166,7 @@ public sealed partial class JobScheduler
     private void EndJob(ScheduledJob job, JobStage stage, string reason, params SchedulerEvent[] before)
     {
         var decision = (Decision<SchedulerEvent>.Accepted)_state.DecideEnd(
-            job.Name, stage, reason, _hub.Clock.GetUtcNow());
+            job.Name, stage, reason, _hub.Clock.GetUtcNow(), _progress.GetValueOrDefault(job.Name)?.Committed ?? 0);
         Record([.. before, .. decision.Events], () =>
         {
             _waits.Remove(job.Name);

@@ -93,7 +93,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     /// <param name="Plan">Null if this version cannot read the job's text.</param>
     public sealed record JobView(ScheduledJob Job, JobStage Stage, JobPlan? Plan)
     {
-        /// <summary>Null if the job has not trained since the hub's start.</summary>
+        /// <summary>Null if the job has neither ended nor trained since the hub's start.</summary>
         public JobProgress? Progress { get; init; }
 
         /// <summary>The round of the job's final model, or its newest committed round. 0 if there is none.</summary>
@@ -348,8 +348,15 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     protected override void Apply(SchedulerEvent @event)
     {
         _state = _state.Apply(@event);
+        if (IsRecovering && @event is SchedulerEvent.JobSubmitted again)
+            _progress.Remove(again.Job);
         if (@event is SchedulerEvent.JobEnded ended)
+        {
             _ended = new Ended(ended.Stage, ended.Reason);
+            // After a restart, only this event tells how far the job came.
+            if (IsRecovering && ended.Committed > 0)
+                _progress[ended.Job] = new JobProgress(ended.Committed, ended.At, TimeSpan.Zero);
+        }
         else if (@event is SchedulerEvent.JobPrepared prepared)
         {
             _plans.Remove(prepared.Job);

@@ -30,7 +30,7 @@ internal static class JournalSchema
         Message<SchedulerEvent.StartChosen>("start-chosen/1", "At", "Job", "Start"),
         Message<SchedulerEvent.JobPrepared>(
             "job-prepared/1", "At", "Job", "Meaning", "Sums", "Patients", "DistinctPatients"),
-        Message<SchedulerEvent.JobEnded>("job-ended/1", "At", "Job", "Stage", "Reason"),
+        Message<SchedulerEvent.JobEnded>("job-ended/1", "At", "Job", "Stage", "Reason", "Committed"),
 
         Message<RoundEvent.Opened>("round-opened/1", "At", "Id", "PlanHash", "Model", "Cohort", "Deadline"),
         Message<RoundEvent.KeysFixed>("keys-fixed/1", "At", "Keys.Session", "Keys.Adverts"),

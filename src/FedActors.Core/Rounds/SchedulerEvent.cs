@@ -41,7 +41,9 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     public sealed record HospitalResumed(DateTimeOffset At, HospitalId Hospital) : SchedulerEvent(At);
 
     /// <summary>The job is done, failed or aborted. Its committed rounds stay.</summary>
-    public sealed record JobEnded(DateTimeOffset At, string Job, JobStage Stage, string Reason) : SchedulerEvent(At);
+    /// <param name="Committed">The number of committed rounds. 0 if the scheduler does not know it.</param>
+    public sealed record JobEnded(DateTimeOffset At, string Job, JobStage Stage, string Reason, int Committed = 0)
+        : SchedulerEvent(At);
 }
 
 public static class JobStages

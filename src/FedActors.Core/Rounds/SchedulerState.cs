@@ -113,9 +113,10 @@ public sealed record SchedulerState
     /// <summary>
     /// Records that the current job has ended. If it had already ended, this agrees and writes nothing.
     /// </summary>
-    public Decision<SchedulerEvent> DecideEnd(string job, JobStage stage, string reason, DateTimeOffset now) =>
+    public Decision<SchedulerEvent> DecideEnd(
+        string job, JobStage stage, string reason, DateTimeOffset now, int committed = 0) =>
         Find(job) is { Stage: JobStage.Waiting }
-            ? Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobEnded(now, job, stage, reason))
+            ? Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobEnded(now, job, stage, reason, committed))
             : Decision<SchedulerEvent>.Accept();
 
     /// <exception cref="InvalidOperationException">The journal holds an event this state cannot follow.</exception>

@@ -195,6 +195,9 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await foreach (var _ in Run(hub, "job watch", "small"))
         {
         }
+        await _federation.StopAsync("hub");
+        hub = await StartHub();
+        Assert.That((await One(hub, "job list")).Text, Does.Contain("40 of 40 rounds"));
 
         var model = await SmallFederation.Simulated(file);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(model));
