@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -14,8 +15,11 @@ using Spectre.Console;
 namespace FedActors.Cli;
 
 /// <summary><c>fedactors data describe</c> and <c>fedactors predict</c>: commands for a person's own tables.</summary>
-internal static class DataCommands
+internal static partial class DataCommands
 {
+    [GeneratedRegex(@"(?i)^(readme|licen[cs]e)\b|\.(conf|md|html|pdf|docx|log|sh|py|r|sql|ipynb)$")]
+    private static partial Regex NoTable();
+
     public static Command Data(Terminal terminal, Option<bool> json) =>
         new("data", "Looks at tables of patients.") { Describe(terminal, json) };
 
@@ -73,13 +77,23 @@ internal static class DataCommands
     }
 
     // The tables in a folder. A file with an unknown ending counts as CSV, unless it lies beside JSON or Parquet files.
-    // There it is probably a README.
+    // There it is probably a README. Hidden files, documents, scripts and the results of runs are not tables.
     private static string[] FilesOf(string name)
     {
         if (!Directory.Exists(name))
             return [name];
-        var files = Directory.GetFiles(name, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
-            .ToLookup(PatientQuery.IsCsv);
+        var all = Directory.GetFiles(name, "*", new EnumerationOptions
+        {
+            RecurseSubdirectories = true,
+            IgnoreInaccessible = false,
+        });
+        var results = all.Where(file => Path.GetFileName(file) is "state.db" or "report.html")
+            .Select(file => Path.GetDirectoryName(file)!).Where(folder => Path.GetRelativePath(name, folder) != ".")
+            .ToList();
+        var files = all.Where(file => !NoTable().IsMatch(Path.GetFileName(file))
+                && !results.Exists(folder =>
+                    file.StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal)))
+            .Order(StringComparer.Ordinal).ToLookup(PatientQuery.IsCsv);
         var isCsv = !files.Contains(false)
             || files[true].Any(file =>
                 Path.GetFileName(file).ToLowerInvariant().Split('.').Intersect(["csv", "tsv"]).Any());
@@ -231,6 +245,7 @@ internal static class DataCommands
                 .Select(column => ColumnChecks.PointsAdvice(column, table) is { } advice
                     ? $"'{column.Name}': {advice}"
                     : null).OfType<string>());
+            notes.AddRange(UnitsIn(table, preparation));
             table = model.Known(table);
             ImmutableArray<string> folders = [.. images.Select(Path.GetFullPath), .. FoldersOf(files)];
             var numbers = model.Model.Network.Length > 0
@@ -284,6 +299,16 @@ internal static class DataCommands
         });
         return command;
     }
+
+    // The model knows its inputs only as the job's query returned them.
+    private static IEnumerable<string> UnitsIn(Tabular.Tables.Table table, Preparation preparation) =>
+        from input in preparation.Inputs
+        where input.Kind == ColumnKind.Number
+        let column = table.Find(input.Column)
+        where column is { IsText: true } && column.NumbersOfWords.Any(double.IsNaN)
+        let advice = Units.Advice(column)
+        where advice is not null
+        select $"'{column.Name}': {advice} Give this query with --query.";
 
     private static string Document(TrainedModel model, double[] numbers, object?[] answers)
     {

@@ -240,8 +240,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             throw new FaultException(misfit with
             {
                 Where = "the new patients",
-                Fix = "Correct the column, or convert it with --query. Write yes and no as 1 and 0. Say what a comma "
-                    + "means: read_csv('FILE', decimal_separator = ','), or read_csv('FILE', thousands = ',').",
+                Fix = "If the job's query converts the column, do the same with --query. 'fedactors data describe' "
+                    + "shows the values. Write yes and no as 1 and 0. Say what a comma means: "
+                    + "read_csv('FILE', decimal_separator = ','), or read_csv('FILE', thousands = ',').",
             });
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
         var patients = PreparedTable.InputsOf(preparation, new Records(table, rows, rows), Model, "the new patients");

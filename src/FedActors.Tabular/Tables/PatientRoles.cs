@@ -53,8 +53,10 @@ internal sealed partial class PatientRoles
         {
             if (PatientColumn.IsMissing(row))
                 throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                    $"Row {row + 1} does not say whose it is: its column patient is empty.", where,
-                    "Fill in the patient, or leave the row out: WHERE patient IS NOT NULL."));
+                    $"Row {row + 1} does not say whose it is: its column patient is empty. "
+                    + "The rows of all files count together.", where,
+                    "Look for empty lines, and for a line with units below the names of the columns. Fill in the "
+                    + "patient, or leave the row out: WHERE patient IS NOT NULL."));
         }
     }
 

@@ -36,6 +36,33 @@ public sealed class DataCommandsTests
     }
 
     [Test]
+    public void Results_jobs_and_hidden_files_in_a_folder_are_not_tables()
+    {
+        WritePatients("patients.csv");
+        Run("data", "describe", In("."), "--write", In("job.conf"));
+        Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "2");
+        File.WriteAllText(In(".DS_Store"), "");
+        File.WriteAllText(In("README.txt"), "Exported on Monday.");
+
+        Assert.That(Run("data", "describe", In(".")), Does.Contain("100 rows, 3 columns"));
+    }
+
+    [Test]
+    public void A_prediction_names_numbers_with_a_unit_and_keeps_placeholders_on_request()
+    {
+        WritePatients("patients.csv");
+        Run("data", "describe", In("patients.csv"), "--write", In("job.conf"));
+        Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "2");
+        File.WriteAllLines(In("units.csv"), ["age,sex", .. Enumerable.Range(40, 30).Select(age => $"{age}{(age < 55 ? "" : " y")},F")]);
+        File.WriteAllText(In("far.csv"), "age,sex\n999,F\n");
+
+        Assert.That(Run("predict", In("out"), "--data", In("units.csv")), Does.Contain("numbers with a unit"));
+        Assert.That(Run("predict", In("out"), "--data", In("far.csv")), Does.Contain("They count as missing"));
+        Assert.That(Run("predict", In("out"), "--data", In("far.csv"), "--keep-placeholders"),
+            Does.Contain("far from all that the model knows").And.Not.Contain("They count as missing"));
+    }
+
+    [Test]
     public void A_first_job_says_that_it_makes_up_hospitals_and_never_replaces_a_file()
     {
         WritePatients("patients.csv");
