@@ -92,15 +92,19 @@ internal sealed record Characteristics(
             .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Select(pair => pair.Key).ToList();
         // A last single value takes no more room than the word "other".
         var shown = values.Count <= MostValues + 1 ? values : values[..MostValues];
-        foreach (var value in shown)
-            yield return Line(column.IsText ? column.Words[(int)value] : value.ToString(CultureInfo.InvariantCulture),
-                row => ValueAt(row) == value);
+        // Grades and stages have an order. Of two values, the caller shows the rarer one.
+        foreach (var value in shown.Count == 2 ? shown : [.. shown.OrderBy(value => Column.NumberOf(NameOf(value)))
+            .ThenBy(NameOf, StringComparer.OrdinalIgnoreCase)])
+            yield return Line(NameOf(value), row => ValueAt(row) == value);
         if (shown.Count < values.Count)
             yield return Line(
                 $"{values.Count - shown.Count:#,0} others",
                 row => !column.IsMissing(row) && !shown.Contains(ValueAt(row)));
 
         double ValueAt(int row) => column.IsText ? column.Code(row) : column.Number(row);
+
+        string NameOf(double value) =>
+            column.IsText ? column.Words[(int)value] : value.ToString(CultureInfo.InvariantCulture);
 
         CharacteristicsLine Line(string name, Func<int, bool> fits) => new(
             name, [.. groups.Select((records, g) => CountText(PatientsWith(records, fits), known[g]))], IsPart: true);

@@ -111,11 +111,11 @@ internal sealed class PatientsPage(DescribedPatients patients)
             {(hasNumbers ? Html.Of($"""
                 <p>For a measured number, the table shows the <b>median</b>: half of the {Measured} have a smaller value, half a larger
                 one. Below it stands the <b>middle half</b>: a quarter of the {Measured} have a smaller value than this range, and a
-                quarter a larger one.</p>
+                quarter a larger one. The last line gives the <b>mean</b> and the standard deviation.</p>
                 """) : Html.Empty)}
             {(hasShares ? Html.Of($"""
                 <p>A percentage is the share of the {Cases} with this property. If a column has only the values 0 and 1, it is the
-                share with the value 1.</p>
+                share with the value 1.{(_shown.Noise == 0 ? $" Below it stands the number of these {Cases}." : "")}</p>
                 """) : Html.Empty)}
             <p class="picture">{(HasDots
                 ? "In the pictures, each dot is one of the groups. If the dots are far apart, the groups differ. The grey bar is "
@@ -144,13 +144,15 @@ internal sealed class PatientsPage(DescribedPatients patients)
         if (column.Known == 0)
             yield return Heading("", name, missing);
         else if (column.IsBinary)
-            yield return ShareRow("", name, column.Mean, column.MediansByTarget, missing);
+            yield return ShareRow("", name, column.Mean, column.Mean * column.Known, column.MediansByTarget, missing);
         else if (column.Quantiles is [var least, var low, var median, var high, var most])
         {
             var middle = new Interval(low, high);
+            var mean = double.IsNaN(column.Mean + column.Deviation) ? Html.Empty
+                : Html.Of($"""<span class="ends">mean {Number(column.Mean)} ± {Number(column.Deviation)}</span>""");
             var plot = new RowPlot(new Axis("", least, most, []), double.NaN);
             yield return Row("", name, Html.Of($"""
-                <b>{Number(median)}</b><span class="ends">{FigureText.Between(middle, Number)}</span>
+                <b>{Number(median)}</b><span class="ends">{FigureText.Between(middle, Number)}</span>{mean}
                 """), column.MediansByTarget, Number, most > least
                     ? plot.Cell(middle, "half", HasDots ? Dots(column.MediansByTarget) : [(median, "federated")])
                     : NotDrawn, missing);
@@ -160,7 +162,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
             yield return Heading("", name, missing);
             var noneMissing = hasMissing ? Html.Of($"<td></td>") : Html.Empty;
             foreach (var word in column.Words.Take(MostWords))
-                yield return ShareRow("part", word.Word, ShareOf(word.Patients, column.Known),
+                yield return ShareRow("part", word.Word, ShareOf(word.Patients, column.Known), word.Patients,
                     [.. word.ByTarget.Zip(column.KnownByTarget, ShareOf)], noneMissing);
             if (column.Words.Length > MostWords)
                 yield return Heading("part", $"and {column.Words.Length - MostWords:#,0} more", noneMissing);
@@ -181,8 +183,12 @@ internal sealed class PatientsPage(DescribedPatients patients)
     private Html Heading(string style, string name, Html missing) =>
         Row(style, name, Html.Empty, [], _ => "", NotDrawn, missing);
 
-    private Html ShareRow(string style, string name, double all, IReadOnlyList<double> byTarget, Html missing) => Row(
-        style, name, Html.Of($"<b>{Share(all)}</b>"), byTarget, Share,
+    // Counts with noise would look more exact than they are.
+    private Html ShareRow(
+        string style, string name, double all, double count, IReadOnlyList<double> byTarget, Html missing) => Row(
+        style, name, all >= 0 && count >= 0 && _shown.Noise == 0
+            ? Html.Of($"""<b>{Share(all)}</b><span class="ends">{FigureText.Count(Math.Round(count))}</span>""")
+            : Html.Of($"<b>{Share(all)}</b>"), byTarget, Share,
         new RowPlot(Shares, double.NaN).Cell(new Interval(0, all), "half", Dots(byTarget)), missing);
 
     private Html Row(

@@ -137,6 +137,9 @@ internal static class ReportStyle
         code { overflow-wrap: anywhere; }
         dt { font-weight: 600; margin-top: .8rem; }
         dd { margin: 0; }
+        @media screen and (min-width: 66rem) {
+          .wide:has(.patients) { margin-right: calc(32rem - min(50vw, 46rem)); }
+        }
         @media (max-width: 40rem) {
           body { font-size: 1rem; }
           main { padding: 1.5rem 1rem 3rem; }
