@@ -58,6 +58,9 @@ internal static partial class JobDraft
     // The names in Targets before "stroke". A column with such a name is the target, even if its values are unclear.
     private static readonly string[] Outcomes = Targets[..Array.IndexOf(Targets, "stroke")];
 
+    // Only the names in Targets before this place can be a target with classes. smoking_status is an input.
+    private static readonly int OfClasses = Array.IndexOf(Targets, "status");
+
     // With one of these events, a column of times makes a survival model.
     private static readonly string[] Events =
     [
@@ -149,13 +152,15 @@ internal static partial class JobDraft
             // has three values.
             var isNamed = target is not null && PlaceIn(Targets, target) < Targets.Length;
             var unclear = free.Find(profile => profile != target
-                && (profile.Kind is "whole number" || !isNamed && profile.Kind is "yes or no" or "category")
+                && (profile.Kind is "whole number" || HasUnknown(profile)
+                    || !isNamed && profile.Kind is "yes or no" or "category")
                 && (values[profile].Count is > 2 and <= MostClasses
                     || values[profile].Count == 1 && profile.Missing > 0)
                 && ((isNamed ? Outcomes.Contains(profile.Name.ToLowerInvariant())
                         : PlaceIn(Outcomes, profile) < Outcomes.Length)
                     || profile.Name.ToLowerInvariant() is "status" or "vital_status"
-                    || ColumnChecks.IsCensoring(profile.Name)));
+                    || ColumnChecks.IsCensoring(profile.Name)
+                    || !isNamed && HasUnknown(profile) && PlaceIn(Targets, profile) < OfClasses));
             if (unclear is not null)
                 throw new FaultException(new Fault(FaultNumber.ValueNotAllowed, values[unclear] is [var only]
                         ? $"'{unclear.Name}' looks like the target, but it has only the value {only}."
@@ -290,7 +295,11 @@ internal static partial class JobDraft
 
         bool IsClass(ColumnProfile profile) =>
             profile.Kind == "category" && !IsTwofold(profile) && values[profile].Count is > 2 and <= MostClasses
-            && PlaceIn(Targets, profile) < Array.IndexOf(Targets, "status");
+            && PlaceIn(Targets, profile) < OfClasses && !HasUnknown(profile);
+
+        // For example alive, dead and unknown.
+        bool HasUnknown(ColumnProfile profile) =>
+            values[profile].Count == 3 && values[profile].Exists(ColumnChecks.MeansUnknown);
     }
 
     // Whether words differ only in upper and lower case.

@@ -102,8 +102,9 @@ internal static class StatsCommand
         }
         var result = await OperatorCommands.AnswerAsync(node, "job", "export", new() { ["name"] = name }, cancel);
         // A job for a federation may have no data section. Its faults do not matter here.
-        return new DescribedPatients(
+        var patients = new DescribedPatients(
             PatientStatistics.Of(result), plan with { Name = name }, read.ReadPatients([]).Story, IsSimulation: false);
+        return patients with { Notes = [.. patients.Shown.Doubts()] };
     }
 
     private static void Print(IAnsiConsole console, DescribedPatients patients, string page)

@@ -197,7 +197,7 @@ public sealed record SimulatedJob(
         // A simulation finds the patients of several hospitals without pseudonyms.
         var statistics = StatisticsJob.Of(
             plan with { FindSharedPatients = false }, StatisticsJob.NameFor(plan), plan.Model.Meaning, 0);
-        var (first, wanted) = (SumsOf(PreparationStatistics.Before(statistics), cohort), Preparation.Of(plan.Model));
+        var first = SumsOf(PreparationStatistics.Before(statistics), cohort);
         // A federation counts a patient at each of the patient's hospitals. A simulation knows who is the same person.
         var everybody = cohort.Together(cohort.OfHospitals);
         var counting = PatientStatistics.Complete(statistics, first, everybody.HasSeveralRows);
@@ -207,24 +207,13 @@ public sealed record SimulatedJob(
         {
             Hospitals = PatientsQuestion.Read(first).Hospitals,
         };
-        var numbers = described.Columns.Where(column => !column.IsBinary && column.Deviation > 0).Select(column =>
-            (wanted.Inputs.FirstOrDefault(input => input.Column == column.Column) ?? new InputPlan(column.Column)) with
-            {
-                Kind = ColumnKind.Number,
-                Centre = column.Mean,
-                Scale = column.Deviation,
-            });
         var counted = cohort with
         {
             Hospitals = [.. cohort.Hospitals.Select(one => one with { Train = Records.All([one.Train, one.Test]) })],
             OfNoHospital = new Records(cohort.Table, [], []),
         };
-        var compared = new Preparation([.. numbers], wanted.Target.Kind == OutcomeKind.Real ? new() : wanted.Target);
-        notes.AddRange(DifferencesOf(counted, WithTime(compared, counted)));
-        notes.AddRange(described.Columns.Select(column =>
-            ColumnChecks.CaseAdvice(column.Column, column.Words.Select(one => one.Word)) is { } advice
-                ? $"'{column.Column}': {advice}"
-                : null).OfType<string>());
+        notes.AddRange(DifferencesOf(counted, ((PatientsQuestion)Question.In(counting.Model)[1]).Pooled!));
+        notes.AddRange([.. described.Doubts().Except(notes)]);
         if (cohort.OfNoHospital.Count > 0)
             notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. They are not counted.");
         return new DescribedPatients(described, counting, source.Story, IsSimulation: true) { Notes = notes };

@@ -124,10 +124,19 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     {
         [SharedPatientsNotice notice] when notice.NoteOn(_records!.Table) is { } note => [note],
         [BaselineQuestion baseline] => PreparationStatistics.Differences(baseline.Model, _records!, all: 0),
-        [_, PatientsQuestion { Who: var who }, ..] =>
-            ColumnChecks.WordsAmongNumbers(who, _records!).Concat(ColumnChecks.OutOfRange(who, _records!.Table)),
+        [_, PatientsQuestion described, ..] => NotesOn(described),
         _ => [],
     };
+
+    private IEnumerable<string> NotesOn(PatientsQuestion described)
+    {
+        var (who, all) = (described.Who, _testRecords is null ? _records! : Records.All([_records!, _testRecords]));
+        var notes = ColumnChecks.WordsAmongNumbers(who, all).Concat(ColumnChecks.OutOfRange(who, all.Table))
+            .Append(ColumnChecks.CensoredEvent(who.Target, _query)).OfType<string>();
+        return described.Pooled is { } pooled
+            ? notes.Union(PreparationStatistics.Differences(pooled, all, described.PooledRecords))
+            : notes;
+    }
 
     private Fault? PrepareToCount(JobPlan job, ImmutableArray<Question> questions)
     {

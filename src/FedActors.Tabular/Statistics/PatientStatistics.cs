@@ -16,6 +16,7 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Tabular.Tables;
 
 namespace FedActors.Tabular.Statistics;
 
@@ -53,6 +54,10 @@ public sealed record ColumnDescription(
     /// deviation tell the values of these patients.</summary>
     [JsonIgnore]
     public long Unusual { get; init; }
+
+    /// <summary>Whether the numbers fall into two groups that lie far apart, as with two units.</summary>
+    [JsonIgnore]
+    public bool HasTwoScales { get; init; }
 }
 
 /// <summary>The patients with one value of the target: a column of the cross-table. A patient with several records
@@ -132,16 +137,20 @@ public sealed record PatientStatistics(
                 : input)],
         };
         var target = TargetAxis(preparation.Target, summaries);
-        var questions = ImmutableArray.CreateBuilder<Question>();
-        questions.Add(PatientsQuestion.Everybody);
-        // Counts how many of those patients have a target.
-        questions.Add(new PatientsQuestion(preparation));
-        foreach (var question in PreparationStatistics.ColumnsOf(preparation))
-            questions.Add(question);
         // A target that does not divide the patients into groups is described like an input.
         var described = preparation.Target is { Column.Length: > 0 } own && target is null
             ? preparation.Inputs.Insert(0, new InputPlan(own.Column))
             : preparation.Inputs;
+        var questions = ImmutableArray.CreateBuilder<Question>();
+        questions.Add(PatientsQuestion.Everybody);
+        // Counts how many of those patients have a target.
+        questions.Add(new PatientsQuestion(preparation)
+        {
+            Pooled = PooledOf(described, preparation.Target, summaries),
+            PooledRecords = records,
+        });
+        foreach (var question in PreparationStatistics.ColumnsOf(preparation))
+            questions.Add(question);
         foreach (var input in described)
         {
             var axis = AxisOf(input, summaries[input.Column]);
@@ -280,6 +289,7 @@ public sealed record PatientStatistics(
                 Missing = IsSmall(column.Missing) || IsSmall(column.Known) ? -1 : column.Missing,
                 Mean = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Mean,
                 Deviation = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Deviation,
+                HasTwoScales = column.HasTwoScales && !isHidden,
                 Quantiles = [.. column.Quantiles.Select((quantile, k) =>
                     isHidden || k is 0 or 4 && minimum > 1 && column.Known < EnoughForTails ? double.NaN : quantile)],
                 MediansByTarget = [.. column.MediansByTarget.Select((median, g) =>
@@ -317,6 +327,23 @@ public sealed record PatientStatistics(
             return hidden;
         }
     }
+
+    private static Preparation PooledOf(
+        ImmutableArray<InputPlan> inputs, TargetPlan target, Dictionary<string, ColumnSummary> summaries) => new(
+        [
+            .. from input in target.Time.Length == 0 ? inputs : inputs.Add(new InputPlan(target.Time))
+               let summary = summaries[input.Column]
+               where summary is { IsBinary: false, Deviation: > 0 } && !AxisOf(input, summary).Edges.IsEmpty
+               select input with { Kind = ColumnKind.Number, Centre = summary.Mean, Scale = summary.Deviation },
+        ],
+        target.Kind == OutcomeKind.Real ? new TargetPlan() : target);
+
+    /// <summary>What is suspicious in the sums, one sentence each. No sentence names a hospital.</summary>
+    public IEnumerable<string> Doubts() => Columns.Select(column =>
+        column.HasTwoScales ? NumberChecks.TwoScalesAdvice(column.Column)
+        : ColumnChecks.SpellingAdvice(column.Column, [.. column.Words.Select(one => one.Word)]) is { } advice
+            ? $"'{column.Column}': {advice}"
+            : null).OfType<string>();
 
     private static Axis? TargetAxis(TargetPlan target, Dictionary<string, ColumnSummary> summaries) =>
         summaries.GetValueOrDefault(target.Column) switch
@@ -421,6 +448,9 @@ public sealed record PatientStatistics(
                 Deviation = summary.Deviation * Correction(summary.Known),
                 Quantiles = QuantilesOf(axis, records),
                 Unusual = UnusualOf(axis, summary, records[..^1], all),
+                HasTwoScales = NumberChecks.HaveTwoScales([.. axis.Edges.Prepend(double.NegativeInfinity)
+                    .Zip(axis.Edges.Append(double.PositiveInfinity), records)
+                    .Where(bin => bin.Third > 0 && bin.First != 0)]),
                 Effective = [.. byTarget.Append(all).Select(line => line.Effective)],
                 MediansByTarget = [.. recordsByTarget.Select(counts => Quantile(axis, counts, .5))],
             };

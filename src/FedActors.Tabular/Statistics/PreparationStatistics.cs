@@ -112,9 +112,12 @@ public static class PreparationStatistics
         foreach (var (column, values) in inputs.Select(input => (input.Column, input.Values))
             .Append((target.Column, target.Classes)))
         {
-            if (ColumnChecks.CaseAdvice(column, values) is { } advice)
+            if (ColumnChecks.SpellingAdvice(column, values) is { } advice)
                 notes?.Add($"'{column}': {advice}");
         }
+        if (preparation.Target.Classes.IsEmpty && target.Classes.FirstOrDefault(ColumnChecks.MeansUnknown) is { } word)
+            notes?.Add($"'{word}' is a class of the target '{target.Column}'. To leave these patients out, write: "
+                + $"{Sql.Replacing(target.Column, $"nullif({Sql.Name(target.Column)}, {Sql.Text(word)})")}.");
         var counted = job.Privacy.Mode == PrivacyMode.Off ? rows : patients;
         job = job with
         {

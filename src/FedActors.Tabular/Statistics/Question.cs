@@ -103,6 +103,13 @@ public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) :
     /// small.</remarks>
     public InputPlan? GapsIn { get; init; }
 
+    /// <summary>The columns of numbers, with the means and deviations that an earlier sum has shown. Each hospital
+    /// compares its own values with them, for its log. They change no answer.</summary>
+    public Preparation? Pooled { get; init; }
+
+    /// <summary>The number of records behind <see cref="Pooled"/>.</summary>
+    public long PooledRecords { get; init; }
+
     public override int Length => 1 + 2 * Digits.OfCount;
 
     internal override IEnumerable<string> Columns =>

@@ -125,7 +125,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 : [.. Enumerable.Range(0, table.Rows).ToLookup(HospitalAt).Select(rows =>
                     (rows.Key < 0 ? "" : $"{hospitals[rows.Key]}", rows.ToArray()))], notes);
         notes.AddRange(table.Columns.AsParallel().AsOrdered()
-            .Select(column => Placeholders.FarValues(column, table.Rows)).OfType<string>());
+            .Select(column => NumberChecks.Doubt(column, table.Rows) ?? Placeholders.FarValues(column, table.Rows))
+            .OfType<string>());
         var (patientOf, patients, rowKeys) = Identify(table, roles);
         if (roles.PatientColumn is null && TellApart(rowKeys!, HospitalAt) is var copies && copies > table.Rows / 50
             && copies > Enough + 10 * CopiesByChance(table))

@@ -5,7 +5,7 @@
 //                    missing numbers are allowed, because real exports have them.
 //      thousands:    numbers such as 1.234 in a table with decimal commas. The point probably separates thousands.
 //      No sentence contains a patient's value, because a node writes these sentences to its log. Only the advice about
-//      upper and lower case quotes words. People get this advice for tables that they can see, or for words in the
+//      spellings quotes words. People get this advice for tables that they can see, or for words in the
 //      job's plan.
 
 using System.Text.RegularExpressions;
@@ -57,6 +57,13 @@ public static partial class ColumnChecks
         "has another whole number for almost every patient, so it looks like a number of a person";
 
     private const string NamesOfPeople = "looks like the names of people";
+
+    private static readonly string[][] Synonyms =
+    [
+        ["m", "male", "man", "männlich"], ["f", "female", "woman", "weiblich"], ["w", "female", "woman", "weiblich"],
+        ["y", "yes", "ja", "oui", "true"], ["n", "no", "nein", "non", "false"], ["pos", "positive", "positiv"],
+        ["neg", "negative", "negativ"], ["dead", "died", "deceased"], ["alive", "living"],
+    ];
 
     /// <summary>Whether a word usually stands for a missing value.</summary>
     public static bool IsMissingMark(string word) =>
@@ -152,6 +159,20 @@ public static partial class ColumnChecks
             ? $"'{one}' and '{other}' are different values. To make them one, write: "
                 + $"{Sql.Replacing(column, $"lower({Sql.Name(column)})")}."
             : null;
+
+    /// <summary>What to do about words that probably mean the same, such as M, m and male. Null if there are none.
+    /// </summary>
+    public static string? SpellingAdvice(string column, IReadOnlyList<string> words) =>
+        Synonyms.Select(same => words.Where(word => same.Contains(word, StringComparer.OrdinalIgnoreCase))
+                .Distinct(StringComparer.OrdinalIgnoreCase).ToList()).FirstOrDefault(same => same.Count > 1)
+            is [var one, var other, ..]
+            ? $"'{one}' and '{other}' are different values. If they mean the same, give them one form in the query: "
+                + $"{Sql.Replacing(column, $"CASE lower({Sql.Name(column)}) WHEN ... THEN ... END")}."
+            : CaseAdvice(column, words);
+
+    /// <summary>Whether a word says that nobody knows the answer. In an input, such a word is a useful value.</summary>
+    public static bool MeansUnknown(string word) => word.ToUpperInvariant() is "UNKNOWN" or "UNK" or "NOT KNOWN"
+        or "MISSING" or "LOST" or "LOST TO FOLLOW-UP" or "UNBEKANNT" or "INCONNU" or "DESCONOCIDO";
 
     /// <summary>Why a column should not be an input; null if nothing is suspicious.</summary>
     /// <param name="rows">Training records of all hospitals.</param>

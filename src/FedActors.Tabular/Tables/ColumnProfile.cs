@@ -70,7 +70,8 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)
                 ? "It differs for every row, so it looks like a number of a person."
             : isWhole && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
-            : !column.IsText ? Placeholders.FarValues(column, rows.Length) ?? ""
+            : !column.IsText
+                ? NumberChecks.Doubt(column, rows.Length) ?? Placeholders.FarValues(column, rows.Length) ?? ""
             : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList()
                 is { Count: > 0 } others
                 ? $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. "
@@ -103,7 +104,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 : isUnique && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
                 : isUnique ? "Nearly every row has another value, so it looks like a name or a free text."
                 : words.Length == 1 ? SingleValue(column, missing)
-                : ColumnChecks.CaseAdvice(column.Name, words) ?? "");
+                : NumberChecks.Doubt(column, rows.Length) ?? ColumnChecks.SpellingAdvice(column.Name, words) ?? "");
     }
 
     private static string SingleValue(Column column, int missing) =>

@@ -14,9 +14,6 @@ public static class Placeholders
     // With fewer records, chance can put any value far from the others.
     private const int Enough = 20;
 
-    // A search for far values looks at about this many rows.
-    private const int Sample = 10_000;
-
     // A placeholder lies this many standard deviations from the mean of the other values.
     private const double Far = 10;
 
@@ -219,13 +216,7 @@ public static class Placeholders
             return column.Words.Length > 1 && MarkAmongWords(column) is { } mark
                 ? AsAnswer(column, mark, Sql.Text(mark))
                 : null;
-        var values = new List<double>();
-        for (var row = 0; row < rows; row += 1 + rows / Sample)
-        {
-            if (!double.IsNaN(column.Number(row)))
-                values.Add(column.Number(row));
-        }
-        values.Sort();
+        var values = column.SortedSample(rows);
         var code = values is [-1, ..] && (IsShortScale(values) || values.TrueForAll(value => value is -1 or 1)) ? -1
             : values is [< 8, .., 9] && values.TrueForAll(value => value is 0 or 1 or 2 or 3 or 4 or 8 or 9) ? 9
             : HasFarZeros(values) ? 0

@@ -110,6 +110,8 @@ public sealed partial class Column
 
     private const int ShortScale = 6;
 
+    private const int RowsInSample = 10_000;
+
     // Making one long array longer would copy it, which takes about as long as reading the values.
     private const int BlockBits = 16;
 
@@ -273,6 +275,20 @@ public sealed partial class Column
             }
         }
         return _range = Tuple.Create(least, most);
+    }
+
+    /// <summary>The numbers of some thousand rows from all over the table, the smallest first.</summary>
+    /// <param name="all">The number of rows in the table.</param>
+    internal List<double> SortedSample(int all)
+    {
+        var values = new List<double>();
+        for (var row = 0; row < all; row += 1 + all / RowsInSample)
+        {
+            if (!double.IsNaN(Number(row)))
+                values.Add(Number(row));
+        }
+        values.Sort();
+        return values;
     }
 
     /// <summary>The value of a row as text; null if it is missing.</summary>

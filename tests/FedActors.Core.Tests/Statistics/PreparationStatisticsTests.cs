@@ -3,6 +3,7 @@ using CsCheck;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Tests.Tables;
+using FedActors.Tabular;
 using FedActors.Tabular.Export;
 using FedActors.Tabular.Statistics;
 using FedActors.Tabular.Tables;
@@ -425,6 +426,33 @@ public class PreparationStatisticsTests
 
     private static Preparation Complete(InputPlan[] inputs, List<string> notes, params Records[] hospitals) =>
         Complete(inputs, Ill, notes, hospitals);
+
+    [TestCase(1, false)]
+    [TestCase(88.4, true)]
+    public async Task A_statistics_job_names_another_unit_to_its_hospital_and_to_its_reader(double factor, bool isNamed)
+    {
+        Records[] hospitals = [.. new[] { factor, 1, 1, 1 }.Select(unit =>
+            RecordsOf([.. Enumerable.Range(0, 40).Select(i => unit * (0.6 + i / 40.0))]))];
+        var open = StatisticsJob.Of(Plan, "s", new Preparation([new InputPlan("x")], Ill).In(Plan.Model).Meaning, 0);
+        var job = PatientStatistics.Complete(open, SumOf(PreparationStatistics.Before(open), hospitals));
+
+        foreach (var (place, records) in hospitals.Index())
+        {
+            var readiness = await new TabularTrainer(records, new Records(records.Table, [], [])).PrepareAsync(job, default);
+            Assert.That(readiness.Notes.Any(note => note.Contains("Check their unit")), Is.EqualTo(isNamed && place == 0));
+        }
+        Assert.That(PatientStatistics.Of(job.Model, SumOf(job, hospitals)).Doubts().Any(), Is.EqualTo(isNamed));
+    }
+
+    [Test]
+    public void A_class_that_means_unknown_is_named()
+    {
+        var (notes, outcome) = (new List<string>(), (string[])["alive", "dead", "unknown"]);
+        var records = MadeUpColumns.RecordsOf(60, new Column("x", [.. Enumerable.Range(0, 60).Select(i => 1.0 * i)]),
+            MadeUpColumns.Words("y", [.. Enumerable.Range(0, 60).Select(i => outcome[i % 3])]));
+        Complete([new InputPlan("x")], new TargetPlan { Column = "y" }, notes, [records]);
+        Assert.That(notes, Has.One.Contains("nullif(\"y\", 'unknown')"));
+    }
 
     private static Preparation Complete(InputPlan[] inputs, TargetPlan target, List<string> notes, Records[] hospitals)
     {

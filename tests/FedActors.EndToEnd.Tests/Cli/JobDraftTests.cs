@@ -69,6 +69,11 @@ public sealed class JobDraftTests
         Draft(Words("ward", "x,y,z"), Numbers("days"), Words(name, values)), Does.Contain("kind = cox").And.Contain(condition));
 
     [Test]
+    public void Unknown_is_no_third_outcome([Values("died", "diagnosis")] string name) => Assert.That(
+        () => Draft(Words("ward", "x,y,z"), Words("smokes", "yes,no,no"), Words(name, "alive,dead,unknown")),
+        Throws.TypeOf<FaultException>().With.Message.Contains($"'{name}' looks like the target"));
+
+    [Test]
     public void Several_reasons_for_censoring_are_named()
     {
         var reasons = new Column("CNSR", [.. Enumerable.Range(0, 30).Select(i => i % 3.0)]);
