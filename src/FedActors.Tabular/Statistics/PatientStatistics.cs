@@ -7,7 +7,7 @@
 //            most a twentieth of a deviation near the middle. If values near 0 are possible, further bins there grow by
 //            a quarter each, because most values of a skewed column lie in few equal bins. Beyond 3 deviations, bins
 //            grow by 15 % each, because the median of a small group can lie there. Survival is a life table over 60
-//            intervals. If the times are whole numbers up to 400, it equals the Kaplan-Meier estimate. In longer
+//            intervals. If the times are small whole numbers, it equals the Kaplan-Meier estimate. In longer
 //            studies, the usual days of visits have bins of their own, because many times are tied there.
 //  Privacy:  docs/data.md, "Statistics". Counts below the job's minimum are not shown.
 
@@ -98,9 +98,6 @@ public sealed record PatientStatistics(
     private const double HalfWidth = 3;                                         // deviations on each side of the mean
     private const double Growth = 1.25;                                         // of bins near 0
     private const double TailGrowth = 1.15;                                     // of bins far from the mean
-
-    // Up to this time, each whole number has a bin of its own.
-    private const int MostMoments = 400;
 
     private const int MostVisits = 20;
 
@@ -416,8 +413,9 @@ public sealed record PatientStatistics(
         // Short intervals first: most events and departures are early if a few patients are followed for long.
         var edges = Enumerable.Range(1, Bins).Select(k => last * k * k / (Bins * Bins))
             .Concat(TailOf(summary).Select(far => summary.Mean + far * summary.Deviation));
-        var moments = last <= MostMoments
-            ? Enumerable.Range(1, (int)last).Select(whole => (double)whole)
+        // A bin for every day would show on which day each patient died.
+        var moments = Math.Floor(last) <= 2 * Bins
+            ? WholeNumbers(0, Math.Floor(last))
             : Visits.SelectMany(days => Enumerable.Range(1, MostVisits)
                 .Select(visit => Math.Round(visit * days, MidpointRounding.AwayFromZero))).Where(day => day <= last);
         return new Axis(new InputPlan(column) { Kind = ColumnKind.Number },
