@@ -49,11 +49,11 @@ public sealed class PatientsPageTests
         Assert.That(ReportTests.Table(Page, "", "All"), Is.EqualTo((string[][])
         [
             ["", "All", "Tumours", "Others", "Not known"],
-            ["age (years)", "5446 to 60", "57", "50", "10 %"],
-            ["smoker", "25 %", "31 %", "20 %", ""],
+            ["age (years)", "5446 to 60mean 53 ± 10", "57", "50", "10 %"],
+            ["smoker", "25 %50", "31 %", "20 %", ""],
             ["pregnant", "–", "–", "–", ""],
             ["stage", "", "", "", ""],
-            ["I", "75 %", "67 %", "82 %", ""],
+            ["I", "75 %150", "67 %", "82 %", ""],
             ["II", "–", "–", "–", ""],
             ["III", "–", "–", "–", ""],
         ]));
@@ -70,7 +70,7 @@ public sealed class PatientsPageTests
         [
             ["", "All", "arm: A", "arm: B", "arm: C", "Not known"],
             ["biopsies", "200", "100", "60", "40", ""],
-            ["age (years)", "5446 to 60", "50", "54", "57", "10 %"],
+            ["age (years)", "5446 to 60mean 53 ± 10", "50", "54", "57", "10 %"],
         ]));
     }
 
