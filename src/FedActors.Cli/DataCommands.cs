@@ -87,7 +87,7 @@ internal static partial class DataCommands
             RecurseSubdirectories = true,
             IgnoreInaccessible = false,
         });
-        var results = all.Where(file => Path.GetFileName(file) is "state.db" or "report.html")
+        var results = all.Where(file => Path.GetFileName(file) == "rounds.jsonl")
             .Select(file => Path.GetDirectoryName(file)!).Where(folder => Path.GetRelativePath(name, folder) != ".")
             .ToList();
         var files = all.Where(file => !NoTable().IsMatch(Path.GetFileName(file))

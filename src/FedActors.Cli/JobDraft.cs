@@ -65,7 +65,6 @@ internal static partial class JobDraft
     private static readonly string[] Events =
     [
         "death", "dead", "died", "mortality", "relapse", "rezidiv", "recur", "event", "status", "cens", "zens", "cnsr",
-        "alive", "survived",
     ];
 
     // AVAL is the name in CDISC.
@@ -159,7 +158,7 @@ internal static partial class JobDraft
                 && ((isNamed ? Outcomes.Contains(profile.Name.ToLowerInvariant())
                         : PlaceIn(Outcomes, profile) < Outcomes.Length)
                     || profile.Name.ToLowerInvariant() is "status" or "vital_status"
-                    || ColumnChecks.IsCensoring(profile.Name)
+                    || !isNamed && ColumnChecks.IsCensoring(profile.Name)
                     || !isNamed && HasUnknown(profile) && PlaceIn(Targets, profile) < OfClasses));
             if (unclear is not null)
                 throw new FaultException(new Fault(FaultNumber.ValueNotAllowed, values[unclear] is [var only]
@@ -215,8 +214,9 @@ internal static partial class JobDraft
             !excluded.Contains(Sql.Name(profile.Name)) && ValueOf(table, profile) != Sql.Name(profile.Name)
             && !(profile == target && IsTwofold(target)))
             .Select(profile => $"{ValueOf(table, profile)} AS {Sql.Name(profile.Name)}").ToList();
-        // A classifier may predict who is alive. A survival model needs the event.
-        var isDenied = time is null ? ColumnChecks.IsCensoring(target.Name) : ColumnChecks.DeniesEvent(target.Name);
+        // A classifier may predict relapse_free. A survival model needs the event. Of 1 and 2, either can mean yes.
+        var isDenied = ColumnChecks.IsCensoring(target.Name)
+            || time is not null && ColumnChecks.DeniesEvent(target.Name) && !values[target].Contains("2");
         var condition = !IsTwofold(target) || target.Kind == "yes or no" && !isDenied ? null
             : values[target].Count > 2
                 ? $"{ValueOf(table, target)} IN ({string.Join(", ", values[target]

@@ -34,8 +34,8 @@ public static partial class ColumnChecks
     [GeneratedRegex("(^|(?<!not|non)[_ .])(censor|zens|cnsr)", RegexOptions.IgnoreCase)]
     private static partial Regex NameOfCensoring();
 
-    // A name such as relapse_free_survival usually has 1 for the event.
-    [GeneratedRegex("(free|frei|alive|survived|survivor)$(?<!(not|non)[_ .-]?[a-z]+)", RegexOptions.IgnoreCase)]
+    // Names such as relapse_free_survival or dead_or_alive usually have 1 for the event.
+    [GeneratedRegex("(free|frei)$|^(is_?)?(alive|survived|survivor)$", RegexOptions.IgnoreCase)]
     private static partial Regex NameOfSurvivor();
 
     // An item of a SELECT that at most changes the type of a column, up to the item's AS.

@@ -20,13 +20,13 @@ internal static partial class NumberChecks
     // Fewer different values can be doses or codes.
     private const int FewValues = 5;
 
-    [GeneratedRegex(@"(?i)(^|[_ .-])(ward|zip|plz|postcode|icd\d*|drg|code)$")]
+    [GeneratedRegex(@"(?i)^ward$|(^|[_ .-])(zip|plz|postcode|icd\d*|drg|code)$")]
     private static partial Regex NameOfCode();
 
     [GeneratedRegex(@"(?i)(units?|einheit|uom)$")]
     private static partial Regex NameOfUnit();
 
-    [GeneratedRegex(@"(?i)^\S+/\S*(l|h|min|kg)$|^(kg|lbs?|cm|in|°?[CF])$")]
+    [GeneratedRegex(@"(?i)^\S+/\S*(l|h|min|kg)$|^(kg|lbs?|cm|in|°[CF])$")]
     private static partial Regex Unit();
 
     /// <summary>A sentence about such a column, or about a column that names several units. Else null. Of a large

@@ -24,12 +24,13 @@ public class NumberChecksTests
     [TestCase("born", 19540301, ExpectedResult = true)]
     [TestCase("cells", 19543301, ExpectedResult = false)]
     [TestCase("ward", 101, ExpectedResult = true)]
-    [TestCase("reward", 101, ExpectedResult = false)]
+    [TestCase("days_on_ward", 101, ExpectedResult = false)]
     public bool Dates_and_codes_that_count_as_numbers_are_named(string name, int first) =>
         DoubtOf(name, i => first + i % 28) is not null;
 
     [TestCase("crea_unit", "mg/dl", "umol/l", ExpectedResult = true)]
     [TestCase("crea_unit", "mg/dl", "mg/dL", ExpectedResult = false)]
+    [TestCase("unit", "C", "F", ExpectedResult = false)]
     [TestCase("care_unit", "ICU", "MICU/SICU", ExpectedResult = false)]
     public bool A_column_with_several_units_is_named(string name, string one, string other) =>
         NumberChecks.Doubt(MadeUpColumns.Words(name, [one, other]), 2) is not null;

@@ -43,8 +43,10 @@ public sealed class DataCommandsTests
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "2");
         File.WriteAllText(In(".DS_Store"), "");
         File.WriteAllText(In("README.txt"), "Exported on Monday.");
+        WritePatients("kiel/patients.csv");
+        File.WriteAllText(In("kiel/report.html"), "The quality of the data");
 
-        Assert.That(Run("data", "describe", In(".")), Does.Contain("100 rows, 3 columns"));
+        Assert.That(Run("data", "describe", In(".")), Does.Contain("200 rows, 3 columns"));
     }
 
     [Test]

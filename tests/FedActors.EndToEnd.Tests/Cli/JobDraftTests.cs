@@ -60,9 +60,10 @@ public sealed class JobDraftTests
         Does.Contain("time = os_days"));
 
     [TestCase("relapse_free", "yes,no,no", "= 'no'")]
-    [TestCase("alive", "1,0,0", "= '0'")]
-    [TestCase("alive", "alive,dead,dead", "= 'dead'")]
-    [TestCase("alive", "yes,nein,ja", "IN ('nein')")]
+    [TestCase("event_free", "1,0,0", "= '0'")]
+    [TestCase("event_free", "alive,dead,dead", "= 'dead'")]
+    [TestCase("event_free", "yes,nein,ja", "IN ('nein')")]
+    [TestCase("dead_or_alive", "1,0,0", "= '1'")]
     [TestCase("relapse_free_survival_event", "1,0,0", "= '1'")]
     public void A_survival_model_takes_the_event_also_from_a_column_that_says_the_opposite(
         string name, string values, string condition) => Assert.That(
