@@ -76,8 +76,8 @@ internal sealed partial class CsvOptions(
         var compared = files.SelectMany(file => file.Header).Distinct().Where(name => name.Length > 0
             && Regex.IsMatch(source.Query, $@"(?i)(?<!\w){Regex.Escape(name)}""?(::\w+)?[\s)]*"
                 + @"(=|<>|!=|(NOT\s+)?(I?LIKE|IN\s*\())\s*'")).ToHashSet();
-        foreach (var marks in files.Where(file => compared.Overlaps(file.Header)).SelectMany(file => file.MissingMarks())
-            .Distinct().Where(one => compared.Contains(one.Column)
+        foreach (var marks in files.Where(file => compared.Overlaps(file.Header))
+            .SelectMany(file => file.MissingMarks()).Distinct().Where(one => compared.Contains(one.Column)
                 && !source.Query.Contains(Sql.Text(one.Cell), StringComparison.Ordinal))
             .GroupBy(one => one.Column, one => Sql.Text(one.Cell)))
             notes.Add($"The query compares '{marks.Key}' with a word. {marks.First()} in this column then counts as "
