@@ -59,12 +59,12 @@ public sealed class PrivacyLedger
     private readonly ImmutableDictionary<long, LedgerGrant> _grants;
     private readonly ImmutableDictionary<(string Job, Digest Plan), long> _newest;
     private readonly ImmutableList<PrivacyBudget> _reconciled;
-    private readonly IPrivacyFilter _spent;
+    private readonly PrivacyFilter _spent;
 
     private PrivacyLedger(
         string scope, CompositionRule rule, PrivacyBudget limit, LedgerHead head,
         ImmutableDictionary<long, LedgerGrant> grants, ImmutableDictionary<(string, Digest), long> newest,
-        ImmutableList<PrivacyBudget> reconciled, IPrivacyFilter spent, LedgerHead? contradiction, long reconciledAt)
+        ImmutableList<PrivacyBudget> reconciled, PrivacyFilter spent, LedgerHead? contradiction, long reconciledAt)
     {
         (Scope, Rule, Limit, Head, _grants, _newest) = (scope, rule, limit, head, grants, newest);
         (_reconciled, _spent, Contradiction, ReconciledAt) = (reconciled, spent, contradiction, reconciledAt);
@@ -109,7 +109,7 @@ public sealed class PrivacyLedger
     {
         if (string.IsNullOrWhiteSpace(scope) || scope.Length > 200)
             throw new ArgumentException("A scope must have 1 to 200 characters.", nameof(scope));
-        rule.Start();
+        PrivacyFilter.Start(rule);
         return LedgerCodec.Seal(0, default, new LedgerEvent.Opened(now, scope, rule, limit));
     }
 
@@ -121,7 +121,7 @@ public sealed class PrivacyLedger
                 opened.Scope, opened.Rule, opened.Limit, new LedgerHead(0, first.Hash, default),
                 grants: ImmutableDictionary<long, LedgerGrant>.Empty,
                 newest: ImmutableDictionary<(string, Digest), long>.Empty,
-                reconciled: [], opened.Rule.Start(), contradiction: null, reconciledAt: -1)
+                reconciled: [], PrivacyFilter.Start(opened.Rule), contradiction: null, reconciledAt: -1)
             : throw new InvalidOperationException("The first record of a ledger must be Opened.");
 
     /// <summary>
@@ -240,7 +240,7 @@ public sealed class PrivacyLedger
 
     private PrivacyLedger Closing(LedgerRecord record, ImmutableDictionary<long, LedgerGrant> grants)
     {
-        var spent = Rule.Start();
+        var spent = PrivacyFilter.Start(Rule);
         foreach (var grant in grants.Values.OrderBy(grant => grant.Sequence).Where(grant => grant.Counts))
             spent = spent.Add(grant.Terms);
         foreach (var loss in _reconciled)
@@ -251,7 +251,7 @@ public sealed class PrivacyLedger
     private PrivacyLedger With(
         LedgerRecord record, ImmutableDictionary<long, LedgerGrant>? grants = null,
         ImmutableDictionary<(string, Digest), long>? newest = null, ImmutableList<PrivacyBudget>? reconciled = null,
-        IPrivacyFilter? spent = null, LedgerHead? contradiction = null, long? reconciledAt = null,
+        PrivacyFilter? spent = null, LedgerHead? contradiction = null, long? reconciledAt = null,
         PrivacyBudget? limit = null) => new(
             Scope, Rule, limit ?? Limit, new LedgerHead(record.Sequence, record.Hash, spent?.Spent ?? Head.Spent),
             grants ?? _grants, newest ?? _newest, reconciled ?? _reconciled, spent ?? _spent,

@@ -24,7 +24,7 @@ public sealed class PrivacyFilterTests
     {
         var each = Job(2).Cost.Epsilon;
         var limit = new PrivacyBudget(3.5 * each, 1e-5);
-        IPrivacyFilter filter = BasicCompositionFilter.Empty;
+        var filter = Basic;
         for (var job = 0; job < 3; job++)
             filter = filter.Admit(Job(2), limit)!;
 
@@ -39,7 +39,7 @@ public sealed class PrivacyFilterTests
         Gen.Select(Gen.Double[0.5, 20], Gen.Long[1, 500]).Array[1, 8].Sample(
             jobs =>
             {
-                IPrivacyFilter basic = BasicCompositionFilter.Empty, fixedOrder = new RdpFilter(12, 1e-6);
+                PrivacyFilter basic = Basic, fixedOrder = AtOrder(12, 1e-6);
                 var (epsilon, delta, divergence) = (0m, 0m, RdpAccountant.Empty([12]));
                 foreach (var (noise, steps) in jobs)
                 {
@@ -60,7 +60,7 @@ public sealed class PrivacyFilterTests
     [Test]
     public void Five_jobs_of_a_fifth_of_delta_fit()
     {
-        IPrivacyFilter? filter = BasicCompositionFilter.Empty;
+        var filter = Basic;
         for (var job = 0; job < 5; job++)
             filter = filter?.Admit(Job(8), new PrivacyBudget(100, 5e-6));
         Assert.That(filter, Is.Not.Null);
@@ -69,7 +69,7 @@ public sealed class PrivacyFilterTests
     [Test]
     public void A_fixed_order_admits_more_of_many_small_jobs_than_basic_composition()
     {
-        int Admitted(IPrivacyFilter? filter)
+        int Admitted(PrivacyFilter? filter)
         {
             var (count, job) = (0, Job(8, 20, 1e-8));
             while ((filter = filter!.Admit(job, Limit)) is not null)
@@ -77,13 +77,13 @@ public sealed class PrivacyFilterTests
             return count;
         }
 
-        Assert.That(Admitted(new RdpFilter(12, 1e-6)), Is.GreaterThan(2 * Admitted(BasicCompositionFilter.Empty)));
+        Assert.That(Admitted(AtOrder(12, 1e-6)), Is.GreaterThan(2 * Admitted(Basic)));
     }
 
     [Test]
     public void A_loss_of_unknown_origin_counts_beside_a_fixed_order_in_full()
     {
-        var jobs = new RdpFilter(12, 1e-7).Add(Job(8, 20));
+        var jobs = AtOrder(12, 1e-7).Add(Job(8, 20));
         var spent = jobs.Add(new PrivacyBudget(0.5, 2e-7)).Spent;
         Assert.That(spent.Epsilon, Is.EqualTo(jobs.Spent.Epsilon + 0.5).Within(1e-14));
         Assert.That(spent.Delta, Is.EqualTo(3e-7).Within(1e-22));
@@ -94,8 +94,8 @@ public sealed class PrivacyFilterTests
         Gen.Select(Gen.Int[2, 4096], Gen.Double[-9, -0.5], Gen.Double[-1, 6].Array[3]).Sample((order, logDelta, noises) =>
         {
             var jobs = noises.Select(logNoise => Job(Math.Pow(10, logNoise))).ToArray();
-            IPrivacyFilter Of(params int[] some) => some.Aggregate(
-                (IPrivacyFilter)new RdpFilter(order, Math.Pow(10, logDelta)), (filter, job) => filter.Add(jobs[job]));
+            PrivacyFilter Of(params int[] some) => some.Aggregate(
+                AtOrder(order, Math.Pow(10, logDelta)), (filter, job) => filter.Add(jobs[job]));
             var missing = Math.BitIncrement(Of(0, 1).Spent.Epsilon - Of(0).Spent.Epsilon);
             var reconciled = Of(0, 2).Add(new PrivacyBudget(missing, 0)).Spent.Epsilon;
             return reconciled >= Of(0, 1, 2).Spent.Epsilon * (1 - 1e-14);
@@ -109,4 +109,9 @@ public sealed class PrivacyFilterTests
         Assert.Throws<FaultException>(() =>
             PrivacyTerms.Of(new DpEvent.SampledGaussian(0.05, 1, 1_000_000), 1_000_000_000, 1e-6));
     }
+
+    private static PrivacyFilter Basic => PrivacyFilter.Start(new CompositionRule(null, 0));
+
+    private static PrivacyFilter AtOrder(int order, double delta) =>
+        PrivacyFilter.Start(new CompositionRule(order, delta));
 }
