@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Site;
@@ -14,8 +13,7 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors;
 
 /// <summary>
-/// Runs the hospital's trainer, on threads of its own: charge the ledger, train, add noise, encode. Parent:
-/// HospitalAgent. Children: none.
+/// Runs each <see cref="HospitalRound"/> on threads of its own. Parent: HospitalAgent. Children: none.
 /// </summary>
 public sealed class TrainingWorker : ReceiveActor
 {
@@ -117,17 +115,26 @@ public sealed class TrainingWorker : ReceiveActor
             throw new InvalidOperationException("The trainer is not prepared for this job.");
         if (training.Algorithm == Algorithm.Scaffold && task.Model.StateLength != task.Model.Length)
             throw new InvalidOperationException("The offered model lacks SCAFFOLD's control variate.");
-        RoundNoise? noise = null;
-        if (plan.Privacy.Mode != PrivacyMode.Off && Charge(task.Offer, out noise) is { } refusal)
-            return new Refused(task.Offer, refusal);
+        var privacy = plan.Privacy.Mode == PrivacyMode.Off ? null : _site.Privacy?.ForRound(_site.Security?.Key.Public);
+        if (plan.Privacy.Mode != PrivacyMode.Off && privacy is null)
+            return new Refused(task.Offer, _site.Privacy?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
         var (kept, own) = training.KeepsOwnState ? OwnFor(task) : (OwnState.Empty, []);
-        // From here on the answer is an update, whatever the patients' values are.
         var code = CodeOf(task.Offer);
         var update = UpdateBuffers.Rent(HospitalRound.BytesOf(plan, code));
-        var round = new HospitalRound(_site.Trainer, TaskOf(task, own), task.Model, code, _patients, noise, own);
+        var round = new HospitalRound(
+            _site.Hospital, _site.Trainer, task.Offer, task.Model, code, _patients, privacy, own)
+        {
+            Charged = _log.IsInfoEnabled ? ledger => LogCharge(task.Offer, ledger) : null,
+            Progress = _log.IsInfoEnabled ? new ProgressLog(_log, _site.Hospital, id) : null,
+        };
         try
         {
             var outcome = await round.MakeUpdateAsync(update, task.Stop);
+            if (outcome.Refusal is { } refusal)
+            {
+                UpdateBuffers.Return(update);
+                return new Refused(task.Offer, refusal);
+            }
             if (outcome.HasFailed)
                 LogFailure(id, outcome.Cause);
         }
@@ -143,51 +150,6 @@ public sealed class TrainingWorker : ReceiveActor
         }
         UpdateBuffers.Settle(update.Length);
         return new Trained(task.Offer, update);
-    }
-
-    // The charge is on the disk before training starts. Each new attempt at a round is charged again.
-    private PrivacyRefusal? Charge(RoundProtocol.RoundOffered offer, out RoundNoise? noise)
-    {
-        var (id, plan, cohort) = (offer.Id, offer.Plan, offer.Cohort.Length);
-        noise = null;
-        if (_site.Privacy is not { Ledger: { } ledger } privacy)
-            return _site.Privacy?.Unavailable ?? new PrivacyRefusal.PolicyMissing();
-        // The hub holds heads of this ledger. If the records do not lead to one of them, every charge stops.
-        if (_site.Security is { Key.Public: var own })
-        {
-            foreach (var head in offer.Ledgers.Where(head => head.Hospital == _site.Hospital))
-            {
-                if (ledger.Witness(head, own, privacy.Clock.GetUtcNow()) is LedgerDecision.Refused disputed)
-                    return disputed.Reason;
-            }
-        }
-        var request = new ChargeRequest(id.Job, offer.PlanHash, id.Round, id.Attempt, JobPrivacy.Terms(plan, cohort));
-        var charge = ledger.Charge(request, privacy.Policy.Lifetime, privacy.Clock.GetUtcNow());
-        if (charge is LedgerDecision.Refused refused)
-            return refused.Reason;
-        if (_log.IsInfoEnabled)
-            LogCharge(offer, ((LedgerDecision.Accepted)charge).Next);
-        noise = new RoundNoise(JobPrivacy.GridOf(plan, cohort), privacy.Policy.NominalPatients, privacy.Random,
-            privacy.Clock, privacy.HidesTime);
-        return null;
-    }
-
-    private TrainingTask TaskOf(Train task, double[] own)
-    {
-        var (id, plan) = (task.Offer.Id, task.Offer.Plan);
-        var correction = plan.Training.Algorithm == Algorithm.Scaffold ? new double[own.Length] : [];
-        if (correction.Length > 0)
-            System.Numerics.Tensors.TensorPrimitives.Subtract(task.Model.State, own, correction);
-        var seed = RoundSeed.Of(plan.Seed, _site.Hospital, id.Round);
-        // The hub can compute that seed. A program that seeds its own noise with it would hide nothing.
-        if (plan.Privacy.Declared)
-            _site.Privacy!.Random.Fill(MemoryMarshal.AsBytes(new Span<ulong>(ref seed)));
-        return new TrainingTask(plan, id.Round, task.Model.ParameterBytes(), seed)
-        {
-            Correction = correction,
-            ModelHash = task.Model.Hash,
-            Progress = _log.IsInfoEnabled ? new ProgressLog(_log, _site.Hospital, id) : null,
-        };
     }
 
     // The same for all rounds but those in which the hospitals evaluate.

@@ -19,7 +19,7 @@ namespace FedActors.Actors.Site;
 /// The privacy ledger of one patient population, on disk. All methods are thread-safe. Each call may wait for the disk.
 /// So an actor that calls these methods needs its own dispatcher, as TrainingWorker has.
 /// </summary>
-public sealed class PrivacyLedgerFile : IDisposable
+public sealed class PrivacyLedgerFile : IStoredLedger, IDisposable
 {
     private readonly Lock _gate = new();
     private readonly Stream _stream;
@@ -128,11 +128,7 @@ public sealed class PrivacyLedgerFile : IDisposable
         return refusal is null ? new PrivacyLedgerFile(stream, flush, ledger!, path) : null;
     }
 
-    /// <summary>
-    /// Charges one round. After the charge is accepted, the round's noise may be drawn once. See <see
-    /// cref="PrivacyLedger.Charge"/>.
-    /// </summary>
-    /// <param name="limit">The policy's limit, never the job's.</param>
+    /// <inheritdoc/>
     public LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now) =>
         Append(ledger => ledger.Charge(request, limit, now));
 

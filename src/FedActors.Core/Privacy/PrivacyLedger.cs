@@ -51,6 +51,18 @@ public abstract record LedgerDecision
     public sealed record Refused(PrivacyRefusal Reason) : LedgerDecision;
 }
 
+/// <summary>A ledger that stores the records of each decision before it answers.</summary>
+public interface IStoredLedger
+{
+    /// <summary>Charges one round. If the charge is accepted, the round's noise may be drawn once.</summary>
+    /// <param name="limit">The policy's limit, never the job's.</param>
+    LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now);
+
+    /// <summary>Compares the ledger with a head that a witness remembers. After a refusal, do not charge.</summary>
+    /// <param name="own">The hospital's own public key.</param>
+    LedgerDecision Witness(SignedLedgerHead held, SitePublicKey own, DateTimeOffset now);
+}
+
 /// <summary>
 /// The ledger of one group of patients. Immutable. The same records always give the same ledger. See PrivacyLedger.md.
 /// </summary>

@@ -1,5 +1,5 @@
 //  One hospital's round, from the model to the encoded update
-//      train -> clip and add noise -> encode. The ledger is charged before. The update is masked after.
+//      charge -> train -> clip and add noise -> encode. The update is masked afterwards.
 //  Failures: a trainer may throw or return nonsense. The hospital then sends zeros with its usual weight, and adds one
 //            to a masked count of failures. An error would tell the hub something about patients.
 //  Noise:    PrivateTraining.cs
@@ -10,38 +10,49 @@ using System.Runtime.InteropServices;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 
 namespace FedActors.Core.Rounds;
 
-/// <summary>Where the noise of a charged round comes from.</summary>
+/// <summary>A hospital's ledger and noise, for a job with differential privacy.</summary>
+/// <param name="Limit">The policy's budget for all jobs together.</param>
 /// <param name="NominalPatients">The hospital's public number of patients.</param>
 /// <param name="Random">The operating system's generator.</param>
-/// <param name="Clock">Measures the time of groups.</param>
+/// <param name="Clock">Dates the ledger's records, and measures the time of groups.</param>
 /// <param name="HidesTime">As in <see cref="GroupTraining"/>.</param>
-public sealed record RoundNoise(
-    NoisyGrid Grid, long NominalPatients, IRandomSource Random, TimeProvider Clock, bool HidesTime = true);
+/// <param name="OwnKey">Verifies the heads that the hospital signed. Null if the hospital has no key.</param>
+public sealed record RoundPrivacy(
+    IStoredLedger Ledger, PrivacyBudget Limit, long NominalPatients, IRandomSource Random, TimeProvider Clock,
+    bool HidesTime, SitePublicKey? OwnKey);
 
-/// <summary>How a round went. It stays at the hospital.</summary>
+/// <summary>How a round went. Only a refusal may leave the hospital.</summary>
 /// <param name="HasFailed">Whether training or evaluation ended early.</param>
 /// <param name="Cause">The exception that ended it; null if numbers were not finite.</param>
-public readonly record struct RoundOutcome(bool HasFailed, Exception? Cause);
+/// <param name="Refusal">Why the ledger refused the round. If not null, there is no update.</param>
+public readonly record struct RoundOutcome(bool HasFailed, Exception? Cause, PrivacyRefusal? Refusal = null);
 
 /// <summary>Makes a hospital's update for one round.</summary>
-/// <param name="Trainer">The hospital's trainer.</param>
-/// <param name="Task">What the trainer needs to know.</param>
 /// <param name="Model">The round's model.</param>
 /// <param name="Code">The code that encodes the round's updates.</param>
 /// <param name="Patients">The weight of an update if training fails.</param>
-/// <param name="Noise">Null for a job without noise.</param>
+/// <param name="Privacy">Null for a job without noise.</param>
 /// <param name="Own">The state that the hospital keeps between rounds; changed in place. Empty for most jobs.</param>
 public sealed record HospitalRound(
-    ITrainer Trainer, TrainingTask Task, GlobalModel Model, FixedPointCode Code, long Patients, RoundNoise? Noise,
-    double[] Own)
+    HospitalId Hospital, ITrainer Trainer, RoundProtocol.RoundOffered Offer, GlobalModel Model, FixedPointCode Code,
+    long Patients, RoundPrivacy? Privacy, double[] Own)
 {
     private const int LongestRented = 1 << 25;
+
+    /// <summary>Receives the ledger after the charge, before the training starts.</summary>
+    public Action<PrivacyLedger>? Charged { get; init; }
+
+    /// <inheritdoc cref="TrainingTask.Progress"/>
+    public IProgress<TrainingProgress>? Progress { get; init; }
+
+    private JobPlan Plan => Offer.Plan;
 
     /// <summary>Bytes of an encoded update.</summary>
     public static int BytesOf(JobPlan plan, FixedPointCode code) =>
@@ -56,17 +67,60 @@ public sealed record HospitalRound(
                 "job.privacy.mode", "Set mode = hospital, or choose a trainer that clips patients.")
             : null;
 
-    /// <summary>Trains, adds the noise and encodes.</summary>
-    /// <param name="encoded">Length <see cref="BytesOf"/>; overwritten.</param>
+    /// <summary>Charges the ledger, trains, adds the noise and encodes.</summary>
+    /// <param name="encoded">Length <see cref="BytesOf"/>; overwritten unless the ledger refuses.</param>
     /// <exception cref="OperationCanceledException">The round is over.</exception>
-    public ValueTask<RoundOutcome> MakeUpdateAsync(Memory<byte> encoded, CancellationToken stop) =>
-        Task.Job.Privacy.Mode switch
+    public ValueTask<RoundOutcome> MakeUpdateAsync(Memory<byte> encoded, CancellationToken stop)
+    {
+        if (Plan.Privacy.Mode == PrivacyMode.Off)
+            return MakePlainAsync(encoded, stop);
+        if (Charge(Privacy!) is { } refusal)
+            return new(new RoundOutcome(HasFailed: false, Cause: null, refusal));
+        // From here on the result is an update, whatever the patients' values are.
+        var training = new PrivateTraining(Plan, JobPrivacy.GridOf(Plan, Offer.Cohort.Length), Privacy!.Random);
+        return Plan.Privacy.Mode switch
         {
-            PrivacyMode.Off => MakePlainAsync(encoded, stop),
-            PrivacyMode.Hospital => ProtectHospitalAsync(encoded, stop),
-            PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed => ProtectPatientsAsync(encoded, stop),
+            PrivacyMode.Hospital => ProtectHospitalAsync(training, encoded, stop),
+            PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed => ProtectPatientsAsync(training, encoded, stop),
             var mode => throw new InvalidOperationException($"There is no privacy mode {mode}."),
         };
+    }
+
+    // Each new attempt at a round is charged again.
+    private PrivacyRefusal? Charge(RoundPrivacy privacy)
+    {
+        var (id, now) = (Offer.Id, privacy.Clock.GetUtcNow());
+        // The hub holds heads of this ledger. If the records do not lead to one of them, every charge stops.
+        foreach (var head in Offer.Ledgers.Where(head => head.Hospital == Hospital))
+        {
+            if (privacy.OwnKey is { } own && privacy.Ledger.Witness(head, own, now) is LedgerDecision.Refused disputed)
+                return disputed.Reason;
+        }
+        var price = JobPrivacy.Terms(Plan, Offer.Cohort.Length);
+        var decision = privacy.Ledger.Charge(
+            new ChargeRequest(id.Job, Offer.PlanHash, id.Round, id.Attempt, price), privacy.Limit, now);
+        if (decision is LedgerDecision.Refused refused)
+            return refused.Reason;
+        Charged?.Invoke(((LedgerDecision.Accepted)decision).Next);
+        return null;
+    }
+
+    private TrainingTask NewTask()
+    {
+        var correction = Plan.Training.Algorithm == Algorithm.Scaffold ? new double[Own.Length] : [];
+        if (correction.Length > 0)
+            TensorPrimitives.Subtract(Model.State, Own, correction);
+        var seed = RoundSeed.Of(Plan.Seed, Hospital, Offer.Id.Round);
+        // The hub can compute that seed. A program that seeds its own noise with it would hide nothing.
+        if (Plan.Privacy.Declared)
+            Privacy?.Random.Fill(MemoryMarshal.AsBytes(new Span<ulong>(ref seed)));
+        return new TrainingTask(Plan, Offer.Id.Round, Model.ParameterBytes(), seed)
+        {
+            Correction = correction,
+            ModelHash = Model.Hash,
+            Progress = Progress,
+        };
+    }
 
     private async ValueTask<RoundOutcome> MakePlainAsync(Memory<byte> encoded, CancellationToken stop)
     {
@@ -96,31 +150,32 @@ public sealed record HospitalRound(
         var code = Code;
         // Newton's method needs the exact sum over all patients. A large hospital makes up for the cap. A small one
         // with unusual patients has a large mean Hessian, which needs a wider range.
-        if (Task.Job.Training.Algorithm == Algorithm.Newton)
+        if (Plan.Training.Algorithm == Algorithm.Newton)
         {
             code = Code.WidestFor(weight);
             foreach (ref var value in values[..^1])
                 value *= Math.Max(1, (double)result.Patients / weight);
         }
         var isShortened = code.Shorten(values);
-        if (Task.Job.Training.Robust is null)
+        if (Plan.Training.Robust is null)
             code.Encode(values, weight, encoded, counts, isShortened, hasFailed);
         else
             RoundCode.SingleOf(Code).Encode(values, weight, encoded, isShortened, hasFailed);
         // SCAFFOLD's control follows from the update as sent, which may have been shortened.
-        var training = Task.Job.Training;
+        var training = Plan.Training;
         if (training.Algorithm == Algorithm.Scaffold)
             Scaffold.Advance(Own, Model.State, values[..^1], training.LocalSteps, training.LearningRate);
     }
 
-    private async ValueTask<RoundOutcome> ProtectHospitalAsync(Memory<byte> encoded, CancellationToken stop)
+    private async ValueTask<RoundOutcome> ProtectHospitalAsync(
+        PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
     {
         var rented = Rent(Model.Length, out var bytes);
         try
         {
             var (_, cause) = await TrainAsync(bytes, stop);
             var released = new long[Model.Length];
-            new PrivateTraining(Task.Job, Noise!.Grid, Noise.Random).ReleaseUpdate(Numbers(bytes.Span), released);
+            training.ReleaseUpdate(Numbers(bytes.Span), released);
             Code.EncodeWhole(released, 1, encoded.Span);
             return new RoundOutcome(cause is not null, cause);
         }
@@ -130,29 +185,28 @@ public sealed record HospitalRound(
         }
     }
 
-    private async ValueTask<RoundOutcome> ProtectPatientsAsync(Memory<byte> encoded, CancellationToken stop)
+    private async ValueTask<RoundOutcome> ProtectPatientsAsync(
+        PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
     {
-        if (Task.Job.Privacy.Declared)
+        if (Plan.Privacy.Declared)
             return await PassOnAsync(encoded, stop);
-        var (noise, training) = (Noise!, new PrivateTraining(Task.Job, Noise!.Grid, Noise.Random));
         var weights = Model.Parameters.ToArray();
-        if (Task.Job.Privacy.Groups is { } count)
+        if (Plan.Privacy.Groups is { } count)
             return await ProtectGroupsAsync(training, weights, count, encoded, stop);
-        var trainer = (IClipsPatients)Trainer;
-        if (Task.Job.Privacy.Mode == PrivacyMode.PatientDistributed)
+        var (trainer, patients) = ((IClipsPatients)Trainer, Privacy!.NominalPatients);
+        if (Plan.Privacy.Mode == PrivacyMode.PatientDistributed)
         {
             var sum = new long[weights.Length];
             await training.ReleaseAsync(trainer, weights, sum, stop);
-            Code.EncodeWhole(sum, noise.NominalPatients, encoded.Span);
+            Code.EncodeWhole(sum, patients, encoded.Span);
         }
         else
         {
             // The last value is the loss. With noise it is not sent, and shortened updates are not counted.
             var values = new double[Code.Values];
-            await training.TrainAsync(
-                trainer, noise.NominalPatients, weights, values.AsMemory(0, weights.Length), stop);
+            await training.TrainAsync(trainer, patients, weights, values.AsMemory(0, weights.Length), stop);
             Code.Shorten(values);
-            Code.Encode(values, noise.NominalPatients, encoded.Span);
+            Code.Encode(values, patients, encoded.Span);
         }
         return new RoundOutcome(training.Cause is not null, training.Cause);
     }
@@ -167,7 +221,7 @@ public sealed record HospitalRound(
             var values = Numbers(bytes.Span);
             values[^1] = 0;                                                     // the loss is not sent
             Code.Shorten(values);
-            Code.Encode(values, Noise!.NominalPatients, encoded.Span);
+            Code.Encode(values, Privacy!.NominalPatients, encoded.Span);
             return new RoundOutcome(cause is not null, cause);
         }
         finally
@@ -180,17 +234,17 @@ public sealed record HospitalRound(
     private async ValueTask<RoundOutcome> ProtectGroupsAsync(
         PrivateTraining training, double[] weights, int count, Memory<byte> encoded, CancellationToken stop)
     {
-        var groups = new GroupTraining((ITrainsGroups)Trainer, Task, Noise!.Clock, Noise.HidesTime);
+        var groups = new GroupTraining((ITrainsGroups)Trainer, NewTask(), Privacy!.Clock, Privacy.HidesTime);
         var sum = new long[weights.Length];
         await training.ReleaseAsync(groups, weights, sum, stop);
-        if (Task.Job.Privacy.IsDistributed)
+        if (Plan.Privacy.IsDistributed)
         {
             Code.EncodeWhole(sum, count, encoded.Span);
         }
         else
         {
             var values = new double[Code.Values];
-            Noise.Grid.ToReals(sum, values.AsSpan(0, sum.Length));
+            training.Grid.ToReals(sum, values.AsSpan(0, sum.Length));
             TensorPrimitives.Divide(values, count, values);
             Code.Shorten(values);
             Code.Encode(values, count, encoded.Span);
@@ -203,12 +257,12 @@ public sealed record HospitalRound(
     private async ValueTask<(TrainingResult Result, Exception? Cause)> TrainAsync(
         Memory<byte> update, CancellationToken stop)
     {
-        var (plan, layout) = (Task.Job.Training, Task.Job.Model.Layout);
+        var (plan, layout) = (Plan.Training, Plan.Model.Layout);
         if (plan.LocalLayers.IsEmpty)
         {
             // Numbers in binary32 take the second half of the memory. A large model has no room for a copy.
             var isSingle = layout.Element == ElementType.Float32;
-            var result = await TrainAsync(Task, isSingle ? update[(update.Length / 2)..] : update, stop);
+            var result = await TrainAsync(NewTask(), isSingle ? update[(update.Length / 2)..] : update, stop);
             if (isSingle)
                 Widen(update.Span);
             return result;
@@ -217,7 +271,7 @@ public sealed record HospitalRound(
         SharedLayers.Scatter(plan, layout, Own, start, local: true);
         var raw = new byte[layout.Element.Size() * start.Length];
         layout.Element.Write(start, raw);
-        var task = Task with { Model = raw.ToArray(), ModelHash = null };
+        var task = NewTask() with { Model = raw.ToArray(), ModelHash = null };
         var trained = await TrainAsync(task, raw, stop);
         var (moved, own) = (start, new double[Own.Length]);
         layout.Element.Read(raw, moved);
@@ -264,8 +318,7 @@ public sealed record HospitalRound(
     {
         try
         {
-            FederatedEvaluation.Count(
-                Task.Job, await Trainer.PredictAsync(Model.ParameterBytes(), stop), Code, counts);
+            FederatedEvaluation.Count(Plan, await Trainer.PredictAsync(Model.ParameterBytes(), stop), Code, counts);
             return null;
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -279,7 +332,7 @@ public sealed record HospitalRound(
         }
     }
 
-    private bool IsFinite(ReadOnlySpan<byte> update) => Task.Job.Model.Layout.Element == ElementType.Float64
+    private bool IsFinite(ReadOnlySpan<byte> update) => Plan.Model.Layout.Element == ElementType.Float64
         ? TensorPrimitives.IsFiniteAll(MemoryMarshal.Cast<byte, double>(update))
         : TensorPrimitives.IsFiniteAll(MemoryMarshal.Cast<byte, float>(update));
 

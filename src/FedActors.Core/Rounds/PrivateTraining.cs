@@ -23,6 +23,9 @@ namespace FedActors.Core.Rounds;
 /// <param name="random">The operating system's generator.</param>
 public sealed class PrivateTraining(JobPlan plan, NoisyGrid grid, IRandomSource random)
 {
+    /// <summary>The grid of the released sums.</summary>
+    public NoisyGrid Grid => grid;
+
     /// <summary>The exception of a trainer that failed; null if none did. The hospital then releases only
     /// noise.</summary>
     public Exception? Cause { get; private set; }

@@ -6,7 +6,6 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
-using FedActors.Core.Tests.Privacy;
 using FedActors.Core.Tests.Training;
 using Microsoft.Extensions.Time.Testing;
 
@@ -140,16 +139,8 @@ public sealed class GroupTrainingTests
     // The model that a hub makes of one hospital's round.
     private static async Task<double[]> ModelAfter(JobPlan plan, Code trainer)
     {
-        var model = GlobalModel.Of(new double[4]);
-        var code = RoundCode.Of(plan, round: 1, Hospitals, plan.UpdateLength);
-        var noise = new RoundNoise(
-            JobPrivacy.GridOf(plan, Hospitals), 100, new SeededSource(7), new FakeTimeProvider(), HidesTime: false);
-        var encoded = new byte[HospitalRound.BytesOf(plan, code)];
-        var outcome = await new HospitalRound(
-            trainer, new TrainingTask(plan, 1, model.ParameterBytes(), 1), model, code, 1, noise, [])
-            .MakeUpdateAsync(encoded, default);
-        Assert.That(outcome.HasFailed, Is.False);
-        var sum = code.Decode(encoded, parties: 1)!;
+        var (outcome, sum) = await TestRound.Of(plan, trainer, Hospitals).RunAsync();
+        Assert.That(outcome, Is.Default);
         var strategy = AggregationStrategies.Create(plan, plan.Model.Layout);
         return strategy.Next(new double[4], strategy.FirstState(4),
             new AggregatedUpdate(sum.Mean.AsMemory()[..4], sum.TotalWeight, 1));

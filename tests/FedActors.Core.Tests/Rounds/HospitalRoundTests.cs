@@ -3,7 +3,6 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Core.Tests.Privacy;
 using FedActors.Core.Tests.Training;
 using FedActors.Tabular;
 
@@ -13,6 +12,7 @@ namespace FedActors.Core.Tests.Rounds;
 public sealed class HospitalRoundTests
 {
     private const int Features = 3;
+    private const int Usual = TestRound.UsualPatients;
 
     private static readonly JobPlan Plan = PrivatePlans.Of(Features) with
     {
@@ -131,7 +131,6 @@ public sealed class HospitalRoundTests
     {
         var plan = PrivatePlans.Of(Features);
         plan = plan with { Privacy = plan.Privacy with { Declared = true } };
-        var noise = new RoundNoise(JobPrivacy.GridOf(plan, 5), NominalPatients: 100, new SeededSource(1), TimeProvider.System);
         var trainer = new Trainer((_, into) =>
         {
             ElementType.Float64.Write([0.5, -0.25, 2, 1], into);
@@ -139,13 +138,29 @@ public sealed class HospitalRoundTests
         });
 
         Assert.That(HospitalRound.Misfit(trainer, plan), Is.Null);
-        var (_, sum) = await RunAsync(plan, trainer, noise: noise);
+        var (_, sum) = await RunAsync(plan, trainer);
 
         Assert.That(sum.Mean, Is.EqualTo(new[] { 0.5, -0.25, 2, 1, 0 }).Within(1e-3), "the loss is not sent");
         Assert.That(sum.TotalWeight, Is.EqualTo(100));
     }
 
-    private const int Usual = 12;
+    [TestCase(1000, "charged, trained", null)]
+    [TestCase(0.001, "", FaultNumber.BudgetExhausted)]
+    public async Task The_trainer_starts_only_after_the_ledger_has_accepted_the_charge(
+        double budget, string expected, FaultNumber? refusal)
+    {
+        var steps = new List<string>();
+        var round = TestRound.Of(PrivatePlans.Of(Features, PrivacyMode.Hospital), new Trainer((_, _) =>
+        {
+            steps.Add("trained");
+            return default;
+        }), epsilon: budget);
+
+        var (outcome, _) = await (round with { Charged = _ => steps.Add("charged") }).RunAsync();
+
+        Assert.That(string.Join(", ", steps), Is.EqualTo(expected));
+        Assert.That(outcome.Refusal?.Number, Is.EqualTo(refusal));
+    }
 
     [TestCase(10, 100)]
     [TestCase(30_000, 0.25)]
@@ -165,17 +180,9 @@ public sealed class HospitalRoundTests
         Assert.That(sum.Mean[..^1].Select(one => one * sum.TotalWeight), Is.All.EqualTo(patients * mean).Within(1e-6));
     }
 
-    private static async Task<(RoundOutcome Outcome, DecodedSum Sum)> RunAsync(
-        JobPlan plan, ITrainer trainer, double[]? own = null, RoundNoise? noise = null, CancellationToken stop = default)
-    {
-        var model = GlobalModel.Of(new double[plan.Model.Layout.Length], element: plan.Model.Element);
-        var code = RoundCode.Of(plan, round: 1, parties: 5, plan.UpdateLength);
-        var task = new TrainingTask(plan, 1, model.ParameterBytes(), Seed: 1);
-        var encoded = new byte[HospitalRound.BytesOf(plan, code)];
-        var outcome = await new HospitalRound(trainer, task, model, code, Usual, noise, own ?? [])
-            .MakeUpdateAsync(encoded, stop);
-        return (outcome, code.Decode(encoded, parties: 1)!);
-    }
+    private static Task<(RoundOutcome Outcome, DecodedSum Sum)> RunAsync(
+        JobPlan plan, ITrainer trainer, double[]? own = null, CancellationToken stop = default) =>
+        (TestRound.Of(plan, trainer) with { Own = own ?? [] }).RunAsync(stop);
 
     private delegate TrainingResult Training(TrainingTask task, Span<byte> update);
 
