@@ -160,7 +160,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
                     return;
                 case SessionStep.Broken broken:
                     _log.Info("{Hospital} must start a new session: {Reason}", posted.Hospital, broken.Reason);
-                    box.End = null;
+                    box.Outbox.Restart(null);
                     Sender.Tell(new SessionProtocol.Broken(piece.Session));
                     return;
             }
@@ -175,11 +175,10 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         if (box.End is not null && box.Losses.Add(piece.Hospital, _clock.GetUtcNow()) is { } twins)
             _log.Warning("{Fault}", twins);
         box.Reply(new SessionProtocol.Mail([]));
-        (box.End, box.IsAway) = (end, false);
-        box.Ready.Clear();
+        box.Outbox.Restart(end);
+        box.IsAway = false;
         Hospitals.Hear(piece.Hospital);
         _log.Info("{Hospital} is attached", piece.Hospital);
-        box.Outbox.Resend(box.Seal);
         return true;
     }
 
@@ -214,8 +213,6 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         if (wanted.Version.Length > 0)
             Hospitals.HearVersion(wanted.Hospital, wanted.Version);
         box.Outbox.Heard(wanted.Heard);
-        while (box.Ready.TryPeek(out var first) && first.Number <= wanted.Heard)
-            box.Ready.Dequeue();
         // The newest question counts. An older one belongs to a connection that failed.
         box.Reply(new SessionProtocol.Mail([]));
         var wait = TimeSpan.FromTicks(Math.Min(wanted.Wait.Ticks, Hospitals.Patience.Ticks / 2));
@@ -225,8 +222,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
     private void SendReady(Mailbox box)
     {
-        if (box.Reader is not null && box.Ready.Count > 0)
-            SendMail(box, SessionProtocol.Batch(box.Ready));
+        if (box.Reader is not null && box.Outbox.Batch() is { IsEmpty: false } messages)
+            SendMail(box, messages);
     }
 
     private void SendMail(Mailbox box, ImmutableArray<SessionProtocol.Envelope> messages)
@@ -251,7 +248,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
                 return;
         }
         var box = BoxOf(hospital);
-        box.Outbox.Add(conversation, message, box.End is null ? null : box.Seal(conversation, message));
+        box.Outbox.Add(conversation, message);
         SendReady(box);
     }
 
@@ -352,19 +349,14 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             box.Outbox.Close(conversation);
     }
 
-    private Mailbox BoxOf(HospitalId hospital) => _boxes.TryGetValue(hospital, out var box)
-        ? box
-        : _boxes[hospital] = new Mailbox(new Outbox(keepsLast: true, OutboxLimit));
+    private Mailbox BoxOf(HospitalId hospital) => _boxes.GetValueOrDefault(hospital) ?? (_boxes[hospital] = new());
 
     /// <summary>The messages to one hospital, and its open question.</summary>
-    private sealed class Mailbox(Outbox outbox)
+    private sealed class Mailbox
     {
-        public Outbox Outbox => outbox;
+        public Outbox Outbox { get; } = new(keepsLast: true, OutboxLimit);
 
-        /// <summary>Signed messages of this session that the hospital has not confirmed.</summary>
-        public Queue<SessionProtocol.Envelope> Ready { get; } = new();
-
-        public SessionEndpoint? End { get; set; }
+        public SessionEndpoint? End => Outbox.End;
 
         public SessionLosses Losses { get; } = new();
 
@@ -388,14 +380,6 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
         /// <summary>The last difference between the kits that the log mentions.</summary>
         public string? KitLogged { get; set; }
-
-        /// <summary>Signs a message for this session, and returns the number of its last piece.</summary>
-        public long Seal(long conversation, IWireMessage message)
-        {
-            foreach (var piece in WireSerializer.Seal(End!, conversation, message))
-                Ready.Enqueue(piece);
-            return End!.Sent;
-        }
 
         /// <summary>Answers the open question, if there is one.</summary>
         public void Reply(IWireMessage answer)

@@ -66,13 +66,11 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private readonly Props _inboxProps;
     private readonly CancellationTokenSource _stopped = new();
     private readonly Outbox _outbox = new(keepsLast: false, OutboxLimit);
-    private readonly Queue<SessionProtocol.Envelope> _unsent = new();
     private readonly SessionLosses _losses = new();
     private IActorRef _inbox;
     private SessionProtocol.Hello? _hello;
     private SessionProtocol.Posted? _posted;
     private SessionProtocol.MailWanted? _wanted;
-    private SessionEndpoint? _end;
     private Digest? _hubNonce;
     private long _epoch;
     private SitePublicKey? _hubKey;
@@ -95,8 +93,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         });
         Receive<HubInbox.Letter>(answer =>
         {
-            _outbox.Add(answer.Conversation, answer.Message,
-                _end is null ? null : Seal(answer.Conversation, answer.Message));
+            _outbox.Add(answer.Conversation, answer.Message);
             Post();
         });
         // The hub learns the new list of members at once.
@@ -122,8 +119,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         Span<byte> nonce = stackalloc byte[Digest.Size];
         _settings.Random.Fill(nonce);
-        (_end, _posted, _wanted) = (null, null, null);
-        _unsent.Clear();
+        (_posted, _wanted) = (null, null);
+        _outbox.Restart(null);
         return _hello =
             new SessionProtocol.Hello(_settings.Hospital, new Digest(nonce)) { Version = SoftwareVersion.Text };
     }
@@ -183,8 +180,6 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             case SessionProtocol.Heard heard when ReferenceEquals(answered.Question, _posted):
                 _posted = null;
                 _outbox.Heard(heard.Number);
-                while (_unsent.TryPeek(out var first) && first.Number <= heard.Number)
-                    _unsent.Dequeue();
                 Post();
                 if (_wanted is not null)
                     break;
@@ -288,44 +283,32 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             Forget();
         _hubNonce = challenge.HubNonce;
         var session = SessionProtocol.SessionOf(_settings.Hospital, challenge.Nonce, challenge.HubNonce);
-        _end = new SessionEndpoint(
+        var end = new SessionEndpoint(
             session, _settings.Hospital, isHospital: true, _settings.Key, _hubKey, MessageBytes);
         _hello = null;
-        Seal(0, new SessionProtocol.Attach(challenge.Nonce));
-        _outbox.Resend(Seal);
+        _outbox.Restart(end, new SessionProtocol.Attach(challenge.Nonce));
         Post();
     }
 
     private void Forget()
     {
-        _outbox.Heard(long.MaxValue);
+        _outbox.Clear();
         Context.Stop(_inbox);
         _inbox = Context.ActorOf(_inboxProps);
     }
 
-    private long Seal(long conversation, IWireMessage message)
-    {
-        foreach (var piece in WireSerializer.Seal(_end!, conversation, message))
-            _unsent.Enqueue(piece);
-        return _end!.Sent;
-    }
-
     private void Post()
     {
-        if (_end is null || _posted is not null || _unsent.Count == 0)
+        if (_posted is not null || _outbox.Batch() is not { IsEmpty: false } messages)
             return;
         var roster = _settings.Roster();
-        Ask(_posted = new SessionProtocol.Posted(_settings.Hospital, SessionProtocol.Batch(_unsent))
-        {
-            Roster = roster.Hash,
-            Kit = roster.Version,
-        });
+        Ask(_posted = new(_settings.Hospital, messages) { Roster = roster.Hash, Kit = roster.Version });
     }
 
     private void AskForMail()
     {
         var roster = _settings.Roster();
-        var wanted = new SessionProtocol.MailWanted(_settings.Hospital, _end!.Session, _end.Heard, _wait)
+        var wanted = new SessionProtocol.MailWanted(_settings.Hospital, _outbox.End!.Session, _outbox.End.Heard, _wait)
         {
             Roster = roster.Hash,
             Kit = roster.Version,
@@ -366,7 +349,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     /// <summary>False if only a new session can help.</summary>
     private bool Take(SessionProtocol.Envelope piece)
     {
-        switch (_end!.Open(piece))
+        switch (_outbox.End!.Open(piece))
         {
             case SessionStep.Whole whole when WireSerializer.TryRead(whole, out var message, out var reason):
                 _inbox.Tell(new HubInbox.Letter(whole.Conversation, message));

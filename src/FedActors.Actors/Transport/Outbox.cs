@@ -1,43 +1,70 @@
+using System.Collections.Immutable;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// The messages that one end repeats in the next session: those that the other end has not confirmed. The hub also
+/// The messages that one end sends and repeats until the other end confirms them, also in a new session. The hub also
 /// repeats the last message of each open conversation, because a hospital that restarted has forgotten the question.
 /// </summary>
 /// <param name="keepsLast">Whether this is the hub's end.</param>
 /// <param name="limit">The most messages. Beyond this number, the oldest ones are dropped.</param>
 public sealed class Outbox(bool keepsLast, int limit)
 {
+    // With the largest piece, still less than Akka's limit of 128,000 bytes for a frame.
+    private const int BatchBytes = 100_000;
+    private const int OverheadBytes = 300;
+
     private readonly List<Entry> _entries = [];
     private readonly HashSet<long> _closed = [];
+    private readonly List<SessionProtocol.Envelope> _signed = [];
 
     public int Count => _entries.Count;
 
-    /// <param name="number">The number of the message's last piece. Null if there is no session.</param>
-    public void Add(long conversation, IWireMessage message, long? number)
+    /// <summary>This end of the current session; null if there is none.</summary>
+    public SessionEndpoint? End { get; private set; }
+
+    /// <summary>Changes to another session, or to none. All messages get new numbers.</summary>
+    /// <param name="first">Goes before all other messages, in this session only.</param>
+    public void Restart(SessionEndpoint? end, SessionProtocol.Attach? first = null)
     {
-        _entries.Add(new Entry(conversation, message) { Number = number ?? long.MaxValue });
+        End = end;
+        _signed.Clear();
+        if (first is not null)
+            _signed.AddRange(WireSerializer.Seal(end!, 0, first));
+        foreach (var entry in _entries)
+            (entry.Number, entry.IsHeard) = (null, false);
+    }
+
+    public void Add(long conversation, IWireMessage message)
+    {
+        _entries.Add(new Entry(conversation, message));
         Prune();
+    }
+
+    /// <summary>The oldest unconfirmed pieces, as many as fit one question or answer. A message is signed only when
+    /// its turn comes. So a peer that confirms nothing cannot fill the memory.</summary>
+    public ImmutableArray<SessionProtocol.Envelope> Batch()
+    {
+        var (count, bytes) = (0, 0);
+        while ((count < _signed.Count || SignNext())
+            && (bytes += _signed[count].Bytes.Length + OverheadBytes) <= BatchBytes)
+            count++;
+        return [.. _signed.Take(count)];
     }
 
     /// <summary>The other end has heard everything up to this number of the current session.</summary>
     public void Heard(long number)
     {
+        _signed.RemoveAll(piece => piece.Number <= number);
         foreach (var entry in _entries)
             entry.IsHeard |= entry.Number <= number;
         Prune();
     }
 
-    /// <summary>A new session begins: <paramref name="send"/> gives each pending message,
-    /// oldest first, its new number.</summary>
-    public void Resend(Func<long, IWireMessage, long> send)
-    {
-        foreach (var entry in _entries)
-            (entry.Number, entry.IsHeard) = (send(entry.Conversation, entry.Message), false);
-    }
+    /// <summary>Drops all messages. The next session starts empty.</summary>
+    public void Clear() => _entries.Clear();
 
     /// <summary>Ends a conversation. Its confirmed messages are not repeated any more. Neither is its offer of a
     /// round, because the round is over.</summary>
@@ -46,6 +73,15 @@ public sealed class Outbox(bool keepsLast, int limit)
         _closed.Add(conversation);
         _entries.RemoveAll(entry => entry.Conversation == conversation && entry.Message is RoundProtocol.RoundOffered);
         Prune();
+    }
+
+    private bool SignNext()
+    {
+        if (End is null || _entries.Find(entry => entry.Number is null) is not { } next)
+            return false;
+        _signed.AddRange(WireSerializer.Seal(End, next.Conversation, next.Message));
+        next.Number = End.Sent;
+        return true;
     }
 
     private void Prune()
@@ -63,13 +99,10 @@ public sealed class Outbox(bool keepsLast, int limit)
         _closed.IntersectWith(later);
     }
 
-    private sealed class Entry(long conversation, IWireMessage message)
+    private sealed record Entry(long Conversation, IWireMessage Message)
     {
-        public long Conversation => conversation;
-
-        public IWireMessage Message => message;
-
-        public long Number { get; set; }
+        /// <summary>The number of the message's last piece. Null until the message is signed.</summary>
+        public long? Number { get; set; }
 
         public bool IsHeard { get; set; }
     }

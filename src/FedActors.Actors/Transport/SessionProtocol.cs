@@ -26,10 +26,6 @@ public static class SessionProtocol
     /// arrays above 85,000 are slow to collect.</summary>
     public const int PieceBytes = 80_000;
 
-    // With the largest piece, still less than Akka's limit of 128,000 bytes for a frame.
-    private const int BatchBytes = 100_000;
-    private const int OverheadBytes = 300;
-
     /// <summary>A hospital asks this, and the hub answers it.</summary>
     public interface IQuestion : IWireMessage
     {
@@ -153,14 +149,6 @@ public static class SessionProtocol
     /// Between two nodes of a hub, every second. All messages up to <paramref name="Heard"/> have arrived.
     /// </summary>
     public sealed record Pulse(long Heard) : IWireMessage;
-
-    /// <summary>The first messages of a queue, as many as fit one question or answer. They stay in the queue.</summary>
-    public static ImmutableArray<Envelope> Batch(IEnumerable<Envelope> queue)
-    {
-        var bytes = 0;
-        return [.. queue.TakeWhile((piece, index) =>
-            (bytes += piece.Bytes.Length + OverheadBytes) <= BatchBytes || index == 0)];
-    }
 
     /// <summary>The session that the two nonces name.</summary>
     public static Digest SessionOf(HospitalId hospital, Digest nonce, Digest hubNonce) =>

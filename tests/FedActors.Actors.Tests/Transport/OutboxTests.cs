@@ -1,5 +1,6 @@
 using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Tests.Transport;
@@ -7,6 +8,8 @@ namespace FedActors.Actors.Tests.Transport;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class OutboxTests
 {
+    private static readonly SiteKey Key = SiteKey.Create(SecureRandomSource.Instance);
+
     private readonly Outbox _hospital = new(keepsLast: false, limit: 5);
     private readonly Outbox _hub = new(keepsLast: true, limit: 5);
 
@@ -14,7 +17,8 @@ public sealed class OutboxTests
     public void What_was_not_heard_is_said_again_in_order_and_what_was_is_not()
     {
         for (var i = 1; i <= 4; i++)
-            _hospital.Add(1, Say(i), i);
+            _hospital.Add(1, Say(i));
+        Again(_hospital);
         _hospital.Heard(2);
 
         Assert.That(Again(_hospital), Is.EqualTo((long[])[3, 4]));
@@ -23,9 +27,10 @@ public sealed class OutboxTests
     [Test]
     public void The_hub_says_the_last_question_of_each_open_conversation_again_even_if_it_was_heard()
     {
-        _hub.Add(1, Say(1), 1);
-        _hub.Add(2, Say(2), 2);
-        _hub.Add(2, Say(3), 3);
+        _hub.Add(1, Say(1));
+        _hub.Add(2, Say(2));
+        _hub.Add(2, Say(3));
+        Again(_hub);
         _hub.Heard(3);
 
         Assert.That(Again(_hub), Is.EqualTo((long[])[1, 3]));
@@ -34,8 +39,9 @@ public sealed class OutboxTests
     [Test]
     public void A_conversation_that_is_over_leaves_only_what_was_not_heard()
     {
-        _hub.Add(1, Say(1), 1);
-        _hub.Add(1, Say(2), 2);
+        _hub.Add(1, Say(1));
+        _hub.Add(1, Say(2));
+        Again(_hub);
         _hub.Heard(1);
         _hub.Close(1);
 
@@ -47,8 +53,8 @@ public sealed class OutboxTests
     [Test]
     public void Of_a_round_that_is_over_only_the_offer_is_not_repeated()
     {
-        _hub.Add(1, new RoundProtocol.RoundOffered(new("small", 1, 1), Plans.Small(), Digest.Of("plan"u8), Digest.Of("model"u8), []), 1);
-        _hub.Add(1, Say(2), 2);
+        _hub.Add(1, new RoundProtocol.RoundOffered(new("small", 1, 1), Plans.Small(), Digest.Of("plan"u8), Digest.Of("model"u8), []));
+        _hub.Add(1, Say(2));
         _hub.Close(1);
 
         Assert.That(_hub.Count, Is.EqualTo(1));
@@ -58,7 +64,7 @@ public sealed class OutboxTests
     [Test]
     public void What_was_said_while_nobody_was_there_waits()
     {
-        _hub.Add(1, Say(1), null);
+        _hub.Add(1, Say(1));
         _hub.Heard(1_000_000);
 
         Assert.That(Again(_hub), Is.EqualTo((long[])[1]));
@@ -68,22 +74,50 @@ public sealed class OutboxTests
     public void Of_a_hospital_that_stays_away_the_oldest_messages_go()
     {
         for (var i = 1; i <= 7; i++)
-            _hub.Add(i, Say(i), null);
+            _hub.Add(i, Say(i));
 
         Assert.That(Again(_hub), Is.EqualTo((long[])[3, 4, 5, 6, 7]));
     }
 
+    [Test]
+    public void A_hospital_that_confirms_nothing_cannot_make_the_hub_keep_more_and_more_signed_messages()
+    {
+        Again(_hub);
+        for (var i = 0; i < 100; i++)
+        {
+            _hub.Add(1, new SessionProtocol.NotLeading(new string('a', 60_000)));
+            Assert.That(_hub.Batch().Single().Number, Is.EqualTo(1));
+        }
+
+        Assert.That((_hub.End!.Sent, _hub.Count), Is.EqualTo((2, 5)));
+    }
+
+    [Test]
+    public void Pieces_have_numbers_without_a_gap_although_their_message_was_dropped()
+    {
+        Again(_hub);
+        _hub.Add(1, new SessionProtocol.NotLeading(new string('a', 2 * SessionProtocol.PieceBytes)));
+        _hub.Batch();
+        for (var i = 1; i <= 7; i++)
+            _hub.Add(1, Say(i));
+
+        var numbers = new List<long>();
+        while (_hub.Batch() is { IsEmpty: false } pieces)
+        {
+            numbers.AddRange(pieces.Select(piece => piece.Number));
+            _hub.Heard(numbers[^1]);
+        }
+
+        Assert.That(numbers, Is.EqualTo(Enumerable.Range(1, 3 + 5)));
+    }
+
     private static SessionProtocol.Pulse Say(long what) => new(what);
 
-    // Numbers them from 1, as a new session does.
+    // Starts a new session, and returns the messages that the outbox sends in it.
     private static long[] Again(Outbox outbox)
     {
-        var said = new List<long>();
-        outbox.Resend((_, message) =>
-        {
-            said.Add(((SessionProtocol.Pulse)message).Heard);
-            return said.Count;
-        });
-        return [.. said];
+        outbox.Restart(new SessionEndpoint(default, new HospitalId("berlin"), isHospital: false, Key, Key.Public, 0));
+        return [.. outbox.Batch().Select(piece =>
+            ((SessionProtocol.Pulse)WireSerializer.Read(piece.Manifest, piece.Bytes.Span.ToArray())).Heard)];
     }
 }
