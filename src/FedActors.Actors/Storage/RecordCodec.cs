@@ -15,6 +15,9 @@ namespace FedActors.Actors.Storage;
 /// </summary>
 internal sealed class RecordCodec
 {
+    // Each part of a record gets its own buffer, and most parts are short. Protobuf's default is 4,096 bytes.
+    private const int BufferBytes = 256;
+
     private readonly bool _isJournal;
     private readonly ImmutableArray<Field> _fields;
     private readonly Func<object?[], object> _build;
@@ -106,7 +109,7 @@ internal sealed class RecordCodec
     public byte[] ToBytes(object record)
     {
         using var stream = new MemoryStream();
-        using (var output = new CodedOutputStream(stream, leaveOpen: true))
+        using (var output = new CodedOutputStream(stream, BufferBytes, leaveOpen: true))
             Write(output, record);
         return stream.ToArray();
     }

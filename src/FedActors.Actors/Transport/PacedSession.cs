@@ -20,10 +20,10 @@ internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRe
 
     public void Say(long conversation, IWireMessage message)
     {
-        var (manifest, bytes) = message is SupervisionProtocol.IControlMessage control
-            ? (ControlSerializer.Manifest, ControlSerializer.Write(control))
-            : (WireSerializer.ManifestOf(message), WireSerializer.Write(message));
-        foreach (var piece in end.Seal(conversation, manifest, bytes))
+        var pieces = message is SupervisionProtocol.IControlMessage control
+            ? end.Seal(conversation, ControlSerializer.Manifest, ControlSerializer.Write(control))
+            : WireSerializer.Seal(end, conversation, message);
+        foreach (var piece in pieces)
             _due.Enqueue(piece);
         Flow();
     }

@@ -16,7 +16,7 @@ public sealed class SessionEndpoint
     private readonly SiteKey _key;
     private readonly SitePublicKey _peer;
     private readonly int _cap;
-    private readonly ArrayBufferWriter<byte> _whole = new();
+    private ArrayBufferWriter<byte> _whole = new();
     private int _nextPart;
 
     /// <param name="isHospital">Whether this end started the session, as a hospital does.</param>
@@ -34,6 +34,7 @@ public sealed class SessionEndpoint
     public long Heard { get; private set; }
 
     /// <summary>The message in signed pieces, to be sent in this order.</summary>
+    /// <param name="message">The pieces use this array. Do not change it afterwards.</param>
     public IReadOnlyList<Envelope> Seal(long conversation, string manifest, byte[] message)
     {
         var parts = Math.Max(1, (message.Length + PieceBytes - 1) / PieceBytes);
@@ -41,9 +42,7 @@ public sealed class SessionEndpoint
         for (var part = 0; part < parts; part++)
         {
             var from = part * PieceBytes;
-            var bytes = parts == 1
-                ? ByteString.Own(message)
-                : new ByteString(message.AsSpan(from, Math.Min(PieceBytes, message.Length - from)));
+            var bytes = ByteString.Own(message.AsMemory(from, Math.Min(PieceBytes, message.Length - from)));
             var piece = new Envelope(
                 _session, _hospital, _isHospital, ++Sent, conversation, manifest, part, parts, bytes);
             pieces[part] = piece with { Signature = _key.Sign(piece.Statement()) };
@@ -73,8 +72,7 @@ public sealed class SessionEndpoint
         if (++_nextPart < piece.Parts)
             return SessionStep.Known.Instance;
         var bytes = _whole.WrittenSpan.ToArray();
-        _whole.ResetWrittenCount();
-        _nextPart = 0;
+        (_whole, _nextPart) = (new(), 0);
         return new SessionStep.Whole(piece.Conversation, piece.Manifest, bytes);
     }
 }

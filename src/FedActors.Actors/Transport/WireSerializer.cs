@@ -1,9 +1,11 @@
 using System.Collections.Frozen;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
 using FedActors.Core.Identity;
+using FedActors.Core.SecureAggregation;
 using Google.Protobuf;
 
 namespace FedActors.Actors.Transport;
@@ -26,6 +28,9 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
         typeof(SessionProtocol.MailWanted), typeof(SessionProtocol.Mail), typeof(SessionProtocol.Broken),
         typeof(SessionProtocol.NotLeading), typeof(SessionProtocol.Envelope), typeof(SessionProtocol.Pulse),
     ];
+
+    // The hub sends the same long lists of keys and signatures to all hospitals. It encodes and stores them once.
+    private static readonly ConditionalWeakTable<IWireMessage, byte[]> Encoded = [];
 
     public override int Identifier => 4103;
 
@@ -59,7 +64,8 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
     /// <exception cref="SerializationException">The schema does not list the message.</exception>
     public static IReadOnlyList<SessionProtocol.Envelope> Seal(
         SessionEndpoint end, long conversation, IWireMessage message) =>
-        end.Seal(conversation, ManifestOf(message), Write(message));
+        end.Seal(conversation, ManifestOf(message),
+            message is SecureAggregationProtocol.FromCoordinator ? Encoded.GetValue(message, Write) : Write(message));
 
     /// <exception cref="SerializationException">An unknown manifest, or bytes that are not what
     /// the manifest says.</exception>

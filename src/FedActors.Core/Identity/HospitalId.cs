@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 
 namespace FedActors.Core.Identity;
@@ -11,6 +12,9 @@ public readonly record struct HospitalId : IComparable<HospitalId>
     /// <summary>The most characters in a name.</summary>
     public const int Longest = 200;
 
+    private static readonly SearchValues<char> Controls =
+        SearchValues.Create([.. Enumerable.Range(0, 256).Select(code => (char)code).Where(char.IsControl)]);
+
     private readonly string? _name;
 
     /// <exception cref="ArgumentException">Not a hospital name.</exception>
@@ -22,7 +26,8 @@ public readonly record struct HospitalId : IComparable<HospitalId>
     /// <summary>Names the hospital's files and actors. A name that is not plain is replaced by its hash.</summary>
     public string FileName => IsPlain(_name) ? _name! : $"_{Digest.Of(Encoding.UTF8.GetBytes(ToString()))}"[..17];
 
-    public static bool IsValid(string? name) => name is { Length: >= 1 and <= Longest } && !name.Any(char.IsControl);
+    public static bool IsValid(string? name) => name is { Length: >= 1 and <= Longest }
+        && !name.AsSpan().ContainsAny(Controls);
 
     /// <summary>
     /// Whether a name suits files and certificates: 1 to 64 ASCII letters, digits, '-', '_' or '.'. The first character
