@@ -14,12 +14,12 @@ public static class Fedactors
     public static string Root { get; } = FindRoot();
 
     /// <summary>
-    /// For programs that live a few seconds, most of them the compiler's: what is compiled once is not compiled again
-    /// for speed. Takes a quarter off their CPU time, and adds a quarter to that of programs that really train.
+    /// Stops the runtime from recompiling hot code. Short-lived programs spend most of their time compiling, so this
+    /// saves a quarter of their CPU time. It adds a quarter for programs that really train.
     /// </summary>
     public static (string Name, string Value) CompileOnce { get; } = ("DOTNET_TC_CallCounting", "0");
 
-    /// <summary>Runs to its end.</summary>
+    /// <summary>Runs a command and waits for it to exit.</summary>
     public static (int ExitCode, string Output, string Error) Run(params string[] arguments)
     {
         using var run = Start(arguments);
@@ -27,12 +27,12 @@ public static class Fedactors
     }
 
     /// <summary>
-    /// The same in this process, for what shows in results and messages alone: a program of its own spends seconds on
-    /// starting. Not for two runs on one folder with --fresh between them: this process keeps databases open.
+    /// Runs a command in this process, which saves seconds of startup. Use it to check only results and messages. Do
+    /// not use it to rerun with --fresh in the same folder: this process keeps databases open.
     /// </summary>
     public static (int ExitCode, string Output, string Error) RunHere(params string[] arguments)
     {
-        // Where programs are started, too.
+        // Child processes use the same working directory.
         Environment.CurrentDirectory = Root;
         var (output, error) = (new StringWriter(), new StringWriter());
         var terminal = new Terminal(
@@ -64,7 +64,7 @@ public static class Fedactors
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             };
-            // Runs of seconds do not earn back what the runtime spends on measuring its own code.
+            // Profile-guided optimisation costs more than it saves in a run of a few seconds.
             start.Environment["DOTNET_TieredPGO"] = "0";
             // This protection of compiled code costs a quarter of each start, and the tests start hundreds of programs.
             start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
@@ -90,13 +90,13 @@ public static class Fedactors
             _process.BeginErrorReadLine();
         }
 
-        /// <summary>Every line of standard error as it comes.</summary>
+        /// <summary>Raised for each line of standard error.</summary>
         public event Action<string>? Said;
 
-        /// <summary>SIGKILL: no handler, no flush, no goodbye.</summary>
+        /// <summary>Sends SIGKILL, so the process cannot clean up or flush.</summary>
         public void Kill() => _process.Kill();
 
-        /// <param name="patience">Null: three minutes.</param>
+        /// <param name="patience">The timeout; null for three minutes.</param>
         public (int ExitCode, string Output, string Error) Wait(TimeSpan? patience = null)
         {
             if (!_process.WaitForExit(patience ?? Patience))
@@ -110,7 +110,7 @@ public static class Fedactors
             return (_process.ExitCode, _output.ToString(), _error.ToString());
         }
 
-        // A hang that comes once in a thousand starts is explained by nothing else.
+        // Returns the stacks of all threads. They are the only way to diagnose a rare hang.
         private string Threads()
         {
             var start = new ProcessStartInfo("dotnet", ["dotnet-stack", "report", "--process-id", $"{Id}"])
@@ -139,7 +139,7 @@ public static class Fedactors
             }
         }
 
-        /// <summary>The exit code; null where it did not end in time.</summary>
+        /// <summary>Returns the exit code, or null if the process did not exit in time.</summary>
         public int? WaitQuietly(TimeSpan patience) => Ended.Wait(patience) ? Ended.Result : null;
 
         /// <summary>The exit code, once the process has ended.</summary>
@@ -150,7 +150,7 @@ public static class Fedactors
             if (!_process.HasExited)
                 _process.Kill();
             _process.WaitForExit(Patience);
-            // Whoever waits for the end must hear of it, although a disposed process raises no events.
+            // A disposed process raises no events, so complete Ended here.
             _ended.TrySetResult(_process.ExitCode);
             _process.Dispose();
         }

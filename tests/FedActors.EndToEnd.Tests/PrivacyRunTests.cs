@@ -56,11 +56,12 @@ public sealed class PrivacyRunTests
         Refused(command);
     }
 
-    /// <summary>Real patients, noise shared inside secure sums. A job is charged whole before its first round, so that
-    /// two rounds spend what all 80 would; one alone, run again, would be a repeated attempt under the same grant.
+    /// <summary>
+    /// Uses real patients, with noise shared inside secure sums. A job is charged in full before its first round, so
+    /// two rounds cost as much as all 80. One round is too few: a rerun would count as a retry under the same grant.
     /// </summary>
     [Test, Category("Slow")]
-    public void Stroke_patients_are_shared_noise_for_until_the_cap_refuses_which_the_hubs_state_has_no_say_in()
+    public void Stroke_jobs_with_shared_noise_run_until_the_budget_is_spent_regardless_of_the_hubs_state()
     {
         string[] command =
         [
@@ -96,7 +97,7 @@ public sealed class PrivacyRunTests
     [TestCase("FA-6033", "secure", "--set", "job.privacy.mode=patient-distributed", "--set", "job.privacy.epsilon=1",
         "--set",
         "job.training.local-steps=1", "--set", "job.secure-aggregation.enabled=off")]
-    public void What_cannot_be_kept_is_refused_before_anything_is_trained(string code, string says, params string[] set)
+    public void Unusable_privacy_settings_are_refused_before_training(string code, string says, params string[] set)
     {
         var (exit, _, error) = Fedactors.RunHere(["simulate", Job, "--out", Out, .. set]);
         Assert.That(exit, Is.EqualTo(4), error);
@@ -151,7 +152,7 @@ public sealed class PrivacyRunTests
             file.WriteByte((byte)'x');
         }
 
-        // Beside whoever holds it.
+        // Reads the ledger even while it is open elsewhere.
         static string Read(string ledger)
         {
             using var file = new FileStream(ledger, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace FedActors.EndToEnd.Tests;
 
-/// <summary>The main job of the README, run, killed, starved and fed with nonsense.</summary>
+/// <summary>Runs the README's main job normally, and with kills, a full disk and bad input.</summary>
 [Parallelizable(ParallelScope.Self)]
 public sealed class SimulateTests
 {
@@ -51,7 +51,7 @@ public sealed class SimulateTests
         foreach (var figures in counted.Select(round => round.GetProperty("byHospitals")))
             Assert.That((figures.GetProperty("hospitals").GetInt32(), figures.GetProperty("n").GetInt32()),
                 Is.EqualTo((5, 200)));
-        // A round counts the model it begins with; its loss is the same one's, summed by another path.
+        // A round evaluates the model that it starts with. Its loss is for the same model, but is summed separately.
         var last = counted[^1];
         Assert.That(last.GetProperty("byHospitals").GetProperty("logLoss").GetDouble(),
             Is.EqualTo(last.GetProperty("loss").GetDouble()).Within(1e-3));
@@ -131,8 +131,8 @@ public sealed class SimulateTests
     public void Killed_in_any_round_and_run_again_it_ends_with_the_model_of_an_undisturbed_run(
         string strategy, params int[] rounds)
     {
-        // Many more than it is killed in, and killed in a later one where that is the first it tells: it goes on until this
-        // process, which is busy, has heard of the round.
+        // The job has many spare rounds, because it keeps running until this busy process has read its output. If a run
+        // first reports a later round than the chosen one, it is killed in that round.
         string[] command = ["simulate", Job, "--rounds", "200", "--set", strategy, "--out"];
         Assert.That(Fedactors.Run([.. command, Out("undisturbed")]).ExitCode, Is.Zero);
 
@@ -184,7 +184,7 @@ public sealed class SimulateTests
         string[] command =
             ["simulate", Job, "--rounds", "6", "--set", "job.training.batch-size=16", .. model, "--out"];
         Assert.That(Fedactors.Run([.. command, Out("widest")]).ExitCode, Is.Zero);
-        // Without what this processor does not have a run would be the same one again.
+        // Disable only instruction sets that this processor has. Disabling others would repeat the same run.
         List<string> without = Avx512F.IsSupported ? ["AVX512", "AVX2"] : ["AVX2"];
         foreach (var vectors in without)
         {
@@ -350,8 +350,8 @@ public sealed class SimulateTests
         if (OperatingSystem.IsWindows() || !File.Exists("/bin/bash"))
             Assert.Ignore("A file-size limit stands for a full disk here, and needs bash.");
         string[] command = ["simulate", Job, "--rounds", "40", "--out", Out()];
-        // Files may grow to 1,500 KiB: room for some rounds, not for all.
-        // The runtime's own memory files are not to count.
+        // Files may grow to 1,500 KiB, which is enough for only some rounds. The runtime's own memory-mapped files are
+        // turned off so that they do not hit the limit.
         var limited =
             "trap '' XFSZ; ulimit -f 1500; export DOTNET_EnableWriteXorExecute=0 DOTNET_EnableDiagnostics=0; exec "
                 + $"dotnet '{Path.Combine(AppContext.BaseDirectory, "fedactors.dll")}' {string.Join(' ', command)}";

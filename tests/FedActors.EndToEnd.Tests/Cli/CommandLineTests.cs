@@ -81,7 +81,7 @@ public sealed class CommandLineTests
     }
 
     [Test]
-    public async Task What_is_off_or_cut_or_spent_is_said_in_the_comparison()
+    public async Task The_comparison_reports_disabled_protection_clipping_and_spent_privacy()
     {
         var outcome = MadeUpRun.Outcome with
         {

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace FedActors.EndToEnd.Tests.Cli;
 
-/// <summary>A researcher's way from her own files to answers for new patients.</summary>
+/// <summary>The commands that take a researcher from her own files to predictions for new patients.</summary>
 public sealed class DataCommandsTests
 {
     private string _folder = "";

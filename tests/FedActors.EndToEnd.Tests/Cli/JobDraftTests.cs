@@ -4,7 +4,7 @@ using FedActors.Tabular.Tables;
 
 namespace FedActors.EndToEnd.Tests.Cli;
 
-/// <summary>The first job for a table learns what the table is about.</summary>
+/// <summary>The job that is drafted for a table must choose the right target.</summary>
 public sealed class JobDraftTests
 {
     [TestCase("died", "yes,no,no", "target = died", "\"died\" = 'yes'")]

@@ -107,8 +107,10 @@ public sealed class LedgerCommandsTests
         Assert.That($"{_output}{_progress}", Does.Not.Contain(made.Trim()));
     }
 
-    /// <summary>2: the file is as it should be and may not be used; 4: it is no file to work with. What only reads goes
-    /// by a lock, and what a witness speaks against is what reconciling is for.</summary>
+    /// <summary>
+    /// Exit code 2 means that use of the ledger is refused. Exit code 4 means that the file is bad input. Commands that
+    /// only read ignore a lock. Reconciling accepts a ledger that a witness has shown to be behind.
+    /// </summary>
     [TestCase("status", "missing", ExitCode.BadInput, "FA-6026")]
     [TestCase("status", "damaged", ExitCode.BadInput, "FA-6024  The ledger is damaged at record 3")]
     [TestCase("status", "behind", ExitCode.Refused, "FA-6025")]
@@ -234,7 +236,7 @@ public sealed class LedgerCommandsTests
         return held;
     }
 
-    // Beside whoever holds it.
+    // Reads the ledger even while it is open elsewhere.
     private byte[] Bytes()
     {
         using var file = new FileStream(Ledger, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);

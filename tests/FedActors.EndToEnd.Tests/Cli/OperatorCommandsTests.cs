@@ -11,7 +11,7 @@ using FedActors.Management;
 namespace FedActors.EndToEnd.Tests.Cli;
 
 /// <summary>
-/// An office, a hub and an operator at it, as processes: from the first certificate to the end of a job.
+/// Runs provisioning, a hub and operator commands as processes, from the first certificate to a finished job.
 /// </summary>
 public sealed class OperatorCommandsTests
 {
@@ -134,7 +134,7 @@ public sealed class OperatorCommandsTests
     }
 
     [Test]
-    public async Task Watching_ends_when_whoever_reads_has_enough()
+    public async Task Watching_ends_when_the_reader_stops()
     {
         using var hub = new HttpListener();
         var at = $"127.0.0.1:{SmallFederation.FreePort()}";

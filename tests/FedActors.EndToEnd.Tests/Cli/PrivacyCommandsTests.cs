@@ -115,7 +115,7 @@ public sealed class PrivacyCommandsTests
             string.Create(CultureInfo.InvariantCulture, $"{rate:R},{noise:R},{steps},{delta:R},{accountant}");
     }
 
-    // What was printed, its header left out.
+    // The printed rows, without the header.
     private string[][] Rows() =>
         [.. _output.ToString().TrimEnd('\n').Split('\n').Skip(1).Select(line => line.Split(','))];
 

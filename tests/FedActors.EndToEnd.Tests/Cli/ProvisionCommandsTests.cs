@@ -44,7 +44,7 @@ public sealed class ProvisionCommandsTests : IDisposable
     }
 
     [Test]
-    public async Task What_would_overwrite_or_admit_the_wrong_one_is_refused()
+    public async Task Commands_that_would_overwrite_files_or_admit_the_wrong_site_are_refused()
     {
         await Found();
         await Refused(4, "FA-7024", "provision init --office office --federation demo --host 127.0.0.1");
@@ -91,7 +91,7 @@ public sealed class ProvisionCommandsTests : IDisposable
         Assert.That(_error, Does.StartWith(code), arguments);
     }
 
-    // Words with a path of the test's folder get it whole.
+    // Path arguments are resolved against the test's folder.
     private async Task<int> Run(string arguments)
     {
         string[] paths = ["--office", "--dir", "--out", "--key", "verify", "sign", "rotate"];

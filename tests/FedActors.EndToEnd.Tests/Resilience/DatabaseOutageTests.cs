@@ -3,7 +3,7 @@ using FedActors.Actors.Tests.TestKit;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
-/// <summary>The server that holds every site's journal dies while they train, and is away for a minute.</summary>
+/// <summary>The database server with all sites' journals dies during training and stays down for a minute.</summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
 [Category("Slow")]
@@ -29,7 +29,7 @@ public sealed class DatabaseOutageTests
         foreach (var command in (string[][])[["job", "list"], ["rounds", "explain"]])
             Assert.That(Fedactors.Run([.. command, "--node", $"127.0.0.1:{port}"]).Output,
                 Does.Contain("The hub's database does not answer."), command[0]);
-        // How long it is away is what is tried here; nothing is waited for.
+        // This delay is the outage under test, not a wait for some event.
         await Task.Delay(TimeSpan.FromMinutes(1));
         server.Restart();
 

@@ -5,9 +5,7 @@ using FedActors.Actors.Tests.TestKit;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
-/// <summary>
-/// A hub of three processes on one database loses the one that leads, in each way in which that happens.
-/// </summary>
+/// <summary>A hub of three processes on one database loses its leader in different ways.</summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
 [Category("Slow")]
@@ -27,7 +25,7 @@ public sealed class FailoverTests : IAsyncDisposable
         _server.Dispose();
     }
 
-    // Default settings: this is what an operator waits for.
+    // Uses the default settings, so the failover takes as long as it would for an operator.
     [Test]
     public async Task A_leader_that_is_killed_is_replaced_and_the_model_is_the_same()
     {
@@ -42,12 +40,12 @@ public sealed class FailoverTests : IAsyncDisposable
         await EndsAsUndisturbedAsync(others);
     }
 
-    // Within a write, as late as can be: what it was about to commit, another has committed meanwhile.
+    // The leader is suspended just before it writes a commit. Meanwhile, a new leader commits that round.
     [Test]
     public async Task A_leader_that_slept_for_a_minute_was_replaced_and_writes_nothing_more()
     {
         Write(6);
-        // The first of the nodes begins the cluster, and leads it.
+        // The first node starts the cluster and leads it.
         await _federation.StartAllAsync("before:RoundCommitted=stop");
         await _federation.IsStoppedAsync("hub1");
         var stopped = Stopwatch.StartNew();
@@ -60,7 +58,7 @@ public sealed class FailoverTests : IAsyncDisposable
         var refused = _server.SaysNextAsync($"this write is of {epoch}.");
         await _federation.SignalAsync("hub1", "CONT", TimeSpan.FromMinutes(1) - stopped.Elapsed);
 
-        // The write it was in comes to its end before any cluster tells it.
+        // The old leader's pending write reaches the database before that node learns that it was removed.
         await refused;
         Assert.That(await _federation.EndAsync("hub1"), Is.EqualTo(1), "who was put out ends, to be started again");
         Assert.That(_federation.HeardOf("hub1"), Does.Contain("FA-7103"));
@@ -97,7 +95,7 @@ public sealed class FailoverTests : IAsyncDisposable
         await EndsAsUndisturbedAsync(_federation.Hubs);
     }
 
-    // Until a round is committed.
+    // Starts all nodes and waits until a round is committed.
     private async Task<(string Leader, string[] Others)> BeginAsync(int rounds)
     {
         Write(rounds);
@@ -115,7 +113,7 @@ public sealed class FailoverTests : IAsyncDisposable
             cohort { minimum = 3, attempts = 1000, deadline = 20s }
             secure-aggregation { phase-deadline = 5s }
             """, "patience = 10s, management.port = off",
-            // The default, which these tests measure.
+            // Hospitals keep the default settings, which these tests measure.
             hospital: "");
     }
 

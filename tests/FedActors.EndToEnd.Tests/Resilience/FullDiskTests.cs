@@ -46,7 +46,7 @@ public sealed class FullDiskTests
         Assert.That(federation.Account().Lost, Is.Empty);
     }
 
-    /// <summary>A file system in memory, which only root makes: without it the test is skipped.</summary>
+    /// <summary>An in-memory file system. Only root can mount it, so the test is skipped for other users.</summary>
     private sealed class SmallDisk : IDisposable
     {
         private readonly string _folder;
@@ -73,7 +73,7 @@ public sealed class FullDiskTests
             }
             catch (IOException)
             {
-                // Full.
+                // The disk is full.
             }
         }
 

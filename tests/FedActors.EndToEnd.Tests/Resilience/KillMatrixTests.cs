@@ -10,9 +10,8 @@ using Microsoft.Data.Sqlite;
 namespace FedActors.EndToEnd.Tests.Resilience;
 
 /// <summary>
-/// <c>kill -9</c> before and after every event that any journal holds, the hub's and the hospitals': one process that
-/// holds them all dies, is started again with the same command, dies at the next place, and in the end has trained the
-/// model of the undisturbed run.
+/// One process runs the hub and the hospitals. It gets <c>kill -9</c> before and after each kind of journal event, and
+/// restarts with the same command each time. The final model must equal that of an undisturbed run.
 /// </summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
@@ -24,7 +23,7 @@ public sealed class KillMatrixTests
     // Five hospitals, two runs: 40 events a round, more than 10,000 in all.
     private const int Rounds = 255;
 
-    // In an order in which each comes to pass: an attempt is given up because secrets died with the process before.
+    // This order ensures that each event occurs. An attempt is aborted because the previous kill lost its secrets.
     private static readonly string[] Events =
     [
         "JobAccepted", "RoundOpened", "KeysFixed", "SharesFixed", "RoundAborted", "AttemptFailed", "MaskedReady",
@@ -59,7 +58,7 @@ public sealed class KillMatrixTests
             Holders("FEDACTORS_FAILPOINT", [.. shipped, "fedactors-testnode.dll"]),
             Is.EqualTo((string[])["fedactors-testnode.dll"]));
 
-        // Texts stand in an assembly as UTF-16.
+        // Assemblies store string literals as UTF-16.
         static IEnumerable<string> Holders(string text, IEnumerable<string> files) => files.Where(file =>
             File.ReadAllBytes(InBin(file)).AsSpan().IndexOf(Encoding.Unicode.GetBytes(text)) >= 0);
     }
@@ -89,7 +88,7 @@ public sealed class KillMatrixTests
                 var lines = File.ReadAllLines(Path.Combine(folder, run + ".acknowledged"));
                 acknowledged += lines.Length;
                 Assert.That(kept.Values.Count(manifest => manifest == "round-committed/1"), Is.EqualTo(Rounds));
-                // Acknowledged twice, it was written into a journal that was lost and began anew.
+                // An event that was acknowledged twice counts as lost: the journal lost it and reused its number.
                 lost.AddRange(lines.Where(line => !kept.Remove(line)));
             }
             TestContext.Progress.WriteLine($"{acknowledged} acknowledged events, {lost.Count} lost.");
@@ -121,7 +120,7 @@ public sealed class KillMatrixTests
         return summary.RootElement.GetProperty("modelSha256").GetString()!;
     }
 
-    // Persistence id and number of each event, as the test build writes them down, and its manifest.
+    // Maps each event's persistence id and sequence number, in the test node's format, to its manifest.
     private static Dictionary<string, string> Rows(string folder)
     {
         var rows = new Dictionary<string, string>();

@@ -4,9 +4,8 @@ using System.Runtime.Versioning;
 namespace FedActors.EndToEnd.Tests.Resilience;
 
 /// <summary>
-/// A network namespace for each of some processes, as if each were a machine: a wire leads from each to a bridge of
-/// this machine, and can be unplugged. Then no packet passes and no connection is reset, as it is where a switch
-/// fails. Needs root, and the package iproute2.
+/// Simulates machines with network namespaces. A virtual cable connects each namespace to a bridge. An unplugged cable
+/// drops all packets and resets no connection, like a failed switch. Needs root and the package iproute2.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class MachineNetwork : IDisposable
@@ -18,7 +17,7 @@ public sealed class MachineNetwork : IDisposable
     public MachineNetwork(int machines)
     {
         _machines = machines;
-        // For tests of networks (RFC 2544): it leads nowhere else.
+        // RFC 2544 reserves this address range for network tests.
         var net = $"198.18.{Environment.ProcessId % 256}";
         Ip($"link add {Bridge} type bridge");
         Ip($"addr add {net}.1/24 dev {Bridge}");
@@ -38,7 +37,7 @@ public sealed class MachineNetwork : IDisposable
     /// <summary>The machines' addresses, in ascending order.</summary>
     public string[] Hosts { get; }
 
-    /// <summary>What comes before a command so that it runs on this machine.</summary>
+    /// <summary>The prefix that runs a command on the given machine.</summary>
     public string[] On(int machine) => ["ip", "netns", "exec", Space(machine)];
 
     public void Unplug(int machine) => Ip($"link set {Wire(machine)} down");
@@ -49,7 +48,7 @@ public sealed class MachineNetwork : IDisposable
     {
         for (var machine = 0; machine < _machines; machine++)
         {
-            // With its namespace it would go a while later, and keep its name from the next test.
+            // Deleting only the namespace would remove the link too late: the next test needs the link's name.
             Ip($"link del {Wire(machine)}");
             Ip($"netns del {Space(machine)}");
         }

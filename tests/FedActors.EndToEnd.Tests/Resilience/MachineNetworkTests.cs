@@ -3,7 +3,7 @@ using FedActors.Actors.Tests.TestKit;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
-/// <summary>A hub of three machines, of which one loses its network: to the others, and to the hospitals.</summary>
+/// <summary>One of the hub's three machines loses its connection to the other two and to the hospitals.</summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
 [Explicit("It makes network namespaces, which takes root, and minutes.")]
@@ -34,7 +34,7 @@ public sealed class MachineNetworkTests
         federation.Start(lost);
         if (lost == federation.Hubs[0])
         {
-            // The first of the list begins a hub of its own before its network is back, and must not stay alone in it.
+            // The first seed node forms its own cluster before its network returns. It must not stay in that cluster.
             await federation.WhoSaysAsync("is JOINING itself", lost);
             network.Plug(0);
             Assert.That(await federation.EndAsync(lost), Is.EqualTo(1), "who is alone ends, to be started again");

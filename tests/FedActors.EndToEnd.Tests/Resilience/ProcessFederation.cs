@@ -12,19 +12,20 @@ using Npgsql;
 namespace FedActors.EndToEnd.Tests.Resilience;
 
 /// <summary>
-/// A hub of one node or of three, and three hospitals, as processes of the test build of a node. Each site's journal is
-/// in a file of its own, or in a database of its own on one server.
+/// Runs a hub of one or three nodes, and three hospitals, as test node processes. Each site keeps its journal in its
+/// own file, or in its own database on a shared server.
 /// </summary>
-/// <param name="server">Null: files.</param>
+/// <param name="server">The database server; null to keep the journals in files.</param>
 /// <param name="network">A machine for each of the hub's nodes; null: all on this one.</param>
-/// <param name="hospitals">Null: three.</param>
+/// <param name="hospitals">The hospitals' names; null for the default three.</param>
 [SupportedOSPlatform("linux")]
 public sealed class ProcessFederation(
     Postgres? server = null, int hubNodes = 1, MachineNetwork? network = null, string[]? hospitals = null)
     : IAsyncDisposable
 {
-    /// <summary>What a member of the hub's cluster says once it is up. One that has only joined
-    /// counts for no majority.</summary>
+    /// <summary>
+    /// A hub node logs this text once it is up. A node that has only joined does not count towards a majority.
+    /// </summary>
     public const string IsUp = "ClusterSingletonManager state change [Start ->";
 
     /// <summary>The node that <see cref="WriteAggregator"/> writes.</summary>
@@ -33,7 +34,7 @@ public sealed class ProcessFederation(
     /// <summary>Exit code of a process that SIGKILL ended.</summary>
     public const int Killed = 128 + 9;
 
-    // As long as a busy machine may need: a run that goes well never waits for it.
+    // Long enough for a busy machine. A passing test does not wait this long.
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     private readonly ConcurrentQueue<string> _said = new();
@@ -44,12 +45,12 @@ public sealed class ProcessFederation(
     private string[] _hospitals = hospitals ?? Hospitals;
     private string _job = "";
 
-    // Node and line: what every node says, also a node that was started again.
+    // Raised with the node's name for each line that a node logs, also after a restart.
     private event Action<string, string>? Said;
 
     /// <summary>
-    /// The program that every node is; left out: the test build. Another one has no failpoints, and does not write down
-    /// what was acknowledged.
+    /// The program that every node runs; null for the test node. Other programs have no failpoints and do not record
+    /// acknowledged events.
     /// </summary>
     public string? Program { get; init; }
 
@@ -58,7 +59,7 @@ public sealed class ProcessFederation(
 
     public IEnumerable<string> Nodes => _nodes.Keys;
 
-    /// <summary>Where the hub's cluster knows the aggregator.</summary>
+    /// <summary>The aggregator's address in the hub's cluster.</summary>
     public string AggregatorAddress { get; private set; } = "";
 
     public static string[] Hospitals => SmallFederation.Hospitals;
@@ -97,8 +98,8 @@ public sealed class ProcessFederation(
     }
 
     /// <summary>
-    /// Writes the file of a node that opens secure sums for a hub of one node, and gives what the hub's section needs
-    /// to let it join.
+    /// Writes the node file of an aggregator for a single-node hub. Returns the settings that the hub's section needs
+    /// so that the aggregator can join.
     /// </summary>
     public string WriteAggregator()
     {
@@ -118,7 +119,7 @@ public sealed class ProcessFederation(
         return $"cluster {{ nodes = [\"{hub}\"], self = \"{hub}\", stable-after = 1s }}";
     }
 
-    /// <summary>A further job's file.</summary>
+    /// <summary>Writes another job file and returns its path.</summary>
     public string WriteJob(string name) => _files.WriteJob(name);
 
     /// <summary>Signs a new hospital's request, and writes its files.</summary>
@@ -131,7 +132,7 @@ public sealed class ProcessFederation(
         _hospitals = [.. _hospitals, hospital];
     }
 
-    /// <summary>Lays the newest kit at the hub and at every hospital that is a member.</summary>
+    /// <summary>Installs the latest kit at the hub and at every member hospital.</summary>
     public void LayKits()
     {
         foreach (var (site, _) in Office.Federation.Members)
@@ -139,7 +140,7 @@ public sealed class ProcessFederation(
     }
 
     /// <summary>Starts a node.</summary>
-    /// <param name="failpoints">Where it fails, as the test build reads it.</param>
+    /// <param name="failpoints">The node's failpoints, in the format of <c>FEDACTORS_FAILPOINT</c>.</param>
     public void Start(string node, string failpoints = "")
     {
         string[] machine = network is not null && Hubs.Contains(node) ? network.On(Array.IndexOf(Hubs, node)) : [];
@@ -165,8 +166,8 @@ public sealed class ProcessFederation(
     }
 
     /// <summary>
-    /// All of a hub of several nodes and of the hospitals, and ends once each of the hub's is up. One hub node after
-    /// another: handshakes of six processes that all compile their code at once take seconds.
+    /// Starts all nodes of a clustered hub and all hospitals, and waits until each hub node is up. The hub nodes start
+    /// one at a time, because handshakes take seconds while six processes compile their code at once.
     /// </summary>
     public async Task StartAllAsync(string failpointsOfTheFirst = "")
     {
@@ -180,22 +181,22 @@ public sealed class ProcessFederation(
             await WhoSaysAsync(IsUp, hub);
     }
 
-    /// <summary>Waits until one of these nodes says this, or finds that it has, and gives its name.</summary>
+    /// <summary>Waits until one of the nodes has logged the text, and returns its name. Earlier lines count.</summary>
     public Task<string> WhoSaysAsync(string text, params IEnumerable<string> nodes) => HearAsync(text, true, nodes);
 
-    /// <summary>Waits until a node says this from now on.</summary>
+    /// <summary>Waits until the node logs the text. Earlier lines do not count.</summary>
     public Task SaysNextAsync(string text, string node) => HearAsync(text, false, [node]);
 
-    /// <summary>What all nodes that were started last have said.</summary>
+    /// <summary>The logs of all nodes, each since its last start.</summary>
     public string Heard => string.Join('\n', _running.Select(pair => $"== {pair.Key}\n{pair.Value.Heard}"));
 
     /// <summary>Whether any node has logged this, also before a restart.</summary>
     public bool WasSaid(string text) => _said.Any(line => line.Contains(text, StringComparison.Ordinal));
 
-    /// <summary>What a node has said since it was started last.</summary>
+    /// <summary>The node's log since its last start.</summary>
     public string HeardOf(string node) => _running[node].Heard;
 
-    /// <summary>KILL, STOP, CONT, TERM.</summary>
+    /// <summary>Sends a signal to the node: KILL, STOP, CONT or TERM.</summary>
     public void Signal(string node, string signal)
     {
         using var kill = Process.Start("kill", [$"-{signal}", $"{_running[node].Id}"]);
@@ -213,7 +214,7 @@ public sealed class ProcessFederation(
         }
     }
 
-    /// <summary>A signal after a while; at once where it is not positive.</summary>
+    /// <summary>Sends a signal after a delay, or at once if the delay is not positive.</summary>
     public Task SignalAsync(string node, string signal, TimeSpan after) => ShellAsync(
         $"sleep {Math.Max(0, after.TotalSeconds).ToString(CultureInfo.InvariantCulture)}; kill -{signal} $0", node);
 
@@ -252,14 +253,14 @@ public sealed class ProcessFederation(
         return nodes[ends.IndexOf(await Task.WhenAny(ends).WaitAsync(Patience))];
     }
 
-    /// <summary>A signal, and the end it leads to.</summary>
+    /// <summary>Sends a signal, waits until the node exits, and returns its exit code.</summary>
     public Task<int> EndAsync(string node, string signal)
     {
         Signal(node, signal);
         return EndAsync(node);
     }
 
-    /// <summary>SHA-256 of the model that the same job ends with where nothing disturbs it.</summary>
+    /// <summary>The SHA-256 of the final model of an undisturbed simulation of the same job.</summary>
     public Task<string> SimulateAsync() => SmallFederation.Simulated(_job);
 
     /// <summary>SHA-256 of the model in the result file of a hub of one node.</summary>
@@ -277,13 +278,13 @@ public sealed class ProcessFederation(
     /// <summary>Deletes what a site keeps of its jobs.</summary>
     public void DeleteState(string site) => Directory.Delete(Office.PathOf(site, "state"), recursive: true);
 
-    /// <summary>Events that this node was told are durable, in their order.</summary>
+    /// <summary>The events that the journal acknowledged to this node, in order.</summary>
     public string[] AcknowledgedBy(string node) =>
         File.Exists(AcknowledgedFile(node)) ? File.ReadAllLines(AcknowledgedFile(node)) : [];
 
     /// <summary>
-    /// Events that a node was told are durable: how many, and those that no journal holds, or that were written twice,
-    /// as into a journal that was lost and began anew.
+    /// Counts the acknowledged events and lists the lost ones. An event is lost if no journal holds it, or if its
+    /// sequence number was acknowledged twice.
     /// </summary>
     public (int Acknowledged, IReadOnlyList<string> Lost) Account()
     {
@@ -294,13 +295,13 @@ public sealed class ProcessFederation(
             // A node that never led has written nothing.
             var lines = (site == "hub" ? Hubs : [site]).SelectMany(AcknowledgedBy).ToList();
             acknowledged += lines.Count;
-            // What is left in the end was kept once.
+            // Each stored event matches only one acknowledgement.
             lost.AddRange(lines.Where(line => !kept.Remove(line)));
         }
         return (acknowledged, lost);
     }
 
-    /// <summary>How often an event stands in a site's journal.</summary>
+    /// <summary>Counts the events with this manifest in a site's journal.</summary>
     public int Count(string manifest, string site = "hub") => Rows(site).Count(row => row.Manifest == manifest);
 
     public async ValueTask DisposeAsync()
@@ -357,13 +358,13 @@ public sealed class ProcessFederation(
     private string StorageOf(string site)
     {
         server?.CreateDatabase(site);
-        // A machine of the test reaches a server here over the file system, whatever befalls its network.
+        // A simulated machine reaches the server through a Unix socket, which works even when its network is down.
         return server?.Section(site, network is null ? "127.0.0.1" : server.SocketFolder) ?? "";
     }
 
     private string AcknowledgedFile(string node) => Office.PathOf($"acknowledged-{node}");
 
-    // Persistence id and number of each event, as the test build writes them down, and its manifest.
+    // Lists each event's persistence id and sequence number, in the test node's format, with its manifest.
     private List<(string Event, string Manifest)> Rows(string site)
     {
         using DbConnection connection = server is null

@@ -10,9 +10,9 @@ using FedActors.TestNode;
 namespace FedActors.EndToEnd.Tests.Resilience;
 
 /// <summary>
-/// A hub and three hospitals as processes: at every event that their journals hold, before it is written and after, the
-/// process is killed, its journal says that it failed, or it is stopped for a moment. In the end the model is that of
-/// the undisturbed run, each round is committed once, and nothing that was acknowledged is missing.
+/// Runs a hub and three hospitals as processes. Before and after each kind of journal event, a test kills the process,
+/// fails the write, or briefly suspends the process. The final model must equal that of an undisturbed run. Each round
+/// must be committed once, and no acknowledged event may be lost.
 /// </summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
@@ -23,8 +23,8 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 {
     private const string Berlin = "berlin";
 
-    // In the order in which they come to pass. What an operator wishes comes while the hub waits for hospitals; a round
-    // is aborted where a hospital has lost the secrets of its session.
+    // The events are listed in the order in which they occur. Operator commands arrive while the hub waits for
+    // hospitals. A round is aborted when a hospital has lost its session secrets.
     private static readonly string[] OfTheScheduler =
         ["JobSubmitted", "AbortAsked", "HospitalSuspended", "HospitalResumed", "JobPaused", "JobResumed"];
     private static readonly string[] OfARound =
@@ -47,7 +47,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
     private ProcessFederation _federation = null!;
     private int _management;
     private int _cells;
-    private Task _isRemoved = Task.CompletedTask;                               // the hub has given up the killed aggregator
+    private Task _isRemoved = Task.CompletedTask;                               // the hub removed the killed aggregator
 
     public async ValueTask DisposeAsync()
     {
@@ -66,8 +66,8 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         Assert.That(all, Is.EquivalentTo(Failpoint.Events));
     }
 
-    // On a server each event has its turn, before it is written or after; all of them both ways take minutes more, for
-    // whoever asks for it by name.
+    // On PostgreSQL, each event gets one kill, either before or after the write. Both kills take minutes longer, so
+    // that case is explicit.
     [TestCase("sqlite")]
     [TestCase("postgresql", false)]
     [TestCase("postgresql", Explicit = true)]
@@ -77,7 +77,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         const int Rounds = 16;
         Open(storage, Rounds);
 
-        // What an operator asks for again changes nothing unless the wish before it was kept.
+        // An operator command may have no effect unless the previous command was persisted.
         foreach (var place in bothWays ? Places(OfTheScheduler) : OfTheScheduler.Select(name => $"after:{name}"))
             await DiesAsync("hub", place, () => WishAsync(place.Split(':')[1]));
         foreach (var hospital in ProcessFederation.Hospitals)
@@ -136,8 +136,9 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         EndsWhole(Rounds);
     }
 
-    // It journals nothing of its own: it dies while the hub or a hospital stands still at one of theirs, in one storage
-    // before it is written, in the other after. Until it is back the job rests, so that each event finds it at work.
+    // The aggregator has no journal. It is killed while the hub or a hospital is suspended at an event: before the
+    // write with one storage, and after it with the other. The job is paused until the aggregator is back, so that the
+    // aggregator is running at each event.
     [TestCase("sqlite")]
     [TestCase("postgresql")]
     public async Task An_aggregator_that_is_killed_at_any_event_of_a_round_loses_nothing_and_changes_no_byte(
@@ -170,7 +171,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
             }
             if (isOfFailure)
             {
-                // On a busy machine, the attempt may fail before berlin comes so far.
+                // On a busy machine, the attempt may fail before berlin reaches its failpoint.
                 await _federation.EndsOrStopsAsync(Berlin, "hub");
                 _federation.Start(Berlin);
             }
@@ -195,7 +196,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
             await DiesAsync("hub", place);
         await DiesAtEachAsync([Failpoint.Charge, .. OfAHospital]);
         await JoinsAsync();
-        // Whoever charges begins a session, and the aggregator is there for it.
+        // After the charge, berlin begins a new session, which runs on the aggregator.
         _federation.Start(Berlin, $"after:{Failpoint.Charge}=stop,after:MaskedReady=stop");
         await _federation.ContinueAsync(Berlin);
         await AggregatorDiesAsync(Berlin);
@@ -203,7 +204,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 
         foreach (var hospital in ProcessFederation.Hospitals)
         {
-            // Each of them is another noisy update that somebody may have seen.
+            // Each of these events is a separate noisy update that somebody may have seen.
             var released = _federation.Count("masked-ready/1", hospital);
             var charged = _federation.LedgerOf(hospital).Grants.Single().Charged;
             TestContext.Progress.WriteLine($"{hospital} sealed {released} updates, and charged {charged}.");
@@ -214,10 +215,10 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_hospital_that_is_killed_as_it_notes_the_others_ledgers_still_tells_a_new_hub_of_one_that_was_restored()
+    public async Task A_hospital_killed_while_recording_ledger_heads_still_reports_a_restored_ledger_to_a_new_hub()
     {
         const int Rounds = 4;
-        // Whoever dies in a round may be charged for it again.
+        // A hospital that dies during a round may be charged for that round again.
         Open("sqlite", Rounds,
             "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 2, spare = 10 }",
             hasLedgers: true, hospital: "secure-sums-only = off");
@@ -230,7 +231,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 
         foreach (var node in _federation.Nodes)
             await _federation.EndAsync(node, "KILL");
-        // Nobody but berlin knows of it now.
+        // After these steps, only berlin knows the last position of madrid's ledger.
         _federation.RestoreLedger("madrid");
         foreach (var site in (string[])["hub", "paris"])
             _federation.DeleteState(site);
@@ -240,7 +241,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         Assert.That(_federation.LedgerOf("madrid").Grants, Is.Empty, "who refuses spends nothing");
     }
 
-    // Hundreds of failed writes, each with its pause: for whoever asks for it by name.
+    // This test is explicit because it fails hundreds of writes, and a pause follows each one.
     [Test]
     [Explicit("It takes four minutes.")]
     public async Task A_journal_that_fails_at_any_event_loses_nothing_and_changes_no_byte()
@@ -272,7 +273,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         _federation.Start("hub", Failpoints([.. OfTheScheduler, .. OfARound, .. OfAFailedRound, .. OfTheEnd], "stop"));
         foreach (var one in OfTheScheduler)
             await Task.WhenAll(WishAsync(one), GoesOnAtEachAsync("hub", [one]));
-        // A hospital that cannot write gives its session up, and the attempt with it.
+        // A hospital that cannot write abandons its session, so the attempt fails.
         _federation.Start(Berlin, Failpoints(OfAHospital, "stop") + ",before:MaskedReady=fail");
         foreach (var hospital in ProcessFederation.Hospitals.Where(hospital => hospital != Berlin))
             _federation.Start(hospital);
@@ -301,7 +302,8 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
             hospital: hospital, hasLedgers: hasLedgers);
     }
 
-    // Or in turn before and after, so that the last is kept: what comes next builds on it.
+    // Returns the failpoints before and after each event. Without bothWays, "before" and "after" alternate. The last is
+    // always "after", because the next step needs that event in the journal.
     private static IEnumerable<string> Places(string[] events, bool bothWays = true) =>
         events.SelectMany((name, index) =>
             bothWays ? (string[])[$"before:{name}", $"after:{name}"]
@@ -318,7 +320,8 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         _cells++;
     }
 
-    // Until the hub has ended: each time, berlin loses the secrets of its session, and so the hub gives up an attempt.
+    // Kills berlin repeatedly until the hub exits. Each kill loses berlin's session secrets, so the hub aborts an
+    // attempt.
     private async Task LosesSecretsAsync()
     {
         do
@@ -326,7 +329,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         while (await _federation.WhoEndsAsync("hub", Berlin) == Berlin);
     }
 
-    // At berlin, and the hub runs from the first on: no round is committed without berlin.
+    // Kills berlin at each event. The hub runs throughout, but cannot commit a round without berlin.
     private async Task DiesAtEachAsync(string[] events, bool bothWays = true)
     {
         await _federation.EndAsync(Berlin, "KILL");
@@ -344,7 +347,8 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         await isUp;
     }
 
-    // While a node stands still at an event. Until then the aggregator had every session, and the hub none.
+    // Kills the aggregator while a node is suspended at an event. First checks that the hub has not taken over a
+    // session since the aggregator joined.
     private async Task AggregatorDiesAsync(string stopped, bool isAtWork = true)
     {
         await _federation.IsStoppedAsync(stopped);
@@ -371,10 +375,10 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         }
     }
 
-    // What an operator does while the hub waits for hospitals, so that it comes to this event.
+    // Sends the operator commands that make the hub write this event.
     private async Task WishAsync(string @event)
     {
-        // The hub's own job is submitted by its start.
+        // The hub submits its configured job when it starts.
         if (@event == "JobSubmitted")
             return;
         await _federation.WhoSaysAsync("The management endpoint listens", "hub");
@@ -400,7 +404,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         }
     }
 
-    // Until the hub has agreed, or is no more.
+    // Repeats the command until the hub accepts it or cannot be reached.
     private async Task AskAsync(string command, Dictionary<string, string> values)
     {
         for (var isOpen = true; isOpen;)
@@ -413,7 +417,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
             }
             catch (TaskCanceledException)
             {
-                // It does not answer: whether it is durable, nobody knows.
+                // The request timed out, so the command may not be persisted. Send it again.
             }
             catch (HttpRequestException)
             {

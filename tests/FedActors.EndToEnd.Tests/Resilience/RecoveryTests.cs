@@ -3,16 +3,16 @@ using System.Runtime.Versioning;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
-/// <summary>How long a hub takes to know what it knew.</summary>
+/// <summary>Measures how long a hub takes to recover its state after a restart.</summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
 [Explicit("It measures, for minutes, and wants a quiet machine.")]
 public sealed class RecoveryTests
 {
-    // As an operator installs it, compiled ahead, and as it is built.
+    // Measures both the precompiled package that operators install and the ordinary build.
     [TestCase(true)]
     [TestCase(false)]
-    public async Task What_a_hub_with_1000_committed_rounds_takes_to_go_on(bool isPacked)
+    public async Task Measures_the_recovery_time_of_a_hub_with_1000_committed_rounds(bool isPacked)
     {
         const int Rounds = 1000;
         var packed = Path.Combine(Fedactors.Root, "artifacts", "FedActors.Node", "fedactors-node.dll");
@@ -24,7 +24,7 @@ public sealed class RecoveryTests
             "management.port = off", hospital: "secure-sums-only = off");
         foreach (var node in federation.Nodes)
             federation.Start(node);
-        // What a start takes by itself, and what a thousand rounds add to it.
+        // Round 1 gives the bare startup time. The last round shows how much time 1,000 rounds add.
         foreach (var round in (int[])[1, Rounds])
         {
             for (var next = Math.Min(round, 100); next <= round; next += 100)

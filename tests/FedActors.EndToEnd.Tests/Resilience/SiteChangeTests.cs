@@ -34,7 +34,7 @@ public sealed class SiteChangeTests
             federation.Start(node);
         await federation.WhoSaysAsync("Round 3 is committed", "hub");
 
-        // The same key: nobody else need know.
+        // The key stays the same, so the other sites need no update.
         office.Federation.Sign(office.PathOf("berlin", "berlin.csr"), isRotation: true, TimeSpan.FromDays(30));
         office.Federation.Package("berlin", office.KitOf("berlin"));
         Assert.That(await federation.EndAsync("berlin", "TERM"), Is.Zero);
@@ -42,7 +42,7 @@ public sealed class SiteChangeTests
         await federation.WhoSaysAsync("berlin is attached", "berlin");
         await federation.SaysNextAsync("is committed", "hub");
 
-        // New keys: a new list of members, which the others take up as they run.
+        // New keys need a new member list. The other sites load that list without a restart.
         string[] changed = ["madrid", "hub"];
         foreach (var site in changed)
         {
@@ -63,7 +63,7 @@ public sealed class SiteChangeTests
         Assert.That(federation.Account().Lost, Is.Empty);
     }
 
-    // Two hospitals that sleep hold the job where it is: a secure sum of five or six needs more than the others.
+    // Two suspended hospitals stall the job: the others are too few for a secure sum of five or six.
     [Test]
     public async Task A_job_completes_while_a_hospital_joins_another_is_revoked_and_the_hub_restarts()
     {
@@ -103,7 +103,7 @@ public sealed class SiteChangeTests
         }
     }
 
-    // Plain sums: a secure one of three needs all three.
+    // Uses plain sums, because a secure sum of three hospitals needs all three.
     [Test]
     public async Task A_hospital_that_slept_through_its_round_is_left_out_of_it_and_takes_part_in_the_next()
     {
@@ -121,10 +121,10 @@ public sealed class SiteChangeTests
 
         federation.Signal("berlin", "STOP");
         await federation.SaysNextAsync("is committed with 2 hospitals", "hub");
-        // What it was asked then, and what it answers now, belongs to a round that is over.
+        // berlin resumes and answers a request from a round that is already over.
         federation.Signal("berlin", "CONT");
         await federation.SaysNextAsync("is committed with 3 hospitals", "hub");
-        // One that has lost all that it knew by heart.
+        // Next, berlin is killed and loses its in-memory state.
         Assert.That(await federation.EndAsync("berlin", "KILL"), Is.EqualTo(ProcessFederation.Killed));
         await federation.SaysNextAsync("is committed with 2 hospitals", "hub");
         // Two hospitals could finish the job before berlin has started. One alone cannot.

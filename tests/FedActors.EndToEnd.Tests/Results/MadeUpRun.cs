@@ -8,7 +8,7 @@ using FedActors.Tabular.Tables;
 
 namespace FedActors.EndToEnd.Tests.Results;
 
-/// <summary>A run that nobody trained, shaped like the breast-tumour job, for tests of what a person sees.</summary>
+/// <summary>A made-up run that resembles the breast-tumour job, for tests of the output that users see.</summary>
 internal static class MadeUpRun
 {
     public const string ModelSha256 = "00ff000000000000000000000000000000000000000000000000000000000000";
@@ -117,7 +117,7 @@ internal static class MadeUpRun
             1240, 2480, 41.5, ModelSha256, 0, 0, evaluated ? 0.12 + 0.5 * Math.Exp(-round / 9.0) : double.NaN);
     }
 
-    /// <summary>Of 122 tumours and 247 harmless biopsies.</summary>
+    /// <summary>Metrics for 122 tumours and 247 harmless biopsies.</summary>
     private static Metrics MetricsOf(double auroc, int missed, int falseAlarms) => new()
     {
         Auroc = auroc,

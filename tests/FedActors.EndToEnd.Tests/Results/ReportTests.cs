@@ -149,7 +149,7 @@ public sealed partial class ReportTests
     }
 
     [Test]
-    public void What_repeats_the_run_and_where_the_data_come_from_are_on_the_page() =>
+    public void The_page_shows_how_to_repeat_the_run_and_where_the_data_come_from() =>
         Assert.That(Text(Page), Does.Contain(MadeUpRun.Extras.Command)
             .And.Contain(MadeUpRun.ModelSha256).And.Contain("CC BY 4.0").And.Contain("FedActors 0.").And.Contain(
                 "breast-tumour, 1"));
@@ -317,7 +317,7 @@ public sealed partial class ReportTests
         WebUtilityEntities(page[page.IndexOf("<html", StringComparison.Ordinal)..]), "<$1/>")
         .Replace(UnbreakableSpace, ' '));
 
-    // Of HTML's names for characters, XML knows only those that are left as they are.
+    // Decodes the named HTML entities that XML does not know.
     private static string WebUtilityEntities(string page) =>
         NamedEntity().Replace(page, match => WebUtility.HtmlDecode(match.Value));
 
@@ -328,7 +328,9 @@ public sealed partial class ReportTests
             .Where(text => text.Parent!.Name.LocalName != "style").Select(text => text.Value)),
         @"\s+", " ").Trim();
 
-    /// <summary>The cells of the table whose head begins so, without those that are drawn.</summary>
+    /// <summary>
+    /// Returns the cells of the table whose header starts with these texts. Cells with graphics are left out.
+    /// </summary>
     internal static string[][] Table(string page, params string[] head) =>
         Parse(page).Descendants("table").Select(table => (string[][])[.. table.Descendants("tr").Select(row => (string[])
                 [.. row.Elements().Where(cell => cell.Attribute("class")?.Value != "drawn").Select(cell => cell.Value)])])

@@ -4,14 +4,14 @@ using FedActors.Actors.Transport;
 
 namespace FedActors.EndToEnd.Tests.Samples;
 
-/// <summary>The unit and the compose file as text: what they name is there. No engine runs them here.</summary>
+/// <summary>Checks that the systemd unit and the compose file refer to things that exist. Neither is run.</summary>
 public sealed partial class DeploymentTests
 {
     private static readonly string Systemd = Path.Combine(Fedactors.Root, "samples", "systemd",
         "fedactors-node.service");
     private static readonly string Docker = Path.Combine(Fedactors.Root, "samples", "docker");
 
-    // The unit starts a node again whenever it ends, but for this exit code.
+    // The unit restarts a node after every exit, except with this exit code.
     [Test]
     public void A_node_whose_file_is_wrong_ends_with_four_and_names_the_key()
     {
@@ -53,7 +53,7 @@ public sealed partial class DeploymentTests
         try
         {
             var copy = Path.Combine(folder, Path.GetFileName(Systemd));
-            // The program need not be where this test runs.
+            // The unit's program may not be installed on the test machine.
             File.WriteAllText(copy,
                 File.ReadAllText(Systemd).Replace("/usr/bin/dotnet", "/bin/true", StringComparison.Ordinal));
             using var verify = Process.Start(new ProcessStartInfo(analyze,

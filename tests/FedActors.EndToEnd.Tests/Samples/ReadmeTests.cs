@@ -2,8 +2,7 @@ using FedActors.Core.Tests;
 
 namespace FedActors.EndToEnd.Tests.Samples;
 
-/// <summary>Whoever types what a sample's README begins with gets what it shows. Only how long it took may
-/// differ.</summary>
+/// <summary>The first command in a sample's README prints the output shown there. Only timings may differ.</summary>
 [Parallelizable(ParallelScope.Self)]
 public sealed class ReadmeTests
 {
