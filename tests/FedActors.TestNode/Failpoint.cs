@@ -4,32 +4,32 @@ using FedActors.Actors.Storage;
 namespace FedActors.TestNode;
 
 /// <summary>
-/// What goes wrong at one event of the journal: <c>FEDACTORS_FAILPOINT=before|after:EVENT=kill|stop|fail</c>, or
-/// several with commas between, of which each waits for the one before it and strikes once.
-/// <c>before</c>: nothing is written. <c>after</c>: the event is durable, and nobody knows. <c>kill</c>: SIGKILL.
-/// <c>stop</c>: SIGSTOP, until someone sends SIGCONT. <c>fail</c>: the journal says that the write failed.
+/// Injects a fault at a journal event: <c>FEDACTORS_FAILPOINT=before|after:EVENT=kill|stop|fail</c>. Commas separate
+/// several failpoints. They fire in order, once each. With <c>before</c>, the event is not yet written. With
+/// <c>after</c>, it is durable but not yet acknowledged. <c>kill</c> sends SIGKILL. <c>stop</c> suspends the process
+/// until it gets SIGCONT. <c>fail</c> makes the journal report a failed write.
 /// </summary>
 public sealed record Failpoint(string When, string Event, string Action)
 {
-    /// <summary>The one event that is in no journal but in a hospital's privacy ledger.</summary>
+    /// <summary>The only event that is written to a hospital's privacy ledger instead of a journal.</summary>
     public const string Charge = "PrivacyCharged";
 
     private static readonly Lock Gate = new();
     private static readonly Queue<Failpoint> Ahead = new();
 
-    /// <summary>All that an EVENT can be.</summary>
+    /// <summary>The valid values of EVENT.</summary>
     public static IReadOnlyList<string> Events { get; } =
         [.. JournalSerializer.Manifests.Keys.Select(FailpointJournal.NameOf), Charge];
 
-    /// <summary>What is to go wrong in this process.</summary>
-    /// <exception cref="FormatException">One of them is none: it would never strike.</exception>
+    /// <summary>Reads this process's failpoints from the environment.</summary>
+    /// <exception cref="FormatException">A failpoint is invalid and would never fire.</exception>
     public static void Arm()
     {
         foreach (var one in Parse(Environment.GetEnvironmentVariable("FEDACTORS_FAILPOINT")))
             Ahead.Enqueue(one);
     }
 
-    /// <exception cref="FormatException">One of them is none.</exception>
+    /// <exception cref="FormatException">A failpoint is invalid.</exception>
     public static IReadOnlyList<Failpoint> Parse(string? text) =>
     [
         .. (text ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries).Select(one => one.Split(':', '=') switch
@@ -41,9 +41,9 @@ public sealed record Failpoint(string When, string Event, string Action)
         }),
     ];
 
-    /// <summary>Strikes where this is the place of the next one.</summary>
-    /// <param name="events">Names of those that are written together.</param>
-    /// <exception cref="IOException">The place of a <c>fail</c>.</exception>
+    /// <summary>Fires the next failpoint if it matches this moment and one of these events.</summary>
+    /// <param name="events">The names of the events in one write.</param>
+    /// <exception cref="IOException">A <c>fail</c> failpoint fired.</exception>
     public static void Reach(string when, IEnumerable<string> events)
     {
         lock (Gate)

@@ -24,20 +24,20 @@ public sealed class FailpointServer(Config config) : SqlWriteJournal(config)
 }
 
 /// <summary>
-/// A <see cref="Failpoint"/> before and after each write of a journal. Every event that the journal acknowledged stands in
-/// the file <c>FEDACTORS_ACKNOWLEDGED</c>, one a line: persistence id and sequence number.
+/// Checks for a <see cref="Failpoint"/> before and after each journal write. Appends the persistence id and sequence
+/// number of each acknowledged event as a line to the file named by <c>FEDACTORS_ACKNOWLEDGED</c>.
 /// </summary>
 public static class FailpointJournal
 {
     private static readonly string? Acknowledged = Environment.GetEnvironmentVariable("FEDACTORS_ACKNOWLEDGED");
 
-    // A process may hold several journals: their lines stay whole.
+    // A process may have several journals. The lock keeps their lines from interleaving.
     private static readonly Lock Gate = new();
 
     private static readonly ImmutableDictionary<Type, string> Names =
         JournalSerializer.Manifests.ToImmutableDictionary(pair => pair.Value, pair => NameOf(pair.Key));
 
-    /// <summary>Of the event <c>round-opened/1</c>: <c>RoundOpened</c>.</summary>
+    /// <summary>Turns a manifest such as <c>round-opened/1</c> into a name such as <c>RoundOpened</c>.</summary>
     public static string NameOf(string manifest) =>
         string.Concat(manifest.Split('/')[0].Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
 

@@ -3,8 +3,8 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.TestNode;
 
-// fedactors-node or, with a command, fedactors, as they are shipped but for the class of their journals and what
-// surrounds a charge.
+// Runs fedactors-node if the first argument is --config, and fedactors otherwise. Both run as shipped, except for the
+// failpoints around journal writes and privacy charges.
 Failpoint.Arm();
 PrivacyLedgerFile.AroundCharge =
     (() => Failpoint.Reach("before", [Failpoint.Charge]), () => Failpoint.Reach("after", [Failpoint.Charge]));
