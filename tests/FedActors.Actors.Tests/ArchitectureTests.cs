@@ -8,7 +8,7 @@ using FedActors.Core.Faults;
 
 namespace FedActors.Actors.Tests;
 
-/// <summary>The arrows between projects, and what may stand in a message.</summary>
+/// <summary>Checks the dependencies between projects, and the types that a message may contain.</summary>
 public sealed partial class ArchitectureTests
 {
     private static readonly Dictionary<string, string[]> Arrows = new()
@@ -173,7 +173,7 @@ public sealed partial class ArchitectureTests
     /// a nullable, a tuple.</summary>
     private static IEnumerable<Type> Parts(Type type) => type.GetGenericArguments().SelectMany(Parts).Prepend(type);
 
-    // An interface that only reads may still show a collection that someone else changes.
+    // A read-only interface may still expose a collection that other code changes.
     private static bool IsMutableCollection(Type type) =>
         type != typeof(string) && typeof(IEnumerable).IsAssignableFrom(type)
         && type.Namespace is not ("System.Collections.Immutable" or "System.Collections.Frozen");
@@ -183,7 +183,7 @@ public sealed partial class ArchitectureTests
     private static IEnumerable<string> References(Assembly assembly) =>
         assembly.GetReferencedAssemblies().Select(reference => reference.Name!);
 
-    /// <summary>All assemblies within reach, but for those of the base library.</summary>
+    /// <summary>All directly or indirectly referenced assemblies, except those of the base library.</summary>
     private static HashSet<string> Closure(Assembly assembly)
     {
         var found = new HashSet<string>();

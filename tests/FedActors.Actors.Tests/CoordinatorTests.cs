@@ -14,7 +14,7 @@ using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests;
 
-/// <summary>Whole jobs with five hospitals of this process; the test is who submits them.</summary>
+/// <summary>Runs whole jobs with five in-process hospitals. The test submits the jobs.</summary>
 public sealed class CoordinatorTests : ActorTest
 {
     private static readonly Plans.SampleSite[] Sites = Plans.Sites();
@@ -67,7 +67,7 @@ public sealed class CoordinatorTests : ActorTest
     }
 
     [Test]
-    public void Whoever_waits_for_a_job_hears_of_what_its_coordinator_did_not_foresee()
+    public void An_unexpected_coordinator_failure_is_reported_to_the_requester()
     {
         var coordinator = Start(Hub(new Silent()), Plans.Small());
         ExpectMsg<JobProtocol.JobStarted>();
@@ -79,7 +79,7 @@ public sealed class CoordinatorTests : ActorTest
 
         Assert.That(ExpectMsg<JobProtocol.JobFailed>().Fault.Number, Is.EqualTo(FaultNumber.Unexpected));
 
-        // And where it fails before it knows who waits.
+        // The coordinator also replies if it fails before it has stored the requester.
         var small = Plans.Small();
         var unknown = small with { Model = small.Model with { Kind = (ModelKind)99 } };
         coordinator.Tell(new JobProtocol.StartJob(unknown, default, Roster, []), TestActor);
@@ -105,7 +105,7 @@ public sealed class CoordinatorTests : ActorTest
             TimeSpan.FromMilliseconds(10));
         Assert.That(hospitals.Asked(1), Is.EqualTo(set));
 
-        // They may have signed another set since.
+        // The hospitals may have signed another survivor set in the meantime.
         FailAttempt(coordinator, 1);
         ExpectMsg<JobProtocol.AttemptReported>();
         ExpectMsg<JobProtocol.JobWaits>();
@@ -254,7 +254,7 @@ public sealed class CoordinatorTests : ActorTest
         hospitals, Sys.ActorOf(Props.Create<MemoryBlobs>(new ConcurrentDictionary<Digest, ImmutableArray<byte>>())),
         _models, TimeProvider.System, ActorRefs.Nobody, Identity: null);
 
-    /// <summary>The connection to one hospital ends when it is asked this.</summary>
+    /// <summary>Disconnects one hospital when it is sent a message of the given type.</summary>
     private sealed class Losing(IHospitalDirectory others, HospitalId lost, Type question) : IHospitalDirectory
     {
         private volatile bool _isLost;

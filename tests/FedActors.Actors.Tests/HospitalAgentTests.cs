@@ -150,10 +150,10 @@ public sealed class HospitalAgentTests : ActorTest
         ExpectNoMsg(TimeSpan.FromMilliseconds(20));
     }
 
-    // A line keeps them until the hub says that they came, which it need not: the next update, which a secure round has
-    // yet to mask, may lie in the same memory by then.
+    // A connection keeps sent chunks until the hub acknowledges them, which may never happen. If the chunks shared the
+    // update's buffer, they could expose a later secure round's update before it is masked.
     [Test]
-    public void What_a_hospital_that_also_masks_said_of_a_plain_update_holds_none_of_its_later_memory()
+    public void Sent_chunks_of_a_plain_update_share_no_memory_with_later_updates()
     {
         var consortium = ThrowawayConsortium.Of(Offer.Cohort);
         var agent = Start(Sites[0].WithTrainer() with
@@ -173,8 +173,8 @@ public sealed class HospitalAgentTests : ActorTest
         Assert.That(said, Is.EqualTo(before));
     }
 
-    // What a hostile hub may try: each offer is answered alike by an ordinary hospital and by one with a single patient
-    // whose values are enormous.
+    // A hostile hub might send these offers. An ordinary hospital must answer each one in the same way as a hospital
+    // with a single patient whose values are enormous.
     [Test]
     public void No_answer_to_an_offer_depends_on_the_patients([Values] bool isSecure)
     {

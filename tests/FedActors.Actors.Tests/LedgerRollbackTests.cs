@@ -9,8 +9,10 @@ using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Tests;
 
-/// <summary>A hospital whose ledger was restored or lost, among hospitals and hubs that saw it before,
-/// through all four actors.</summary>
+/// <summary>
+/// A hospital's ledger is restored from a backup or lost, after other hospitals and hubs have seen it. The tests use
+/// all four actors.
+/// </summary>
 public sealed class LedgerRollbackTests : PrivateConsortiumTest
 {
     private static readonly HospitalId Restored = Cohort[2];
@@ -28,11 +30,11 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         var attempt = ExpectMsg<JobProtocol.AttemptReported>();
         Assert.That(attempt.Number, Is.EqualTo(FaultNumber.SecaggLedgerBehind));
         Assert.That(attempt.Reason, Does.Contain(Restored.ToString()));
-        // The peers' evidence came back to the hospital with the next offer: its own ledger says no.
+        // The next offer brought the peers' evidence to the hospital, so its own ledger now refuses.
         AssertRefused(ExpectMsg<JobProtocol.RoundReported>().Record);
         ExpectMsg<JobProtocol.JobFinished>();
         AssertRefused(Committed("third"));
-        // Charged once, before anybody could know; who refuses spends nothing.
+        // The ledger was charged once, before the rollback could be detected. The refusals cost nothing.
         Assert.That(Ledgers[Restored].Ledger.Grants.Single().Charged, Is.EqualTo(1));
 
         var cost = Ledgers[Restored].Ledger.Grants.Single().Terms.Cost.Epsilon;

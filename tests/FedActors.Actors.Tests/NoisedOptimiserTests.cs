@@ -12,8 +12,8 @@ using FedActors.Tabular.Models;
 namespace FedActors.Actors.Tests;
 
 /// <summary>
-/// What momentum and adaptive optimisers remember under differential privacy follows from what was released: from the
-/// very bytes that left the hospitals, noise in them, through all four actors.
+/// Under differential privacy, the state of momentum and adaptive optimisers must depend only on the noisy updates that
+/// the hospitals released. The tests use all four actors.
 /// </summary>
 public sealed class NoisedOptimiserTests : PrivateConsortiumTest
 {
@@ -39,7 +39,7 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
         Assert.That(model, Is.Not.EqualTo(Followed(plan, seed: 2)), "other noise is another model");
     }
 
-    // The same rounds as a loop: each hospital's release under these bits, their sum, the strategy's step.
+    // Repeats the rounds in a plain loop: computes each release from this seed, sums them, and applies the strategy.
     private Digest Followed(JobPlan plan, ulong seed)
     {
         var model = ModelCatalog.Create(plan.Model);

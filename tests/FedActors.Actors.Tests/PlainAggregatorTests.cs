@@ -8,7 +8,7 @@ using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Tests;
 
-/// <summary>Hospitals that share one memory: offers are the credit.</summary>
+/// <summary>When hospitals share memory, the aggregator limits how many of them have an offer at once.</summary>
 public sealed class PlainAggregatorTests : VirtualTimeTest
 {
     private static readonly RoundId Id = new("small", 1, 1);
@@ -28,7 +28,7 @@ public sealed class PlainAggregatorTests : VirtualTimeTest
         foreach (var next in Cohort[AtOnce..])
         {
             Upload(aggregator, offered[0]);
-            // Its place is another's, and its bytes may go.
+            // The next hospital gets the free slot, and the finished hospital may discard its update.
             Assert.That(ExpectMsg<ToHospital>(), Has.Property("Hospital").EqualTo(next).And.Property("Message")
                 .InstanceOf<RoundProtocol.RoundOffered>());
             Assert.That(ExpectMsg<ToHospital>(),

@@ -39,7 +39,7 @@ public static class Plans
     /// <summary>A made-up hospital.</summary>
     public sealed record SampleSite(HospitalId Hospital, PatientTable Patients)
     {
-        /// <summary>The same to the hospital's actors.</summary>
+        /// <summary>This hospital in the form that its actors need.</summary>
         public HospitalSite WithTrainer() => new(Hospital, new TabularTrainer(Patients));
     }
 
@@ -48,7 +48,7 @@ public static class Plans
             .Select(h => new SampleSite(new HospitalId($"h{h:00}"), Patients(rows + h, features, seed + (ulong)h)))];
 
     /// <summary>What a hospital adds to the first round's secure sum, before it is masked.</summary>
-    /// <param name="hospitals">Of the round.</param>
+    /// <param name="hospitals">The number of hospitals in the round.</param>
     public static byte[] Encoded(JobPlan plan, GlobalModel start, SampleSite site, int hospitals)
     {
         var model = ModelCatalog.Create(plan.Model);
@@ -63,7 +63,9 @@ public static class Plans
         return update;
     }
 
-    /// <summary>Patients whose label leans on their first feature, at least one of each class.</summary>
+    /// <summary>
+    /// Patients whose label correlates with their first feature. Each class has at least one patient.
+    /// </summary>
     public static PatientTable Patients(int rows, int features, ulong seed)
     {
         var random = new SplitMix64(seed);

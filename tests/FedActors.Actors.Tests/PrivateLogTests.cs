@@ -35,8 +35,8 @@ public sealed class PrivateLogTests() : PrivateConsortiumTest("akka.loglevel = D
             FishForMessage(
                 message =>
                 {
-                    // Whether a hospital's last answer comes after the end is chance. The second run finds what the
-                    // first one spent.
+                    // A hospital's last answer may or may not arrive after the session ends. The second run also sees
+                    // the budget that the first run spent.
                     if (message is LogEvent log
                         && log.LogClass.Namespace?.StartsWith("FedActors", StringComparison.Ordinal) == true
                         && !$"{log.Message}".EndsWith("this session is over", StringComparison.Ordinal))

@@ -13,8 +13,7 @@ using FedActors.Tabular;
 
 namespace FedActors.Actors.Tests;
 
-/// <summary>What a hospital's trainer does under differential privacy:
-/// the order of charge and noise, and what leaves.</summary>
+/// <summary>Checks the order in which a hospital charges its ledger and draws noise, and what it releases.</summary>
 public sealed class PrivateRoundTests : ActorTest
 {
     private const long Nominal = 50;
@@ -102,7 +101,7 @@ public sealed class PrivateRoundTests : ActorTest
     {
         var (plan, ledger) = (Plan(PrivacyMode.PatientLocal, epsilon: 6), Ledger());
         var random = new Watched(() => 0);
-        // Round 1 after round 1 of a longer run is a new run of the job: its own grant, for which nothing is left.
+        // Going back to round 1 starts a new run of the job. That run needs a new grant, but the budget is spent.
         Assert.That(Run(plan, Site(ledger, random), round: 2), Is.InstanceOf<TrainingWorker.Trained>());
         random.SeenAtEachDraw.Clear();
         var refused = Run(plan, Site(ledger, random), round: 1);
@@ -126,7 +125,7 @@ public sealed class PrivateRoundTests : ActorTest
     }
 
     [Test]
-    public void The_order_of_batches_and_the_seed_of_the_job_have_no_say_in_who_is_drawn_or_in_the_noise()
+    public void Batch_order_and_job_seed_affect_neither_sampling_nor_noise()
     {
         var plan = Plan(PrivacyMode.PatientLocal);
         plan = plan with { Privacy = plan.Privacy with { SamplingRate = 0.5 } };
@@ -166,7 +165,7 @@ public sealed class PrivateRoundTests : ActorTest
         return Training.Run(Sys, site, offer, GlobalModel.Of(new double[plan.Model.Layout.Length]));
     }
 
-    /// <summary>A trainer that throws at the sight of a patient.</summary>
+    /// <summary>A trainer that throws when it is asked to process patients.</summary>
     private sealed class Picky : ITrainer, IClipsPatients
     {
         public int Patients => 12;
@@ -186,7 +185,7 @@ public sealed class PrivateRoundTests : ActorTest
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
-    /// <summary>The system's generator, and what was true whenever it was asked.</summary>
+    /// <summary>Wraps the system's random generator, and records an observed value at each draw.</summary>
     private sealed class Watched(Func<long> look) : IRandomSource
     {
         public List<long> SeenAtEachDraw { get; } = [];

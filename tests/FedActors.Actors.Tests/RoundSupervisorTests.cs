@@ -304,8 +304,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
         public bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender) => throw cause;
     }
 
-    // What a hospital does, as far as the hub can see: an update of zeros with weight 10,
-    // sent to whoever made the offer.
+    // Plays a hospital: replies to the offer with an update of zeros and a weight of 10.
     private void Send(HospitalId hospital, Func<byte[], byte[]>? spoil = null)
     {
         var probe = _hospitals[hospital];
@@ -317,7 +316,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
         probe.Reply(new RoundProtocol.UpdateChunk(Id, hospital, 0, update.Length, Digest.Of(update), new(update)));
     }
 
-    // Ends when the supervisor has opened the round and its aggregator has taken all that was sent.
+    // Waits until the supervisor has opened the round and its aggregator has handled all sent messages.
     private void Settle(IActorRef supervisor)
     {
         foreach (var hospital in _hospitals.Values.Where(probe => probe.HasMessages))

@@ -17,9 +17,7 @@ using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests;
 
-/// <summary>
-/// What a job with secure sums leaves on disks and in logs, searched for what must stay in a hospital's memory.
-/// </summary>
+/// <summary>Searches the files and logs of a job with secure sums for secrets that must stay in memory.</summary>
 public sealed class WrittenSecretsTests
 {
     private static readonly JobPlan Plan = Plans.Small(rounds: 1, patients: 39, secure: true);
@@ -52,7 +50,7 @@ public sealed class WrittenSecretsTests
             foreach (var value in site.Patients.Values)
                 AssertNowhere(written, BitConverter.GetBytes(value), $"{value} of {site.Hospital}", $"{value}");
 
-            // The search itself finds what is there.
+            // Control check: the search finds data that is known to be there.
             Assert.That(Holders(written, masked[site.Hospital]), Has.Count.EqualTo(1).And.All.EndsWith(".masked"));
             Assert.That(Holders(written, Digest.Of(masked[site.Hospital]).ToBytes()),
                 Has.Some.StartsWith("hospitals.db"));
@@ -60,7 +58,7 @@ public sealed class WrittenSecretsTests
         Assert.That(log, Does.Contain("is open for 3 hospitals"));
     }
 
-    // As a simulation on disk does it, but for the randomness, which is written down, and the spools, which keep all.
+    // Trains like a simulation on disk, except that random bytes are recorded and the spools delete nothing.
     private async Task<(string Log, Dictionary<HospitalId, byte[]> Masked)> TrainAsync(
         Plans.SampleSite[] sites, Dictionary<HospitalId, Recorded> randoms)
     {
@@ -132,7 +130,7 @@ public sealed class WrittenSecretsTests
         }
     }
 
-    /// <summary>A spool that is searched as it was while the round was open.</summary>
+    /// <summary>A spool that deletes nothing, so that the test can search the files of a finished round.</summary>
     private sealed class Kept(ISpool spool) : ISpool
     {
         public byte[] Last { get; private set; } = [];

@@ -96,7 +96,7 @@ public sealed class CheckedPlanTests
                 plan, new RoundId(plan.Name, round, 1), PlanHash.Of(plan), Digest.Of([1]), Digest.Of([]), cohort,
                 Digest.Of([2]), code);
             Assert.That(spec.Fault()?.Sentence, Is.Null);
-            // What a hospital works out from the session.
+            // A hospital derives the same code from the session's spec.
             Assert.That(RoundCode.Of(spec), Is.EqualTo(code));
         }
     }

@@ -7,7 +7,7 @@ using FedActors.Tabular.Programs;
 
 namespace FedActors.Actors.Tests.Configuration;
 
-/// <summary>Jobs whose model a program of the hospitals trains.</summary>
+/// <summary>Jobs in which the hospitals' own program trains the model.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class ExternalJobTests : IDisposable
 {
@@ -62,7 +62,7 @@ public sealed class ExternalJobTests : IDisposable
     }
 
     [Test]
-    public void Whoever_has_no_start_weights_learns_how_to_make_them()
+    public void The_error_for_missing_start_weights_explains_how_to_make_them()
     {
         File.Delete(PathOf("start.safetensors"));
 

@@ -96,7 +96,7 @@ public sealed class HoconStructureTests
     [TestCase("job { name = x } // include \"other.conf\"\n")]
     [TestCase("job { name = x, data.files = [ { path = include } ] }")]
     [TestCase("job.name = \"\"\"include \"a\" ${b}\"\"\"")]
-    public void What_stands_in_quotes_or_comments_refers_to_nothing(string text) =>
+    public void Text_in_quotes_or_comments_is_not_a_reference(string text) =>
         Assert.That(HoconStructure.FirstFault(text), Is.Null);
 
     [Test]
@@ -147,7 +147,7 @@ public sealed class HoconStructureTests
         Assert.That(parsed, Is.GreaterThan(1000));
     }
 
-    // What FirstFault counts, found without it: the smallest limit that lets the text through.
+    // The nesting depth as FirstFault counts it: the smallest limit that accepts the text.
     private static int LevelsOf(string text) =>
         Enumerable.Range(0, 1000).First(limit => HoconStructure.FirstFault(text, limit) is null);
 

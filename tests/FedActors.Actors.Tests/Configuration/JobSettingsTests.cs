@@ -44,7 +44,7 @@ public sealed class JobSettingsTests
     {
         var plan = JobFile.Open(Path.Combine(SampleData.Repository, "samples", "breast-tumour", "job.conf"), [])
             .Read([]);
-        // What an earlier version wrote into a plan about its inputs.
+        // These are the inputs as an earlier version wrote them into a plan.
         var inputs = SampleData.ByRange(SampleData.Table("breast-tumour")).ToArray();
         var job = plan with
         {

@@ -49,7 +49,8 @@ internal static class ReferenceFile
                 continue;
             foreach (var line in Wrapped(setting.Meaning, indent + "#"))
                 yield return line;
-            // A key of only some models or columns stays a comment. In all other jobs, it would be an unknown key.
+            // A key that applies to only some models or columns is commented out. Other jobs would reject it as
+            // unknown.
             var isComment = setting.Example is not null || setting.Of != 0 || declared is NetworkPlan or InputPlan;
             var value = setting.Default ?? setting.Example ?? TextOf(field.Property.GetValue(declared), setting);
             yield return $"{indent}{(isComment ? "# " : "")}{field.Key} = {value}";

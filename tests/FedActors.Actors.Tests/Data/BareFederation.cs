@@ -10,9 +10,7 @@ using FedActors.Tabular.Training;
 
 namespace FedActors.Actors.Tests.Data;
 
-/// <summary>
-/// A federation without actors or codes: the aggregate in double, so that nothing but learning is tested.
-/// </summary>
+/// <summary>A federation without actors or encoding. It aggregates in doubles, to test only the learning.</summary>
 internal static class BareFederation
 {
     public static TrainingPlan FedAvg(int rounds, int localSteps = 5) =>
@@ -21,7 +19,7 @@ internal static class BareFederation
     public static TrainingPlan Newton(int rounds) => new(Algorithm.Newton, rounds, 1, 1.0, null, 1.0);
 
     /// <summary>The model after each round.</summary>
-    /// <param name="start">The first; null for the one that a job begins with.</param>
+    /// <param name="start">The initial model; null for a job's default.</param>
     /// <param name="server">The strategy of a round; null for the plan's.</param>
     public static IEnumerable<double[]> Rounds(
         FederatedData data, TrainingPlan plan, IModel? other = null, long seed = 1, double[]? start = null,
@@ -58,7 +56,7 @@ internal static class BareFederation
     public static Metrics Judge(double[] parameters, PatientTable patients) =>
         ModelEvaluation.Of(new LogisticRegression(patients.Features).Predict(parameters, patients));
 
-    /// <summary>All that the reference summaries tell of a logistic regression, under their names.</summary>
+    /// <summary>The logistic regression metrics that the reference summaries list, under the same names.</summary>
     public static Dictionary<string, Metrics> Figures(FederatedData data)
     {
         var baselines = Baselines.Of(data, Job(data));

@@ -9,7 +9,7 @@ using FedActors.Tabular.Training;
 
 namespace FedActors.Actors.Tests.Data;
 
-/// <summary>Six regions of TCGA-BRCA against concordances made elsewhere from the same rules.</summary>
+/// <summary>Compares six regions of TCGA-BRCA with concordances computed independently by the same rules.</summary>
 public class BreastSurvivalTests
 {
     // In the order of the reference's clients.
@@ -43,8 +43,7 @@ public class BreastSurvivalTests
                 .Append(data.Test)
                 .Select(patients => ModelEvaluation.Of(
                     new CoxRegression(data.Test.Features).Predict(model, patients)).Of(Metric.CIndex));
-            // Canada alone has two events to fit 39 weights by: which of two patients comes
-            // first hangs on the last digits.
+            // Canada alone has only two events for 39 weights, so rounding can change the order of two patients.
             var tolerance = row[1].StartsWith("Cox alone 5", StringComparison.Ordinal) ? 0.005 : 1e-12;
             Assert.That(actual, Is.EqualTo(row.Skip(2).Select(text => double.Parse(text, CultureInfo.InvariantCulture)))
                 .Within(tolerance), row[1]);
@@ -64,7 +63,7 @@ public class BreastSurvivalTests
     }
 
     [Test]
-    public void Who_was_never_seen_again_is_left_out_and_every_other_patient_is_in_one_place()
+    public void Patients_lost_to_follow_up_are_left_out_and_every_other_patient_is_in_one_place()
     {
         var data = Load();
         Assert.That(data.Hospitals.Sum(hospital => hospital.Train.Rows + hospital.Test.Rows), Is.EqualTo(1076));

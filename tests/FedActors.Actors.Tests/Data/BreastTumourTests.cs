@@ -4,7 +4,7 @@ using FedActors.Tabular.Tables;
 
 namespace FedActors.Actors.Tests.Data;
 
-/// <summary>The figures that the biopsies are known to give, to the digits they are known to.</summary>
+/// <summary>Checks the known results for the biopsy data, to the known number of digits.</summary>
 public class BreastTumourTests
 {
     private static readonly FederatedData Data = SampleData.BreastTumours();

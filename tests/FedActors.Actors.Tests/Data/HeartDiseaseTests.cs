@@ -100,8 +100,8 @@ public class HeartDiseaseTests
     }
 
     /// <summary>
-    /// As the published rows were made: batches of 4, 100 of them a round, 15 rounds, no penalty, the rates that stand
-    /// beside the results (heart_seed42.csv to heart_seed46.csv of FLamby's repository).
+    /// Uses the published recipe: batches of 4, 100 batches a round, 15 rounds and no penalty. The learning rates come
+    /// from heart_seed42.csv to heart_seed46.csv in FLamby's repository.
     /// </summary>
     [TestCase("FedAvg100", Algorithm.FedAvg, 0.001, 1)]
     [TestCase("FedProx100", Algorithm.FedProx, 0.001, 1)]
@@ -122,8 +122,7 @@ public class HeartDiseaseTests
         HoldsWithin(row, plan, LoadStandardised(), algorithm == Algorithm.FedAdagrad ? _ => withMomentum : null);
     }
 
-    /// <summary>As the published rows were made: Adam at a rate of 0.001, as many batches of 4 as 50 passes
-    /// have.</summary>
+    /// <summary>Uses the published recipe: Adam at a rate of 0.001, for 50 epochs in batches of 4.</summary>
     [TestCase("Local 0")]
     [TestCase("Local 1")]
     [TestCase("Local 2")]
@@ -136,8 +135,8 @@ public class HeartDiseaseTests
         var table = row == "Pooled Training"
             ? data.Hospitals[0] with { Train = Standardised(pooled, by: pooled) }
             : data.Hospitals[row[^1] - '0'];
-        // Adam is FedAdam where a round is one step of one hospital, its update the gradient, and the server's rate
-        // corrects for moments that start at zero: Kingma and Ba, ICLR 2015, the end of section 2.
+        // FedAdam equals Adam if each round is one gradient step of one hospital, and the server's rate includes the
+        // bias correction. See Kingma and Ba, ICLR 2015, the end of section 2.
         var plan = new TrainingPlan(
             Algorithm.FedAvg, Rounds: 50 * ((table.Train.Rows + 3) / 4), LocalSteps: 1, 1, BatchSize: 4, L2: 0);
         HoldsWithin(row, plan, data with { Hospitals = [table] }, step => new FederatedAdaptive(
@@ -146,9 +145,9 @@ public class HeartDiseaseTests
     }
 
     /// <summary>
-    /// As the published row was made (cyclic.py and utils.py of FLamby's repository): each hospital trains a copy of
-    /// the first model, 100 steps at a rate of 0.01 whenever its turn comes, and the first hospital's copy is judged.
-    /// Of 15 turns it has 4, or 3 where the last order drawn puts it at the end.
+    /// Uses the published recipe (cyclic.py and utils.py in FLamby's repository). Each hospital trains a copy of the
+    /// initial model for 100 steps a turn at a rate of 0.01. The first hospital's copy is evaluated. That hospital gets
+    /// 4 of the 15 turns, or 3 if the last shuffle puts it at the end.
     /// </summary>
     [TestCase(3)]
     [TestCase(4)]
@@ -160,8 +159,8 @@ public class HeartDiseaseTests
         HoldsWithin("Cyclic100", plan, data with { Hospitals = [data.Hospitals[0]] });
     }
 
-    // The mean over the five published first models, each with ten orders of batches, on all hospitals' test patients
-    // and on each one's. One patient more or less is always allowed.
+    // Averages over the five published initial models, with ten batch orders each. Checks the mean on all test patients
+    // and on each hospital's own. A difference of one patient is always allowed.
     private static void HoldsWithin(
         string row, TrainingPlan plan, FederatedData data, Func<int, IAggregationStrategy>? server = null)
     {
@@ -187,8 +186,8 @@ public class HeartDiseaseTests
         return [.. new double[14].Select(_ => (2 * (twister.NextDouble() * 256 % 1) - 1) / Math.Sqrt(13))];
     }
 
-    // Each hospital's features by the mean and deviation of its own training patients, those of the common test by
-    // those of all.
+    // Standardises each hospital's features by the mean and deviation of its own training patients. The common test set
+    // uses those of all training patients.
     private static FederatedData LoadStandardised()
     {
         var data = Load();

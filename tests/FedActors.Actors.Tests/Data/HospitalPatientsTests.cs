@@ -10,7 +10,7 @@ using NUnit.Framework.Constraints;
 
 namespace FedActors.Actors.Tests.Data;
 
-/// <summary>Who trains at a hospital's node, and what the node tells its hospital about that.</summary>
+/// <summary>Checks which patients a hospital's node trains on, and what the node reports about them.</summary>
 public sealed class HospitalPatientsTests
 {
     private const string All = "SELECT *, false AS held_out FROM 'patients.csv'";
@@ -32,7 +32,7 @@ public sealed class HospitalPatientsTests
     [OneTimeTearDown]
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
-    /// <summary>The table goes by the shipped file's query; only the paths are the test's.</summary>
+    /// <summary>The table matches the query in the shipped file. The test replaces only the paths.</summary>
     [TestCase("hospital.conf")]
     [TestCase("hospital-member.conf")]
     public void The_shipped_hospital_files_let_no_patient_decide_about_another_one(string name)

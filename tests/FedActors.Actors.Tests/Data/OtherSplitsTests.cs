@@ -7,8 +7,8 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Actors.Tests.Data;
 
 /// <summary>
-/// The samples' patients spread over hospitals in other ways, by lists that the queries join, against reference
-/// numbers made elsewhere.
+/// Splits the samples' patients among hospitals in other ways, using lists that the queries join. The results are
+/// compared with independent reference numbers.
 /// </summary>
 public class OtherSplitsTests
 {
@@ -123,7 +123,7 @@ public class OtherSplitsTests
     private static bool[] Drawn(Patient[] patients, int seed) =>
         Drawn(patients, seed, own => (int)Math.Round(own / 3.0), isTestFirst: true);
 
-    // A permutation of each hospital's own says who its test is: so many at the beginning, or at the end.
+    // Each hospital shuffles its own patients. The first or the last of them form its test set.
     private static bool[] Drawn(Patient[] patients, int seed, Func<int, int> tests, bool isTestFirst)
     {
         var isTest = new bool[patients.Length];

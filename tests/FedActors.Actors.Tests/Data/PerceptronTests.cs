@@ -10,8 +10,8 @@ using MathNet.Numerics.Statistics;
 namespace FedActors.Actors.Tests.Data;
 
 /// <summary>
-/// A perceptron of one hidden layer of 16 on real patients, against the spread of the reference over its own first
-/// weights: the reference draws them in another way, so that single figures cannot be the same.
+/// Trains a perceptron with one hidden layer of 16 units on real patients. The reference draws its initial weights
+/// differently, so single results cannot match. The tests allow for the spread over initial weights.
 /// </summary>
 public class PerceptronTests
 {
@@ -62,12 +62,14 @@ public class PerceptronTests
             Is.EqualTo(SharedFolder.Number(reference[3])).Within(2 * SharedFolder.Number(reference[4])));
     }
 
-    /// <summary>What the reference's first weights of one seed make of ten patients and of each hospital's test lies
-    /// within three deviations of what twenty of ours make of them.</summary>
+    /// <summary>
+    /// The reference has results for one seed, on ten patients and on each hospital's test set. They must be within
+    /// three standard deviations of our results for twenty seeds.
+    /// </summary>
     [Test]
     public void On_heart_disease_the_reference_of_one_seed_could_be_one_of_ours()
     {
-        // The reference tells the answers to the first ten test patients of the files.
+        // The reference lists predictions for the first ten test patients in the files.
         var data = SampleData.HeartDisease(query => query.Replace("center AS hospital,", "center AS hospital, line,"));
         var ours = Enumerable.Range(1, 20).Select(seed =>
         {
@@ -98,9 +100,8 @@ public class PerceptronTests
     }
 
     /// <summary>
-    /// A plain loop in numpy over the same steps, five first weights drawn normal with variance 1 / inputs,
-    /// ends at .8652 after 500 and at .8436 after 1,000, each ± .008: the longer the fit, the more of these 486
-    /// patients is learned by heart.
+    /// A plain NumPy loop reaches .8652 after 500 of the same steps and .8436 after 1,000, each ± .008. It used five
+    /// sets of normal initial weights with variance 1 / inputs. Longer training overfits these 486 patients.
     /// </summary>
     [TestCase(100, .8652)]
     [TestCase(200, .8436)]

@@ -13,8 +13,8 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Actors.Tests.Data;
 
 /// <summary>
-/// What is left to learn under differential privacy from real patients: what each hospital computes and what follows
-/// from the sum, without the actors and the masks in between, which change no byte of a sum.
+/// Measures how well models learn from real patients under differential privacy. The tests skip the actors and the
+/// masks, which do not change a sum.
 /// </summary>
 public sealed class PrivateUtilityTests
 {
@@ -32,8 +32,7 @@ public sealed class PrivateUtilityTests
     [TestCase(4, 0.77)]
     public void Forty_nine_hospitals_with_shared_noise_still_rank_who_dies(double epsilon, double atLeast)
     {
-        // The noise alone moves the mean of five runs at epsilon 1 by 0.008:
-        // each split is trained with four draws of it.
+        // At epsilon 1, noise alone moves the mean of five runs by 0.008. So each split is trained four times.
         var aurocs = Enumerable.Range(0, 20)
             .Select(run => Train(SampleData.StrokeHospitals(1 + run % 5), Shared, epsilon, (ulong)run)).ToArray();
         Tell($"stroke, 49 hospitals, patient-distributed, epsilon {epsilon}", aurocs);
@@ -120,7 +119,7 @@ public sealed class PrivateUtilityTests
         return ModelEvaluation.Of(model.Predict(parameters, data.Test)).Of(Metric.Auroc);
     }
 
-    /// <summary>Repeatable bits, so that a figure is the same each time it is told.</summary>
+    /// <summary>A seeded random source, so that the reported results are repeatable.</summary>
     private sealed class Seeded(ulong seed) : IRandomSource
     {
         private readonly SplitMix64 _stream = new(seed);

@@ -72,9 +72,10 @@ internal static class SampleData
         Load("stroke", "ist", new TargetPlan { Column = "dead", Kind = OutcomeKind.Binary }, _ => inputs ?? Stroke,
             query => (change?.Invoke(query) ?? query).Replace(DeadAtTwoWeeks, dead), folder);
 
-    /// <summary>The 49 hospitals with at least 100 patients. A third of each tests, as the reference drew
-    /// them.</summary>
-    /// <param name="hasOthers">Whether the patients of smaller hospitals also test.</param>
+    /// <summary>
+    /// The 49 hospitals with at least 100 patients. Each holds out the same third as in the reference.
+    /// </summary>
+    /// <param name="hasOthers">Whether the test set includes the patients of smaller hospitals.</param>
     public static FederatedData StrokeHospitals(int seed, string dead = DeadAtTwoWeeks, bool hasOthers = false) =>
         StrokeSplits.GetOrAdd((seed, dead, hasOthers), _ => ReadStrokeHospitals(seed, dead, hasOthers));
 
@@ -108,11 +109,11 @@ internal static class SampleData
         }
     }
 
-    /// <summary>Lists the lines of the patients that only test, for <see cref="WithHeldOut"/>.</summary>
+    /// <summary>Writes the line numbers of the held-out patients, for <see cref="WithHeldOut"/>.</summary>
     public static void WriteHeldOut(string folder, IEnumerable<int> lines) =>
         File.WriteAllLines(Path.Combine(folder, "held-out.csv"), [.. lines.Select(line => $"{line}").Prepend("line")]);
 
-    /// <summary>The query with the patients of this list in place of its own rule.</summary>
+    /// <summary>Changes the query to hold out the patients that <see cref="WriteHeldOut"/> listed.</summary>
     public static string WithHeldOut(string query) =>
         System.Text.RegularExpressions.Regex.Replace(
             query, @"(?<=hospital, |HOSPNUM\)(, NULL\))? AS hospital, )[^,]+(?= AS held_out)",
@@ -130,7 +131,7 @@ internal static class SampleData
     /// <summary>All rows of a sample's query.</summary>
     public static Table Table(string sample) => PatientQuery.Read(SourceOf(sample, "", ""), PatientRoles.IsName);
 
-    /// <summary>Each measurement from -1 for the least to 1 for the largest.</summary>
+    /// <summary>Scales each measurement so that its minimum is -1 and its maximum is 1.</summary>
     public static IEnumerable<InputPlan> ByRange(Table table) => table.Columns
         .Where(column => !PatientRoles.IsRole(column.Name) && column.Name is not ("malignant" or "line"))
         .Select(column =>
@@ -170,7 +171,7 @@ internal static class SampleData
             };
         return FederatedData.Of(cohort, new Preparation([.. inputs(table)], target), source.Where);
 
-        // In the order of the file, which some reference numbers go by.
+        // Restores the file's order, because some reference numbers depend on it.
         Records Sorted(Records records) => records with { Rows = [.. records.Rows.OrderBy(line!.Number)] };
     }
 

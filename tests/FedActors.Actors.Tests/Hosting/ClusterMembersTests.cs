@@ -160,8 +160,10 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         Assert.That(CoordinatedShutdown.Get(hub.Systems[^1]).ShutdownReason, Is.Null);
     }
 
-    /// <summary>A member speaks to the hub's own system, where no untrusted mode is:
-    /// what it may not say is not read.</summary>
+    /// <summary>
+    /// A cluster member talks directly to the hub's actor system, which does not use Akka's untrusted mode. So the hub
+    /// must not deserialize messages that the member may not send.
+    /// </summary>
     [Test]
     public async Task A_hospital_among_the_hubs_nodes_steers_none_of_its_actors_and_speaks_for_no_other()
     {
@@ -244,7 +246,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         $"job = small.conf, patience = 60s\ncluster {{ nodes = [\"{_hub}\"], self = \"{_hub}\", stable-after = 1s\n"
             + $"{cluster} }}");
 
-    // Once the hub's leader knows it.
+    // Starts an aggregator and waits until the hub's leader knows about it.
     private async Task<Node> StartAggregator(Node hub)
     {
         var file = _federation.Office.PathOf("hub", "aggregator.conf");

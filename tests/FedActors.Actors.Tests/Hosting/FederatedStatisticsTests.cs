@@ -16,8 +16,7 @@ using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Hosting;
 
-/// <summary>Hospitals count their patients, for a job that leaves the preparation of its inputs open, or for readers.
-/// </summary>
+/// <summary>Hospitals compute statistics of their patients, to prepare a job's inputs or for people to read.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class FederatedStatisticsTests : IAsyncDisposable
 {

@@ -38,7 +38,7 @@ public sealed class FederationTests : IAsyncDisposable
     public async Task Nodes_leave_no_file_that_other_users_can_read()
     {
         _federation.WriteJob(keys: "training.algorithm = scaffold, secure-aggregation.enabled = on");
-        // As an earlier version left it.
+        // Create the folder with default permissions, as an earlier version did.
         Directory.CreateDirectory(_federation.Office.PathOf("berlin", "state"));
         var hub = await _federation.StartHub("job = small.conf");
         foreach (var hospital in SmallFederation.Hospitals)
@@ -337,7 +337,7 @@ public sealed class FederationTests : IAsyncDisposable
         await attached;
     }
 
-    // The hub that keeps running stands for a thief of its key.
+    // The old hub keeps running, and plays an attacker who stole the hub's key.
     [Test]
     public async Task A_hospital_leaves_a_hub_whose_key_was_replaced_and_does_not_return_to_it()
     {
@@ -374,7 +374,7 @@ public sealed class FederationTests : IAsyncDisposable
     public async Task A_result_that_cannot_be_written_pauses_the_job_until_it_can()
     {
         var job = _federation.WriteJob();
-        // A file where its folder would be.
+        // Block the results folder with a file of the same name.
         var results = Path.GetDirectoryName(_federation.ResultFile("small"))!;
         Directory.CreateDirectory(Path.GetDirectoryName(results)!);
         await File.WriteAllTextAsync(results, "");

@@ -10,13 +10,13 @@ using NUnit.Framework.Interfaces;
 
 namespace FedActors.Actors.Tests.Hosting;
 
-/// <summary>A hub of three nodes on one database, in one process only for the test's sake.</summary>
+/// <summary>A hub of three nodes on one database. The test runs all nodes in one process.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
 public sealed class HubClusterTests : IAsyncDisposable
 {
-    // Over a slow link: longer than it takes to give up a node that does not answer.
+    // Over a slow link, these rounds take longer than the cluster needs to remove an unresponsive node.
     private const int Rounds = 30;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
@@ -34,7 +34,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     [Test]
     public async Task A_leader_that_leaves_hands_over_and_the_model_is_the_same()
     {
-        // More than there is time for while one hands over to the other.
+        // Enough rounds that the job cannot finish during the handover.
         const int Many = 100;
         using var server = Postgres.Start();
         server.CreateDatabase("hub");
@@ -49,7 +49,7 @@ public sealed class HubClusterTests : IAsyncDisposable
             foreach (var hospital in SmallFederation.Hospitals)
                 await StartHospital(hospital, hubs);
 
-            // Only a leader answers; the others keep the question.
+            // Only the leader answers. The other nodes hold the request.
             var leader = await (await Task.WhenAny(nodes.Select(Leading)));
             var epoch = EpochOf(server);
             await leader.DisposeAsync();
@@ -89,15 +89,17 @@ public sealed class HubClusterTests : IAsyncDisposable
         await EndsWithoutTheFirst(hub, server);
     }
 
-    /// <summary>The node that leads goes on for a while after it was cut off, and believes that it leads: what it
-    /// writes then is in the journal before another leads, or nowhere.</summary>
+    /// <summary>
+    /// A leader that is cut off keeps acting as leader for a while. Each of its writes must reach the journal before
+    /// another node takes over, or not at all.
+    /// </summary>
     [Test]
     [Category("Slow")]
     public async Task A_leader_that_is_cut_off_puts_itself_out_and_the_model_is_the_same()
     {
         using var server = Postgres.Start();
-        // Longer than it takes to miss the second of the others after the first:
-        // else it would put out one, and then the other.
+        // The leader must find both other nodes unreachable within stable-after. Otherwise it would remove them one at
+        // a time.
         await using var hub = await Begin(server, "stable-after = 3s");
 
         var committed = CommittedByAnother(hub);
@@ -105,10 +107,10 @@ public sealed class HubClusterTests : IAsyncDisposable
             link.Refuse();
         hub.Links[0].Cut();
 
-        // It goes on. But without one of three hospitals there is no round: else it might commit them all.
+        // The old leader keeps committing rounds. Stop one of the three hospitals so that it cannot finish the job.
         await LogLine.Of(hub.Nodes[0].Systems[0], "is committed");
         await _federation.StopAsync("paris");
-        // What ends the process, as systemd sees it.
+        // In production, the process exits when this task completes.
         await hub.Nodes[0].WhenEnded.WaitAsync(Patience);
         await hub.Nodes[0].DisposeAsync();
         await StartHospital("paris", hub.Doors);
@@ -116,8 +118,9 @@ public sealed class HubClusterTests : IAsyncDisposable
         await EndsWithoutTheFirst(hub, server);
     }
 
-    /// <summary>To each node, with its heartbeats and what it says of sums that another opens
-    /// for it on the same wire.</summary>
+    /// <summary>
+    /// The link to each node is slow. Heartbeats share that link with the messages of remote aggregation.
+    /// </summary>
     [Test]
     [Category("Slow")]
     public async Task A_slow_link_costs_no_node_its_place()
@@ -141,8 +144,8 @@ public sealed class HubClusterTests : IAsyncDisposable
             Is.EquivalentTo(hub.Links.Select((link, index) => $"{link.Address} up {index == 0}")));
     }
 
-    // The first of three nodes leads, the links between them can be cut, and two rounds are committed. The others call
-    // the first, and none is called by it: what goes over its link is all that it says to them.
+    // Starts three nodes with links that can be cut, and waits for two committed rounds. The first node leads. The
+    // other nodes connect to it, never the reverse, so all its traffic with them uses its own link.
     private async Task<LinkedHub> Begin(Postgres server, string cluster)
     {
         server.CreateDatabase("hub");
@@ -161,7 +164,7 @@ public sealed class HubClusterTests : IAsyncDisposable
             else
                 await Leading(hub.Nodes[0]);
         }
-        // One that has joined but is not up yet counts for no majority: of two, the first would be the one to stay.
+        // Only nodes that are up count towards a majority. With just two up, the first would survive the split.
         foreach (var node in hub.Nodes)
             await ClusterMember.IsUp(node);
         var begun = LogLine.Of(hub.Nodes[0].Systems[0], "Round 2 is committed");
@@ -198,10 +201,10 @@ public sealed class HubClusterTests : IAsyncDisposable
             Is.EqualTo((long)Rounds));
     }
 
-    /// <param name="Doors">What a hospital's section says of where the hub is.</param>
+    /// <param name="Doors">The setting that gives a hospital the hub's addresses.</param>
     private sealed record LinkedHub(string Job, string Doors, Link[] Links, List<Node> Nodes) : IAsyncDisposable
     {
-        /// <summary>Of the first leader.</summary>
+        /// <summary>The first leader's epoch.</summary>
         public long Epoch { get; init; }
 
         public async ValueTask DisposeAsync()

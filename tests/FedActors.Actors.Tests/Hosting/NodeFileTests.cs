@@ -8,7 +8,7 @@ using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Actors.Tests.Hosting;
 
-/// <summary>Every wrong configuration is told with number, key path and hint before anything is started.</summary>
+/// <summary>Each configuration error is reported with a number, a key path and a hint before anything starts.</summary>
 public sealed class NodeFileTests
 {
     private const string Query = "query = \"SELECT x, y = 'a' AS y, false AS held_out FROM 'p.csv'\"";

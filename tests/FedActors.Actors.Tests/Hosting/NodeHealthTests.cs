@@ -21,7 +21,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     // All nodes of a test process share its meters. No other test has hospitals with these names.
     private static readonly string[] Hospitals = ["bonn", "oslo", "riga"];
 
-    // Who adds a metric must make sure that neither its value nor its labels come from patients.
+    // If you add a metric, make sure that neither its value nor its labels come from patient data.
     private static readonly string[] Reviewed =
     [
         "fedactors_build_info", "fedactors_certificate_expiry_timestamp_seconds", "fedactors_disk_free_bytes", "fedactors_hospital_connected",

@@ -125,7 +125,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         return _federation.StartHospital(hospital, SmallFederation.PrivacySection + keys);
     }
 
-    // What stands in the hub's journal; its texts can be read as they are.
+    // Reads events from the hub's journal. Their strings are readable without deserializing.
     private List<string> Recorded(string manifest)
     {
         using var connection =

@@ -20,8 +20,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace FedActors.Actors.Tests.Hosting;
 
 /// <summary>
-/// What reaches the hub's ports, from outside and among its nodes: with a member's certificate, one that does not count,
-/// or none.
+/// Attacks the hub's hospital port and cluster port with a member's certificate, an invalid one, or none.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [NonParallelizable]
@@ -46,7 +45,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         }
         """;
 
-    // Where the hub meets hospitals: those that connect from outside, and those that are members of its cluster.
+    // The hub's two ports for hospitals: one for outside connections, and one for cluster members.
     private int[] Ports => [_federation.Office.Port, _cluster.Port];
 
     public ValueTask DisposeAsync() => _federation.DisposeAsync();
@@ -81,7 +80,7 @@ public sealed class RedTeamTests : IAsyncDisposable
             attacker.Gateway.Tell(new SessionProtocol.Broken(default));
             attacker.Gateway.Tell(new SessionProtocol.Challenge(Madrid, default, default, 0));
             attacker.Gateway.Tell(new SessionProtocol.Hello(new HospitalId("nobody"), default));
-            // In the gateway's own name: whatever it answers, it answers itself.
+            // The sender is forged to be the gateway, so the gateway would reply to itself.
             attacker.Gateway.Tell(new SessionProtocol.Hello(Madrid, default), attacker.Gateway);
         }
         );
@@ -105,19 +104,21 @@ public sealed class RedTeamTests : IAsyncDisposable
                 await line.ProveAlive(what);
                 if (!attacker.Cut.IsCompleted)
                     continue;
-                // The next attack is to arrive at once. One whose remote child never came takes ten seconds to end.
+                // Start the next attack at once. After a failed remote deployment, an attacker takes ten seconds to
+                // stop.
                 attackers.Add(attacker.DisposeAsync().AsTask());
                 attacker = Attack();
             }
             attackers.Add(attacker.DisposeAsync().AsTask());
-            // Under a hospital's own signature, in its own session. A longer message ends any session.
+            // Send hostile payloads, properly signed, in the hospital's own session. Skip oversized payloads, because
+            // they end any session.
             foreach (var payload in ControlSerializerTests.HostilePayloads
                 .Where(payload => payload.Length <= ControlSerializer.MessageBytes))
                 await line.Say(ControlSerializer.Manifest, payload);
             await line.ProveAlive("hostile Hyperion in signed messages");
         }
 
-        // And all of it once more, again and again, while the federation trains.
+        // Repeat all attacks in a loop while the federation trains.
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
         var training = hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(90));
@@ -143,7 +144,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     private Attacker Attack() =>
         new(Kit.Open(_federation.Office.KitOf("berlin")), _federation.Office.KeyOf("berlin"), _cluster);
 
-    // What berlin can send in madrid's name: what it signs itself, and what it heard madrid say.
+    // berlin impersonates madrid by signing messages itself, or by replaying madrid's messages.
     private static IEnumerable<(string What, Action<Attacker> Send)> InAnothersName(SiteLine madrid)
     {
         yield return ("a message signed by the wrong hospital", attacker =>
@@ -183,7 +184,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     [TestCase("of a hub")]
     [TestCase("of a name that is not in the roster")]
     [TestCase("with a key that the roster does not have")]
-    public async Task Who_has_a_certificate_that_does_not_count_is_not_let_in_and_the_hub_stays_up(string kind)
+    public async Task An_invalid_certificate_is_refused_and_the_hub_stays_up(string kind)
     {
         var office = _federation.Office;
         using var other = new Office("berlin");
@@ -253,7 +254,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Who_is_revoked_while_the_hub_runs_is_cut_off_and_not_let_in_again_and_the_others_stay()
+    public async Task A_running_hub_disconnects_and_refuses_a_revoked_site_and_keeps_the_others()
     {
         var office = _federation.Office;
         _federation.WriteJob();
@@ -271,7 +272,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         await cut;
         foreach (var port in Ports)
             Assert.That(await IsLetIn(port, certificate), Is.False);
-        // What cannot be read admits nobody that was out, and puts nobody out.
+        // An unreadable manifest does not change which sites are admitted.
         File.WriteAllText(Path.Combine(office.KitOf("hub"), Kit.ManifestFile), "{}");
         await damaged;
         foreach (var port in Ports)
@@ -280,7 +281,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Who_speaks_in_clear_is_cut_off_and_the_hub_stays_up()
+    public async Task A_client_without_TLS_is_disconnected_and_the_hub_stays_up()
     {
         _federation.WriteJob();
         await _federation.StartHub(WithAllPorts);
@@ -295,8 +296,8 @@ public sealed class RedTeamTests : IAsyncDisposable
         await line.ProveAlive("a stray HTTP request");
     }
 
-    // In TLS 1.3 a server's refusal comes after the client believes it is through.
-    // Who is let in and says nothing is left waiting.
+    // In TLS 1.3, the server's refusal arrives after the client has finished its handshake. An admitted client that
+    // sends nothing stays connected.
     private async Task<bool> IsLetIn(int port, X509Certificate2? certificate)
     {
         using var hub = X509CertificateLoader.LoadCertificateFromFile(
@@ -379,7 +380,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         public static int Count;
     }
 
-    /// <summary>Made in the hub's process by whoever reads it there.</summary>
+    /// <summary>The hub would create an instance of this class if it deserialized the attacker's message.</summary>
     public sealed class Foreign
     {
         private string _name = "";
@@ -398,7 +399,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         }
     }
 
-    /// <summary>As an exception, made by its type's name.</summary>
+    /// <summary>An exception that a deserializer could create from its type name.</summary>
     public sealed class SabotageException : Exception
     {
         public SabotageException() { }

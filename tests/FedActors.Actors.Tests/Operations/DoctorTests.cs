@@ -78,7 +78,7 @@ public sealed class DoctorTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_port_that_another_holds_is_told()
+    public async Task A_port_in_use_is_reported()
     {
         using var holder = new TcpListener(IPAddress.Loopback, _federation.Office.Port);
         holder.Start();
@@ -172,7 +172,7 @@ public sealed class DoctorTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_file_that_is_wrong_is_told_whole_and_nothing_else_is_looked_at()
+    public async Task All_faults_of_an_invalid_file_are_reported_and_other_checks_are_skipped()
     {
         var findings = await Examine(_federation.Office.NodeFile("hub", "hub { patience = 30, lissten = x }"));
 
@@ -183,7 +183,7 @@ public sealed class DoctorTests : IAsyncDisposable
     [Test]
     [Platform(Include = "Linux")]
     [SupportedOSPlatform("linux")]
-    public async Task A_hub_on_a_server_is_told_whether_it_answers_and_whether_it_keeps_what_it_is_given()
+    public async Task The_doctor_reports_whether_the_database_server_answers_and_writes_durably()
     {
         using var server = Postgres.Start();
         server.CreateDatabase("hub");
@@ -234,7 +234,7 @@ public sealed class DoctorTests : IAsyncDisposable
         return $"{finding.Health.ToString().ToLowerInvariant()} {finding.Code}".TrimEnd();
     }
 
-    /// <summary>A clock that goes, and tells the wrong time.</summary>
+    /// <summary>A running clock that is wrong by a fixed offset.</summary>
     private sealed class OffClock(TimeSpan by) : TimeProvider
     {
         public override DateTimeOffset GetUtcNow() => System.GetUtcNow() + by;

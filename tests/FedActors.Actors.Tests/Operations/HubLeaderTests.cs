@@ -10,7 +10,7 @@ using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Operations;
 
-/// <summary>How a node takes the lead and lets go of it, on a database whose claims the test steers.</summary>
+/// <summary>Checks how a node becomes leader and resigns. The test controls the claims in the database.</summary>
 public sealed class HubLeaderTests : VirtualTimeTest
 {
     private const string Memory = "Data Source=:memory:";
@@ -84,7 +84,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         Assert.That(_claims, Is.EqualTo(1));
     }
 
-    /// <summary>One that came later would take the lead from the node that has it by then.</summary>
+    /// <summary>A claim that completed after the resignation would take the leadership from the new leader.</summary>
     [Test]
     public async Task A_node_has_resigned_only_when_its_claim_has_ended()
     {

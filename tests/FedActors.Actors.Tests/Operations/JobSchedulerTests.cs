@@ -13,7 +13,7 @@ using FedActors.Tabular;
 
 namespace FedActors.Actors.Tests.Operations;
 
-/// <summary>The scheduler and its Coordinators, with hospitals that are attached and never say a word.</summary>
+/// <summary>Tests the scheduler and its Coordinators with hospitals that are connected but never answer.</summary>
 public sealed class JobSchedulerTests : ActorTest
 {
     // A job that leaves its inputs open needs statistics. No hospital answers, so they do not end by themselves.
@@ -56,7 +56,7 @@ public sealed class JobSchedulerTests : ActorTest
         Accepted(new JobScheduler.Pause("noisy", "maintenance"));
         read.SetResult();
 
-        // Each of the three answers comes after what it was told before.
+        // Each of these three replies shows that an actor has handled its earlier messages.
         Ask<JobProtocol.JobRecords>(new JobScheduler.Ask("former", new JobProtocol.RecordsWanted()));
         Assert.That(Ask<JobScheduler.View>(new JobScheduler.ViewWanted()).Jobs[1].Stage, Is.EqualTo(JobStage.Paused));
         Ask<JobProtocol.JobRecords>(new JobScheduler.Ask("noisy", new JobProtocol.RecordsWanted()));
@@ -92,7 +92,7 @@ public sealed class JobSchedulerTests : ActorTest
     }
 
     [Test]
-    public void Who_aborts_or_pauses_a_job_also_does_so_with_its_statistics()
+    public void Aborting_or_pausing_a_job_also_applies_to_its_statistics()
     {
         Submit("small", Open);
         // The statistics begin as soon as their start is stored.

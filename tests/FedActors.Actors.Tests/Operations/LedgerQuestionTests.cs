@@ -58,7 +58,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     }
 
     [Test]
-    public async Task One_that_says_nothing_holds_no_job_up_and_is_heard_when_it_answers_late()
+    public async Task A_silent_hospital_blocks_no_job_and_its_late_answer_still_counts()
     {
         Answer(Hospitals[0]);
         Answer(Hospitals[1]);

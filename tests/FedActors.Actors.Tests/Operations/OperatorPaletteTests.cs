@@ -11,7 +11,7 @@ using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Operations;
 
-/// <summary>The palette at a hub with real hospitals, and its door over HTTP.</summary>
+/// <summary>Tests the operator commands and their HTTP endpoint on a hub with real hospitals.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class OperatorPaletteTests : IAsyncDisposable
 {
@@ -76,7 +76,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Who_watches_sees_a_jobs_statistics_and_then_the_job()
+    public async Task Watching_shows_a_jobs_statistics_and_then_the_job()
     {
         var (file, hub) = (_federation.WriteJob(keys: "inputs { x { scale = auto } }"), await StartHub());
         await One(hub, "job submit", file);
@@ -265,7 +265,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task What_cannot_be_done_is_told_with_its_number()
+    public async Task A_refused_command_reports_its_fault_number()
     {
         var hub = await StartHub();
         var file = _federation.WriteJob();
@@ -343,11 +343,11 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     [TestCase(120, "2 min ago")]
     [TestCase(7199, "119 min ago")]
     [TestCase(200_000, "55 h ago")]
-    public void What_was_long_ago_is_told_in_minutes_and_hours(int seconds, string expected) => Assert.That(
+    public void Long_elapsed_times_are_shown_in_minutes_and_hours(int seconds, string expected) => Assert.That(
         RoundReport.Ago(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddSeconds(seconds)), Is.EqualTo(expected));
 
     [Test]
-    public void Every_command_stands_once_and_every_door_can_be_made_from_it()
+    public void Every_command_is_declared_once_with_an_example_a_description_and_valid_arguments()
     {
         Assert.That(OperatorPalette.All.Select(command => $"{command.Group} {command.Name}"), Is.Unique);
         foreach (var command in OperatorPalette.All)
@@ -358,7 +358,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         }
     }
 
-    // Behind the hub's back; returns how many rows.
+    // Changes the hub's database directly, and returns the number of affected rows.
     private int Change(string sql)
     {
         using var database = new SqliteConnection(

@@ -59,7 +59,7 @@ public sealed class RoundReportTests
     }
 
     [Test]
-    public void Attempts_that_ended_alike_are_told_once_and_a_suspended_hospital_as_what_it_is()
+    public void Similar_attempts_are_reported_once_and_a_suspended_hospital_is_shown_as_suspended()
     {
         var failures = Enumerable.Range(1, 12).Select(attempt => new FederationEvent.AttemptFailed(
             Now, new RoundId("first", 1, attempt),

@@ -33,7 +33,7 @@ public sealed class StandardErrorLoggerTests : ActorTest
 
     [TestCase("remoting (akka://site)", typeof(string))]
     [TestCase("akka://site/system/endpointManager", typeof(RemoteActorRefProvider))]
-    public async Task What_Akka_says_at_every_call_of_a_site_that_is_away_is_one_line_and_written_ever_more_seldom(
+    public async Task Akka_messages_about_an_unreachable_site_become_one_line_logged_less_and_less_often(
         string source, Type @class)
     {
         var output = new StringWriter();

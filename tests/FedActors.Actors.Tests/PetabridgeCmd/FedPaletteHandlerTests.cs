@@ -33,9 +33,9 @@ public sealed class FedPaletteHandlerTests : ActorTest
                 .And.Contains("rounds-watch"));
     }
 
-    // The package's own default is every address of the machine, and nobody logs in there.
+    // By default, the package listens on all addresses and has no authentication.
     [Test]
-    public async Task A_hub_has_that_door_on_loopback_at_the_port_of_its_file()
+    public async Task A_hub_listens_for_pbm_on_loopback_at_the_configured_port()
     {
         await using var federation = new SmallFederation();
         var hub = await federation.StartHub("petabridge-port = 9111");
@@ -77,7 +77,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
     }
 
     [Test]
-    public void Who_hangs_up_follows_no_more()
+    public void A_client_that_disconnects_stops_following()
     {
         var asked = CreateTestProbe();
         var handler = Connect(Hub(JobStage.Waiting, asked));

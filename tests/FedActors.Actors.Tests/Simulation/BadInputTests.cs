@@ -94,7 +94,7 @@ public sealed class BadInputTests
         foreach (var (path, text) in files)
             File.WriteAllText(path, Regex.Replace(text, input.Replace, input.With));
 
-        // A folder takes no other job's rounds: what only training finds is found in one of its own.
+        // An output folder holds the rounds of only one job. So errors found during training need a separate folder.
         var failure = Assert.ThrowsAsync<FaultException>(
             () => Run(input.IsFoundByTraining ? "other" : "out", input.Settings))!;
 
@@ -127,10 +127,10 @@ public sealed class BadInputTests
     /// <param name="Says">File, column, round and key path, where there is one.</param>
     private sealed record BadInput(string Code, params string[] Says)
     {
-        /// <summary>Whose patients are changed; empty for all.</summary>
+        /// <summary>Selects the patient files to change; empty for all.</summary>
         public string Files { get; init; } = "";
 
-        /// <summary>A pattern; the end of the file where none is given.</summary>
+        /// <summary>The pattern to replace. The default matches the end of the file.</summary>
         public string Replace { get; init; } = @"\z";
 
         public string With { get; init; } = "";

@@ -70,7 +70,7 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task A_loss_beyond_the_range_is_capped_and_shortens_no_update([Values] bool secure)
     {
-        // The initial model loses log 2 on every patient, and so small steps leave the updates within the range.
+        // The initial model has a loss of log 2 on every patient. The small steps keep the updates within the range.
         var small = Plans.Small(rounds: 1, secure: secure);
         var plan = small with
         {
@@ -121,7 +121,7 @@ public sealed class InProcessFederationTests
             Is.EqualTo(new int?[] { 5, null, 5, null }));
         Assert.That(records[0].ByHospitals!.Of(Metric.LogLoss), Is.EqualTo(Math.Log(2)).Within(1e-3),
             "the initial model says one half to all");
-        // All are judged together, as in one place: also the one that has fewer patients than the minimum.
+        // The evaluation pools all hospitals, including the one with fewer patients than the minimum.
         var judged = BareRecount(sites, await ModelAfter(sites, round: 2));
         var counted = records[2].ByHospitals!;
         Assert.That(counted.N, Is.EqualTo(judged.N));
@@ -131,7 +131,7 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task What_hospitals_count_changes_no_model()
+    public async Task Evaluation_by_hospitals_changes_no_model()
     {
         var sites = Plans.Sites();
         var plan = Plans.Small(rounds: 3, secure: true);
@@ -213,8 +213,7 @@ public sealed class InProcessFederationTests
 
         var records = await Run(plan, sites);
 
-        // Of the model that is kept the record of the next round says what it says of itself on all
-        // patients, each with its own.
+        // The next round's record evaluates the kept model. It must match a direct evaluation on all patients.
         var best = ModelSelection.Best(records, plan.Evaluation.Metric)!.Value;
         Assert.That(_finished!.Round, Is.EqualTo(best));
         var counted = records[best].ByHospitals!;
@@ -329,11 +328,11 @@ public sealed class InProcessFederationTests
         Assert.That((baselines.Pooled is null, baselines.PooledFailed), Is.EqualTo((false, "")));
     }
 
-    // One in which single precision overflows.
+    // Scales the values so that single precision overflows.
     private static PatientTable InAnotherUnit(PatientTable patients) => new(
         patients.FeatureNames, [.. patients.Values.ToArray().Select(value => 1e60 * value)], patients.Labels.ToArray());
 
-    // Their last feature is the same for all.
+    // Gives all patients the same value in the last feature.
     private static PatientTable Constant(PatientTable patients)
     {
         var values = patients.Values.ToArray();
@@ -342,7 +341,7 @@ public sealed class InProcessFederationTests
         return new PatientTable(patients.FeatureNames, values, patients.Labels.ToArray());
     }
 
-    // The same patients; their first feature says how they fare.
+    // The same patients, with an outcome derived from their first feature.
     private static PatientTable OfKind(OutcomeKind outcome, PatientTable patients)
     {
         double[] leaning = [.. Enumerable.Range(0, patients.Rows).Select(row => patients.Row(row)[0])];
@@ -388,7 +387,7 @@ public sealed class InProcessFederationTests
     {
         var sites = Plans.Sites();
         Directory.CreateDirectory(Path.Combine(_folder, "state", "spool"));
-        // A file stands where the folder of h02 would.
+        // Block the spool folder of h02 with a file of the same name.
         File.WriteAllText(Path.Combine(_folder, "state", "spool", "h02"), "");
 
         var records = await Run(Plans.Small(rounds: 2, algorithm: Algorithm.Scaffold), sites);
@@ -443,7 +442,7 @@ public sealed class InProcessFederationTests
     public void Too_few_hospitals_end_the_job_with_a_fault_that_names_who_is_missing()
     {
         Directory.CreateDirectory(Path.Combine(_folder, "state", "spool"));
-        // Files stand where the folders of h01 and h02 would: neither can keep what it must remember.
+        // Block the spool folders of h01 and h02 with files, so that neither hospital can store its state.
         File.WriteAllText(Path.Combine(_folder, "state", "spool", "h01"), "");
         File.WriteAllText(Path.Combine(_folder, "state", "spool", "h02"), "");
 
@@ -482,8 +481,7 @@ public sealed class InProcessFederationTests
         return BinaryEvaluation.Of(scores, all.Labels);
     }
 
-    // The same rounds as a loop of big-integer-free arithmetic: encode each hospital,
-    // add as 64-bit integers, decode, step.
+    // Repeats the rounds in a plain loop: encodes each update, adds them as 64-bit integers, decodes, and takes a step.
     private static List<Digest> Oracle(JobPlan plan, Plans.SampleSite[] sites)
     {
         var model = ModelCatalog.Create(plan.Model);

@@ -7,8 +7,9 @@ using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Simulation;
 
-/// <summary>Tables as hospitals have them, with the shortest job: each gives the right inputs, or the true
-/// cause.</summary>
+/// <summary>
+/// Runs a minimal job on realistic tables. Each table must give the right inputs or an accurate error.
+/// </summary>
 public sealed class OwnTablesTests
 {
     private const string Files = "read_csv('*.csv', filename = true)";

@@ -29,7 +29,7 @@ public sealed class PrivateFederationTests
     {
         var plan = Plan(PrivacyMode.PatientDistributed, rounds: 3) with
         {
-            // Epsilon is in the thousands: a policy that allows it, for once.
+            // Epsilon is in the thousands, so this test needs a policy that allows that.
             Privacy =
                 new PrivacyPlan(PrivacyMode.PatientDistributed, NoiseMultiplier: 0.05, Delta: 1e-5, Clip: 0.5,
                     MinimumSurvivors: 4),
@@ -107,7 +107,7 @@ public sealed class PrivateFederationTests
         var (plan, sites) = (Plan(PrivacyMode.PatientDistributed, rounds: 2, epsilon: 4), Plans.Sites());
         for (var run = 1; run <= 2; run++)
             await RunOnce($"hub-{run}");
-        // Twice 4 of 10 are gone; another hub, another journal, another attempt: no.
+        // Two runs have spent 8 of the budget of 10. Further runs are refused, even on a new hub with a new journal.
         for (var run = 3; run <= 4; run++)
         {
             var fault = Assert.ThrowsAsync<FaultException>(() => RunOnce($"hub-{run}"));

@@ -215,9 +215,11 @@ public sealed class PrivacyLedgerFileTests
         }
     }
 
-    /// <summary>Making a ledger, closing a job, a witness who stops everything, and the operator who answers.</summary>
+    /// <summary>
+    /// Covers creating a ledger, closing a job, a witness that blocks the ledger, and the operator's reconciliation.
+    /// </summary>
     [Test]
-    public void Wherever_the_process_is_killed_what_was_answered_stands_in_what_is_left()
+    public void Acknowledged_records_survive_a_kill_at_any_point()
     {
         using var key = SiteKey.Create(SecureRandomSource.Instance);
         var newer = SignedLedgerHead.By(
@@ -245,7 +247,7 @@ public sealed class PrivacyLedgerFileTests
                         $"killed at byte {at}");
         }
 
-        // The last head that a caller was told of; null where not even the ledger was made.
+        // Returns the last head that was acknowledged to a caller, or null if the ledger was never created.
         LedgerHead? Answered(FaultyDisk disk)
         {
             try
@@ -411,7 +413,7 @@ public sealed class PrivacyLedgerFileTests
 
     private static LedgerReading Read(byte[] bytes) => LedgerReading.Of(new MemoryStream(bytes));
 
-    // Releases by job: what a charge was accepted for.
+    // Returns the number of accepted charges for each job.
     private static Dictionary<string, long> Play(FaultyDisk disk, (string Job, int Round)[] script)
     {
         var ledger = PrivacyLedgerFile.Open(disk, disk.FlushToDisk, "ward", out _)!;

@@ -19,7 +19,7 @@ public sealed class BlobStoreTests : ActorTest
     }
 
     [Test]
-    public void Of_a_jobs_models_those_stay_that_are_needed_or_that_another_job_has_come_to() =>
+    public void A_model_is_kept_while_its_job_or_another_job_needs_it() =>
         KeepsWhatIsNeeded(this, StateDatabase.Open(Path.Combine(_folder.FullName, "state.db")));
 
     [Test]
@@ -37,7 +37,7 @@ public sealed class BlobStoreTests : ActorTest
         await ExpectMsgAsync<BlobStore.Missing>();
     }
 
-    /// <summary>Holds for every database.</summary>
+    /// <summary>This check applies to every kind of database.</summary>
     internal static void KeepsWhatIsNeeded(TestKitBase test, StateDatabase database)
     {
         var store = test.Sys.ActorOf(BlobStore.Props(database));
@@ -52,7 +52,7 @@ public sealed class BlobStoreTests : ActorTest
         Put("b", 5, 2);
         AssertKept(2, 3, 4, 5);
 
-        // Killed before its round was committed, a hub goes on from the model before, to another one.
+        // A hub that is killed before a commit resumes from the previous model, and may compute a different next one.
         store.GracefulStop(TimeSpan.FromSeconds(10)).Wait(TimeSpan.FromSeconds(10));
         store = test.Sys.ActorOf(BlobStore.Props(database));
         Put("b", 6, 2);

@@ -34,7 +34,7 @@ public sealed class ChangedJournalTests
         }
     }
 
-    // What a node that is started on this journal keeps; or why it does not.
+    // Starts an actor system on this journal. Returns the recovered state, or the error if recovery fails.
     private static async Task<string> ReasonsAsync(StateDatabase database, params string[] more)
     {
         var system = ActorSystem.Create("keeper", database.PersistenceConfig().WithFallback(Reference.Config));
@@ -46,7 +46,7 @@ public sealed class ChangedJournalTests
             foreach (var reason in more)
                 inbox.Send(keeper, reason);
             inbox.Send(keeper, Keeper.Tell.Instance);
-            // Akka's streams have a word of their own on it.
+            // Skip the errors that Akka Streams logs about the same failure.
             var answer = inbox.ReceiveWhere(said => said is string || $"{(said as Error)?.Message}".StartsWith("FA-",
                 StringComparison.Ordinal), Patience);
             return answer is Error error ? $"{error.Message}" : $"{answer}";

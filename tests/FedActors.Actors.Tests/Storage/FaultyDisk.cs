@@ -1,8 +1,8 @@
 namespace FedActors.Actors.Tests.Storage;
 
 /// <summary>
-/// A disk that holds what was flushed, and perhaps a part of what was only written; and that fails at a given byte,
-/// either for once (it was full) or for good (the process was killed there).
+/// A simulated disk that keeps flushed data, and possibly some unflushed data. It fails at a given byte, either once (a
+/// full disk) or permanently (a killed process).
 /// </summary>
 internal sealed class FaultyDisk : MemoryStream
 {
@@ -16,20 +16,19 @@ internal sealed class FaultyDisk : MemoryStream
         Flushed = content ?? [];
     }
 
-    /// <summary>The byte, counted over all writes, that is not written any more; the flush behind the last
-    /// one counts as a byte.</summary>
+    /// <summary>The first byte that fails, counted over all writes. A flush counts as one byte.</summary>
     public long FailsAt { get; set; } = long.MaxValue;
 
-    /// <summary>Whether nothing works any more after the failure.</summary>
+    /// <summary>Whether all operations after the failure also fail.</summary>
     public bool IsKilled { get; set; }
 
     /// <summary>Whether flushing fails.</summary>
     public bool FlushFails { get; set; }
 
-    /// <summary>Whether taking back fails.</summary>
+    /// <summary>Whether truncating fails.</summary>
     public bool CutFails { get; set; }
 
-    /// <summary>What a power failure leaves.</summary>
+    /// <summary>The bytes that survive a power failure.</summary>
     public byte[] Flushed { get; private set; }
 
     /// <summary>Bytes written so far.</summary>
@@ -43,7 +42,7 @@ internal sealed class FaultyDisk : MemoryStream
         Flushed = ToArray();
     }
 
-    // A memory stream's own Write of a span comes back to the one of an array.
+    // MemoryStream's own span overload also calls the array overload.
     public override void Write(ReadOnlySpan<byte> buffer) => Write(buffer.ToArray(), 0, buffer.Length);
 
     public override void Write(byte[] buffer, int offset, int count)

@@ -193,7 +193,7 @@ public sealed class JournalSerializerTests : ActorTest
         Assert.That(Serializer.ToBinary(again), Is.EqualTo(Serializer.ToBinary(@event)));
     }
 
-    /// <summary>The bytes stand in databases: a line of the file may be added, never changed.</summary>
+    /// <summary>Existing databases hold these bytes. You may add lines to the file, but never change one.</summary>
     [Test]
     public void The_bytes_of_every_event_are_those_that_older_journals_hold()
     {
@@ -248,7 +248,9 @@ public sealed class JournalSerializerTests : ActorTest
         }
     }
 
-    /// <summary>Without a seal some damage still reads. The rest must be refused as damage, so that the hub says so.
+    /// <summary>
+    /// Without a seal, some damage goes undetected. All other damage must be refused as such, so that the hub reports
+    /// it.
     /// </summary>
     [Test]
     public void Damage_in_an_event_without_a_seal_causes_no_other_exception([Range(0, 37)] int index)
@@ -287,7 +289,7 @@ public sealed class JournalSerializerTests : ActorTest
         Assert.That(Sys.Serialization.FindSerializerFor(Golden[0].Event), Is.InstanceOf<JournalSerializer>());
 
     [Test]
-    public void What_is_no_event_is_neither_written_nor_read()
+    public void Only_events_are_written_and_read()
     {
         Assert.Throws<SerializationException>(() => Serializer.ToBinary("text"));
         Assert.Throws<SerializationException>(() => Serializer.FromBinary([], "no-such/1"));

@@ -12,9 +12,7 @@ using Npgsql;
 
 namespace FedActors.Actors.Tests.Storage;
 
-/// <summary>
-/// What is wrong with a server is told before any actor starts; and a leader that was replaced writes nothing more.
-/// </summary>
+/// <summary>Server problems are reported before any actor starts. A replaced leader can no longer write.</summary>
 [SupportedOSPlatform("linux")]
 [Platform(Include = "Linux")]
 public sealed class PostgresDatabaseTests : ActorTest
@@ -49,7 +47,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         await using var federation = new SmallFederation();
         using var folder = new Folder();
         var storage = _server.Section(_database).Replace(_server.PasswordFile, folder.Private("wrong"));
-        // Had the hub come as far as its actors, it would say that another has its port.
+        // Occupy the hub's port. If the hub started its actors, it would report the port instead of the password.
         using var other = new TcpListener(IPAddress.Loopback, federation.Office.Port);
         other.Start();
 
@@ -136,7 +134,7 @@ public sealed class PostgresDatabaseTests : ActorTest
             Set("on");
         }
 
-        // A new session reads the setting as soon as the server has.
+        // A new session sees the setting once the server has reloaded its configuration.
         void Set(string value)
         {
             _server.Execute("postgres", $"ALTER SYSTEM SET fsync = {value}");
@@ -201,7 +199,7 @@ public sealed class PostgresDatabaseTests : ActorTest
     }
 
     [Test]
-    public void Of_a_jobs_models_those_stay_that_are_needed_or_that_another_job_has_come_to() =>
+    public void A_model_is_kept_while_its_job_or_another_job_needs_it() =>
         BlobStoreTests.KeepsWhatIsNeeded(this, PostgresDatabase.Open(Plan));
 
     [Test]

@@ -56,7 +56,7 @@ public sealed class StorageTroubleTests : ActorTest
     }
 }
 
-/// <summary>A busy machine.</summary>
+/// <summary>Tests a journal that is slow, as on a busy machine.</summary>
 public sealed class SlowJournalTests() : VirtualTimeTest(StateDatabase.Patient
     + "fedactors.tests.faulty-journal.circuit-breaker.call-timeout = 1h")
 {

@@ -2,13 +2,13 @@ using FedActors.Actors.Storage;
 
 namespace FedActors.Actors.Tests.Storage;
 
-/// <summary>Memory of updates goes round, and takes nothing of one hospital to the next.</summary>
+/// <summary>Update buffers are reused, and must not leak one hospital's data to the next.</summary>
 public sealed class UpdateBuffersTests
 {
-    // Lengths that nothing else in these tests borrows.
+    // No other test borrows buffers of these lengths.
     [TestCase(1_031)]
     [TestCase(300_007)]
-    public void What_is_returned_is_wiped_and_lent_again(int length)
+    public void A_returned_buffer_is_wiped_and_reused(int length)
     {
         var first = UpdateBuffers.Rent(length);
         Array.Fill(first, (byte)7);

@@ -13,12 +13,12 @@ public abstract class ActorTest : TestKitBase, IDisposable
 {
     private static int _systems;
 
-    /// <param name="hocon">Goes before everything else.</param>
+    /// <param name="hocon">Settings that override all others.</param>
     protected ActorTest(string hocon = "") : base(NUnitAssertions.Instance, ConfigOf(hocon), UniqueName())
     {
     }
 
-    /// <summary>What the journal is to do wrong.</summary>
+    /// <summary>Controls which journal operations fail.</summary>
     protected JournalFaults Journal => JournalFaults.Of(Sys);
 
     public void Dispose()

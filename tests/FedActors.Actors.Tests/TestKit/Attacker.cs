@@ -14,8 +14,8 @@ using FedActors.Core.Identity;
 namespace FedActors.Actors.Tests.TestKit;
 
 /// <summary>
-/// What the holder of a site's kit and key can make of them: an actor system that the hub lets in, with Akka's own
-/// serializers and frames of any length.
+/// An attacker who has a site's kit and key. The hub admits its actor system, which uses Akka's default serializers and
+/// sends frames of any length.
 /// </summary>
 public sealed class Attacker : IAsyncDisposable
 {
@@ -64,16 +64,15 @@ public sealed class Attacker : IAsyncDisposable
 
     public IActorRef Gateway => At("/user/" + HubCluster.GatewayName);
 
-    /// <summary>
-    /// Whatever is at this path of the hub: no question is asked, so that none can be refused.
-    /// </summary>
+    /// <summary>Returns a reference to this path at the hub. It sends no lookup that the hub could refuse.</summary>
     public IActorRef At(string path) => ((ExtendedActorSystem)System).Provider.ResolveActorRef(Hub + path);
 
-    /// <summary>Ends when the hub has cut a connection of this attacker.</summary>
+    /// <summary>Completes when the hub has closed one of this attacker's connections.</summary>
     public Task Cut => _cut.Task;
 
-    /// <summary>Returns when the hub has read everything sent before, or has cut the connection and taken
-    /// another.</summary>
+    /// <summary>
+    /// Waits until the hub has read all earlier messages, or has closed the connection and accepted a new one.
+    /// </summary>
     public async Task WhenRead(HospitalId member)
     {
         while (!System.WhenTerminated.IsCompleted)
@@ -86,7 +85,8 @@ public sealed class Attacker : IAsyncDisposable
             }
             catch (AskTimeoutException)
             {
-                // Cut, and gated for a moment. A gateway that never answers again is for the test to find.
+                // The connection was closed and is briefly gated, so retry. The test detects a gateway that stays
+                // silent.
             }
         }
     }

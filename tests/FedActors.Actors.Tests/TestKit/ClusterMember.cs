@@ -3,12 +3,10 @@ using FedActors.Actors.Hosting;
 
 namespace FedActors.Actors.Tests.TestKit;
 
-/// <summary>A node among those of a hub.</summary>
+/// <summary>Waits for a node to become a member of the hub's cluster.</summary>
 internal static class ClusterMember
 {
-    /// <summary>
-    /// Ends when the node is up. One that has only joined counts for no majority, and is shown as such.
-    /// </summary>
+    /// <summary>Completes when the node is up. A node that has only joined does not count towards a majority.</summary>
     public static Task IsUp(Node node)
     {
         var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

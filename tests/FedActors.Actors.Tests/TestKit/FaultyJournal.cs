@@ -6,9 +6,9 @@ using Akka.Persistence.Journal;
 namespace FedActors.Actors.Tests.TestKit;
 
 /// <summary>
-/// The in-memory journal, but for what <see cref="JournalFaults"/> ask of it. A write is one Persist or one PersistAll.
-/// A failed write stores nothing of its batch and stops the actor (OnPersistFailure), as a dead disk does; a rejected
-/// one stores nothing of itself and the actor goes on (OnPersistRejected), as an unserializable event does.
+/// An in-memory journal that fails as <see cref="JournalFaults"/> specifies. A write is one Persist or PersistAll. A
+/// failed write acts like a dead disk: its batch is not stored, and the actor stops (OnPersistFailure). A rejected
+/// write acts like an unserializable event: it is not stored, and the actor continues (OnPersistRejected).
 /// </summary>
 public sealed class FaultyJournal : MemoryJournal
 {
@@ -39,8 +39,10 @@ public sealed class FaultyJournal : MemoryJournal
     }
 }
 
-/// <summary>Which writes of a system's <see cref="FaultyJournal"/> go wrong. Each fault serves once or as often as
-/// told, then the journal is well again.</summary>
+/// <summary>
+/// Specifies which writes of a system's <see cref="FaultyJournal"/> fail. Each fault fires once or a given number of
+/// times. After that, the journal works again.
+/// </summary>
 public sealed class JournalFaults : IExtension
 {
     private readonly Lock _gate = new();
@@ -59,14 +61,14 @@ public sealed class JournalFaults : IExtension
 
     /// <summary>Fails writes that hold an event for which <paramref name="when"/> is true.</summary>
     /// <param name="when">Gets the event as the actor persisted it, without tags.</param>
-    /// <param name="times">How often before the journal is well again.</param>
+    /// <param name="times">How many matching writes are affected.</param>
     public void FailWrites(Func<object, bool> when, int times = int.MaxValue) => Add(Verdict.Fail, when, 0, times);
 
     /// <inheritdoc cref="FailWrites"/>
     public void RejectWrites(Func<object, bool> when, int times = int.MaxValue) => Add(Verdict.Reject, when, 0, times);
 
-    /// <summary>Lets nobody read the events of one persistence id until then.</summary>
-    /// <returns>Ends when somebody wants to.</returns>
+    /// <summary>Blocks reads of one persistence id until <paramref name="until"/> completes.</summary>
+    /// <returns>A task that completes when a read is attempted.</returns>
     public Task HoldReading(string persistenceId, Task until)
     {
         var isAsked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -75,7 +77,7 @@ public sealed class JournalFaults : IExtension
         return isAsked.Task;
     }
 
-    /// <summary>Forgets all faults: the journal is well again.</summary>
+    /// <summary>Removes all faults, so that the journal works again.</summary>
     public void Recover()
     {
         lock (_gate)
@@ -137,5 +139,5 @@ public sealed class JournalFaults : IExtension
     }
 }
 
-/// <summary>Not a defect: a test asked for it.</summary>
+/// <summary>A failure that a test injected on purpose.</summary>
 public sealed class InjectedFaultException(string message) : Exception(message);

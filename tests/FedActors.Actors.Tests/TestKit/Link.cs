@@ -5,8 +5,8 @@ using System.Net.Sockets;
 namespace FedActors.Actors.Tests.TestKit;
 
 /// <summary>
-/// The wire before a node: it is called at 127.0.0.1, listens at <see cref="Behind"/> at the same port, and what others
-/// send it goes through here, where it can be cut or slow.
+/// A TCP proxy in front of a node, which a test can cut or slow down. Callers connect to 127.0.0.1. The node listens on
+/// the same port at <see cref="Behind"/>.
 /// </summary>
 internal sealed class Link : IDisposable
 {
@@ -26,26 +26,26 @@ internal sealed class Link : IDisposable
 
     public string Address => $"127.0.0.1:{Port}";
 
-    /// <summary>Of each connection and direction; 0: as fast as it goes.</summary>
+    /// <summary>The speed limit for each connection and direction; 0 for no limit.</summary>
     public int BytesPerSecond { get; set; }
 
-    /// <summary>Bytes that went from the node to its callers, or from them.</summary>
+    /// <summary>The number of bytes forwarded in both directions.</summary>
     public long Carried => Interlocked.Read(ref _carried);
 
-    /// <summary>Cuts once, after so many.</summary>
+    /// <summary>The link cuts its connections once, after this many bytes.</summary>
     public long CutAt { get; init; } = long.MaxValue;
 
-    /// <summary>Takes connections from now on: the node is there.</summary>
+    /// <summary>Starts accepting connections.</summary>
     public void Listen()
     {
         _listener.Value.Start();
         _ = AcceptAsync();
     }
 
-    /// <summary>Takes no more connections; those that there are stay.</summary>
+    /// <summary>Stops accepting connections. Existing connections stay open.</summary>
     public void Refuse() => _listener.Value.Stop();
 
-    /// <summary>Ends every connection there is.</summary>
+    /// <summary>Closes all open connections.</summary>
     public void Cut()
     {
         foreach (var client in _open.Keys)
@@ -70,7 +70,7 @@ internal sealed class Link : IDisposable
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException
             or InvalidOperationException)
         {
-            // No more are taken.
+            // The listener has stopped.
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class Link : IDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // Nobody listens there, or the test is over: the caller sees the end.
+            // The node is not listening, or the test is over. The caller's connection is closed.
         }
         finally
         {
@@ -104,7 +104,7 @@ internal sealed class Link : IDisposable
             while (await source.ReadAsync(piece, _ended.Token) is > 0 and var length)
             {
                 await sink.WriteAsync(piece.AsMemory(0, length), _ended.Token);
-                // The time that these bytes take on a slow wire; nothing waits for it to be over.
+                // This delay simulates a slow link. It is not a wait for some event.
                 if (BytesPerSecond is > 0 and var rate)
                     await Task.Delay(TimeSpan.FromSeconds((double)length / rate), _ended.Token);
                 if (Interlocked.Add(ref _carried, length) is var carried && carried >= CutAt
@@ -115,7 +115,7 @@ internal sealed class Link : IDisposable
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException
             or InvalidOperationException)
         {
-            // Cut, by either end or by the test.
+            // One side or the test closed the connection.
         }
     }
 }

@@ -8,8 +8,8 @@ using FedActors.Core.Numerics;
 namespace FedActors.Actors.Tests.TestKit;
 
 /// <summary>
-/// A hospital's connection to a hub in the same process. Of a hundred questions, it can lose three, ask three twice, and lose
-/// the answers to three.
+/// A hospital's connection to a hub in the same process. It can lose 3 % of the requests, repeat 3 %, and lose the
+/// replies to 3 %.
 /// </summary>
 internal sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId hospital) : IHubClient
 {
@@ -19,10 +19,10 @@ internal sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalI
     private int[] _disturbed = [];
     private int _busy;
 
-    /// <summary>Whether a question or a transfer is on its way. A question that waits for mail does not count.</summary>
+    /// <summary>Whether a request or a transfer is in flight. A long poll for mail does not count.</summary>
     public bool IsBusy => Volatile.Read(ref _busy) > 0;
 
-    /// <param name="disturbed">Counts lost questions, repeated questions and lost answers.</param>
+    /// <param name="disturbed">Counts lost requests, repeated requests and lost replies.</param>
     public LocalHub Disturb(ulong seed, int[] disturbed)
     {
         (_random, _disturbed) = (new SplitMix64(seed), disturbed);

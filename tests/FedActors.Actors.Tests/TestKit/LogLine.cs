@@ -5,11 +5,11 @@ using FedActors.Actors.Hosting;
 
 namespace FedActors.Actors.Tests.TestKit;
 
-/// <summary>What actor systems say in their logs: waited for, or kept for whoever reads of a failure.</summary>
+/// <summary>Waits for log lines of actor systems, or collects them to explain a failed test.</summary>
 internal static class LogLine
 {
-    /// <summary>Keeps what a node says from now on.</summary>
-    /// <param name="name">Who says it.</param>
+    /// <summary>Collects a node's log lines from now on.</summary>
+    /// <param name="name">The name that labels each line.</param>
     public static void Keep(Node node, string name, ConcurrentQueue<string> lines)
     {
         foreach (var system in node.Systems)
@@ -21,7 +21,7 @@ internal static class LogLine
         Listen(system, said => lines.Enqueue(
             $"{said.Timestamp:HH:mm:ss.fff} {name}/{system.Name} {said.LogLevel()}: {said.Message} {said.Cause}"));
 
-    /// <summary>Ends when a line with this text is said from now on.</summary>
+    /// <summary>Completes when the system next logs a line that contains this text.</summary>
     public static Task Of(ActorSystem system, string text)
     {
         var heard = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -2,7 +2,7 @@ using Akka.TestKit;
 
 namespace FedActors.Actors.Tests.TestKit;
 
-/// <summary>What Akka.TestKit asserts, told to NUnit.</summary>
+/// <summary>Forwards Akka.TestKit's assertions to NUnit.</summary>
 internal sealed class NUnitAssertions : ITestKitAssertions
 {
     public static NUnitAssertions Instance { get; } = new();

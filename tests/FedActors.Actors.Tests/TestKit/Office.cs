@@ -8,7 +8,9 @@ using FedActors.Actors.Storage;
 
 namespace FedActors.Actors.Tests.TestKit;
 
-/// <summary>A federation's office and its sites' folders, in a folder that goes with the test.</summary>
+/// <summary>
+/// A federation's certificate authority and site folders, in a folder that is deleted after the test.
+/// </summary>
 public sealed class Office : IDisposable
 {
     public Office(params string[] hospitals) : this(TimeProvider.System, hospitals) { }
@@ -36,7 +38,7 @@ public sealed class Office : IDisposable
     public string KeyOf(string site) => PathOf(site, site + ".key");
 
     /// <summary>Writes the site's node file.</summary>
-    /// <param name="section">What stands in it beside role and identity.</param>
+    /// <param name="section">The file's settings other than role and identity.</param>
     public string NodeFile(string site, string section)
     {
         var file = PathOf(site, "node.conf");
@@ -50,13 +52,15 @@ public sealed class Office : IDisposable
         return file;
     }
 
-    /// <summary>Whether a node takes a TLS connection of this site: one that is let in hears the other side's greeting,
-    /// one that is not, the end.</summary>
+    /// <summary>
+    /// Whether the node accepts a TLS connection from this site. The node closes the connection of a site that it
+    /// refuses.
+    /// </summary>
     public async Task<bool> IsLetInAsync(HostPort node, string site)
     {
         var kit = Kit.Open(KitOf(site));
         using var key = PrivateFile.Read(KeyOf(site));
-        // The platform wants the two as one.
+        // The platform needs the certificate and its key in one PKCS #12 bundle.
         using var certificate = X509CertificateLoader.LoadPkcs12(
             kit.Certificate.CopyWithPrivateKey(key).Export(X509ContentType.Pkcs12), null);
         using var client = new TcpClient(node.Host, node.Port);

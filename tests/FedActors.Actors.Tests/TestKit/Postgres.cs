@@ -6,8 +6,8 @@ using Npgsql;
 namespace FedActors.Actors.Tests.TestKit;
 
 /// <summary>
-/// A PostgreSQL server of the tests' own, from Debian's packages, on a free port, with passwords on. It goes with the
-/// test, and with the process. PostgreSQL does not run as root: there it runs as the user that its package made.
+/// A private PostgreSQL server from Debian's packages, on a free port, with password authentication. It stops when the
+/// test or the process ends. PostgreSQL refuses to run as root, so root starts it as the package's user.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class Postgres : IDisposable
@@ -42,7 +42,7 @@ public sealed class Postgres : IDisposable
     /// <summary>Readable for its owner only.</summary>
     public string PasswordFile => Path.Combine(_folder, "password");
 
-    /// <summary>Where the server's socket is, to which no network leads.</summary>
+    /// <summary>The folder of the server's Unix socket, which works without a network.</summary>
     public string SocketFolder => _folder;
 
     /// <summary>The server's process.</summary>
@@ -50,7 +50,7 @@ public sealed class Postgres : IDisposable
 
     private string Data => Path.Combine(_folder, "data");
 
-    /// <summary>A server that answers; the test is skipped where the machine has none.</summary>
+    /// <summary>Starts a server and waits until it answers. Skips the test if PostgreSQL is not installed.</summary>
     public static Postgres Start()
     {
         if (Binaries is null)
@@ -58,7 +58,7 @@ public sealed class Postgres : IDisposable
         return new Postgres();
     }
 
-    /// <summary>What a node file says of a database here.</summary>
+    /// <summary>A node's settings for a database on this server.</summary>
     public PostgresPlan Plan(string database) =>
         new("node.conf: node.storage.postgresql", "127.0.0.1", Port, database, User, PasswordFile, false, "");
 
@@ -92,7 +92,7 @@ public sealed class Postgres : IDisposable
         return command.ExecuteScalar();
     }
 
-    /// <summary>Ends when the server says this in its log from now on.</summary>
+    /// <summary>Completes when the server next logs this text.</summary>
     public Task SaysNextAsync(string text)
     {
         var said = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -104,7 +104,7 @@ public sealed class Postgres : IDisposable
         return said.Task.WaitAsync(TimeSpan.FromMinutes(3));
     }
 
-    /// <summary>Ends the server at once, as a machine does that loses its power but keeps its disk.</summary>
+    /// <summary>Stops the server at once, as a power failure would. Its files remain.</summary>
     public void Kill()
     {
         AsServer("pg_ctl", "stop", "-m", "immediate", "-D", Data).WaitForExit();
@@ -112,8 +112,8 @@ public sealed class Postgres : IDisposable
     }
 
     /// <summary>
-    /// The server goes with the thread that began it, as the kernel has it, and those of the pool end when they are
-    /// idle: so it gets one that stays.
+    /// The kernel ends the server when the thread that started it exits. Idle pool threads exit, so a dedicated thread
+    /// starts the server.
     /// </summary>
     public void Restart()
     {

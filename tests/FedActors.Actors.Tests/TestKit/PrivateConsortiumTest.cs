@@ -12,8 +12,7 @@ using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.TestKit;
 
-/// <summary>Five hospitals with keys, policies and ledgers that outlive hubs and jobs;
-/// the test is who submits jobs.</summary>
+/// <summary>Five hospitals whose keys, policies and ledgers outlive hubs and jobs. The test submits the jobs.</summary>
 public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon)
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
@@ -28,7 +27,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
 
     protected Dictionary<HospitalId, PrivacyLedgerFile> Ledgers { get; } = [];
 
-    /// <summary>Whom the hospitals train on.</summary>
+    /// <summary>The hospitals and their training patients.</summary>
     protected virtual Plans.SampleSite[] Sites => Plans.Sites();
 
     [SetUp]
@@ -49,7 +48,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
         Directory.Delete(_folder, recursive: true);
     }
 
-    /// <summary>On a hub of its own, which remembers nothing of any job before. Answers come to the test.</summary>
+    /// <summary>Starts a job on a new hub that knows no earlier job. Replies go to the test actor.</summary>
     protected void Start(string job, bool secure = true, int rounds = 1) => Start(Plan(job, secure, rounds));
 
     protected void Start(JobPlan plan)

@@ -21,7 +21,7 @@ internal sealed class SiteLine : IAsyncDisposable
     private SiteLine(HubClient hub, ECDsa tlsKey, SiteKey key, SessionEndpoint end, HospitalId hospital) =>
         (_hub, _tlsKey, _key, _end, _hospital) = (hub, tlsKey, key, end, hospital);
 
-    /// <summary>Every message that was sent, as a listener would have it.</summary>
+    /// <summary>Every sent message, as an eavesdropper would record it.</summary>
     public List<SessionProtocol.Envelope> Sent { get; } = [];
 
     public static async Task<SiteLine> Attach(Office office, string site)

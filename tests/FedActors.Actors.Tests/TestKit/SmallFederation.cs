@@ -19,15 +19,15 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Actors.Tests.TestKit;
 
 /// <summary>
-/// A hub and three hospitals of eight patients each, as nodes with actor systems and certificates of their own, over
-/// TLS on loopback; in one process only for the test's sake.
+/// A hub and three hospitals with eight patients each, all in one process. Each node has its own actor system and
+/// certificate. The nodes connect over TLS on loopback.
 /// </summary>
-/// <param name="hospitals">Left out: three.</param>
+/// <param name="hospitals">The hospitals' names; empty for the default three.</param>
 public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposable
 {
     public static readonly string[] Hospitals = ["berlin", "madrid", "paris"];
 
-    /// <summary>Of a hospital's section: its policy and its ledger.</summary>
+    /// <summary>The settings that name a hospital's policy and ledger.</summary>
     public const string PrivacySection = "privacy { policy = policy.conf, ledger = ward.ledger }";
 
     private readonly Dictionary<string, Node> _nodes = [];
@@ -41,7 +41,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         Office.Dispose();
     }
 
-    /// <summary>A job of the federation, three rounds long.</summary>
+    /// <summary>Writes the file of a three-round job and returns its path.</summary>
     public string WriteJob(string name = "small", string keys = "")
     {
         var file = Office.PathOf("hub", $"{name}.conf");
@@ -49,7 +49,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         return file;
     }
 
-    /// <summary>What stands in its file.</summary>
+    /// <summary>The text of a job file.</summary>
     public static string JobText(string name, string keys = "") => $$"""
         job {
           name = {{name}}, patients = 24
@@ -60,23 +60,20 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         }
         """;
 
-    /// <summary>
-    /// Writes the hub's node file. It opens no port for models, unless the section says so: nobody knows whether the
-    /// second one after the kit's is free.
-    /// </summary>
-    /// <param name="section">What stands in the hub's section.</param>
+    /// <summary>Writes the hub's node file and returns its path.</summary>
+    /// <param name="section">The settings in the hub's section.</param>
     /// <param name="node">More sections of the node.</param>
     public string WriteHub(string section, string node = "") =>
         Office.NodeFile("hub", $"hub {{ {section} }}\n{node}");
 
     /// <summary>
-    /// Writes the node files of a hub of several nodes: one site, one kit, one key, each with a folder of its own.
+    /// Writes the node files of a clustered hub. The nodes share one site, kit and key. Each has its own folder.
     /// </summary>
-    /// <param name="section">What stands in every hub's section.</param>
+    /// <param name="section">The settings in each node's hub section.</param>
     /// <param name="node">More sections of every node.</param>
-    /// <param name="addresses">Where they meet; left out: anywhere.</param>
+    /// <param name="addresses">The nodes' cluster addresses; null to use free ports.</param>
     /// <param name="hosts">The nodes' machines, in ascending order; left out: this one.</param>
-    /// <returns>The files, and what a hospital's section says of where the hub is.</returns>
+    /// <returns>The files, and the setting that gives a hospital the hub's addresses.</returns>
     public (string[] Files, string Hub) WriteHubNodes(
         int count, string section, string cluster, string node, string[]? addresses = null,
         string[]? hosts = null)
@@ -102,7 +99,8 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         }
         return (files, $"hub = [{List(doors)}]");
 
-        // The first of the list begins the cluster, and the lowest of those who join at once leads it: the same node.
+        // The first listed node starts the cluster. Among nodes that join together, the lowest address leads. Sorting
+        // makes these the same node.
         string[] Addresses() =>
         [
             .. Enumerable.Range(0, count).Select(_ => FreePort()).Order()
@@ -115,7 +113,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     /// <summary>Writes a hospital's node file and its patients.</summary>
     /// <param name="node">More sections of the node.</param>
     /// <param name="section">More keys of the hospital's section.</param>
-    /// <param name="heldOut">Which patients only test models, in SQL. nr is 0 for the first of the eight.</param>
+    /// <param name="heldOut">An SQL condition for the held-out patients. nr numbers the patients from 0 to 7.</param>
     public string WriteHospital(string hospital, string node = "", string section = "", string heldOut = "false")
     {
         File.WriteAllLines(Office.PathOf(hospital, "p.csv"),
@@ -131,8 +129,8 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     }
 
     /// <summary>
-    /// Writes what a hospital's data officer decided, and makes its holdout key and its ledger: what its node file's
-    /// section then needs is <see cref="PrivacySection"/>.
+    /// Writes a hospital's policy, and creates its holdout key and ledger. To use them, add
+    /// <see cref="PrivacySection"/> to the hospital's section.
     /// </summary>
     /// <param name="rules">More keys of the policy.</param>
     public void WritePolicy(string hospital, string rules = "", bool hasLedger = true)
@@ -147,7 +145,8 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     }
 
     /// <summary>
-    /// An empty ledger, the same bytes each time: made anew, it is the backup that was made before any job.
+    /// Creates an empty ledger, always with the same bytes. Creating it again is like restoring a backup from before
+    /// the first job.
     /// </summary>
     public void CreateLedger(string hospital) => PrivacyLedgerFile.Create(
         LedgerFile(hospital), "ward", new CompositionRule(null, 0), true, DateTimeOffset.UnixEpoch).Dispose();
@@ -155,11 +154,11 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     /// <summary>Where that hospital's ledger is.</summary>
     public string LedgerFile(string hospital) => Office.PathOf(hospital, "ward.ledger");
 
-    /// <summary>What that hospital's patients have lost so far.</summary>
+    /// <summary>Reads the hospital's ledger, which records the privacy budget spent so far.</summary>
     public PrivacyLedger LedgerOf(string hospital) => LedgerReading.Of(LedgerFile(hospital)).Ledger!;
 
     /// <inheritdoc cref="WriteHub"/>
-    /// <returns>Once it leads, and its door is open.</returns>
+    /// <returns>The hub's node, once it leads and accepts hospitals.</returns>
     public async Task<Node> StartHub(string section, string node = "")
     {
         var hub = await StartAsync(WriteHub(section, node));
@@ -170,7 +169,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     public Task<Node> StartHospital(string hospital, string section = "", string heldOut = "false") =>
         StartAsync(WriteHospital(hospital, section: section, heldOut: heldOut));
 
-    /// <summary>Where a job's result will lie.</summary>
+    /// <summary>The path of a job's result file.</summary>
     public string ResultFile(string job) => Office.PathOf("hub", "state", "results", job + ".json");
 
     /// <summary>SHA-256 of the model that the hub has trained.</summary>
@@ -219,7 +218,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         await node!.DisposeAsync();
     }
 
-    // Below the ports that the system gives to connections. A node may also use the next two ports.
+    // These ports are below the system's ephemeral range. A node may also use the two ports after its own.
     private const int FirstPort = 12_000, Ports = 5_000, Apart = 4;
     private static readonly ConcurrentBag<FileStream> Taken = [];
     private static int _lastPort = Environment.ProcessId * 613 % Ports;
@@ -243,7 +242,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             }
             catch (Exception e) when (e is SocketException or IOException)
             {
-                // Somebody has it. Try the next one.
+                // The port is taken. Try the next one.
                 mark?.Dispose();
             }
         }

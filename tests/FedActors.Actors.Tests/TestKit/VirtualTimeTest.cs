@@ -4,8 +4,8 @@ using Akka.TestKit;
 namespace FedActors.Actors.Tests.TestKit;
 
 /// <summary>
-/// An <see cref="ActorTest"/> whose time stands still until <see cref="Advance"/>. Timers and <see cref="Clock"/> have
-/// this one owner. The waits of the TestKit itself (ExpectMsg, Ask) go on in real time.
+/// An <see cref="ActorTest"/> with virtual time. Only <see cref="Advance"/> moves the timers and <see cref="Clock"/>.
+/// The TestKit's own waits (ExpectMsg, Ask) use real time.
 /// </summary>
 public abstract class VirtualTimeTest(string hocon = "")
     : ActorTest($"akka.scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"\n{hocon}")
@@ -26,8 +26,8 @@ public abstract class VirtualTimeTest(string hocon = "")
     }
 
     /// <summary>
-    /// Ends when <paramref name="actor"/> has received all that this test told it before. It says nothing of a
-    /// persistent actor's writes, nor of messages it stashed while writing: for those, wait for a reply.
+    /// Completes when <paramref name="actor"/> has received all earlier messages from this test. A persistent actor may
+    /// still be writing, or have stashed messages. In that case, wait for a reply instead.
     /// </summary>
     protected static async Task Received(IActorRef actor) =>
         await actor.Ask<ActorIdentity>(new Identify(null), TimeSpan.FromSeconds(10));

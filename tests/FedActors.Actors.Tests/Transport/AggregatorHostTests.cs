@@ -10,7 +10,9 @@ using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Transport;
 
-/// <summary>Whoever is let in among a hub's nodes reaches the host: only the hub's key opens anything there.</summary>
+/// <summary>
+/// Any cluster member can reach the aggregator host, but only the hub's key can open a session there.
+/// </summary>
 public sealed class AggregatorHostTests : ActorTest
 {
     private static readonly Digest Nonce = Digest.Of("nonce"u8);
@@ -27,7 +29,7 @@ public sealed class AggregatorHostTests : ActorTest
     }
 
     [Test]
-    public void Who_signs_with_the_hubs_key_gets_a_seat_that_shows_itself()
+    public void A_request_signed_with_the_hubs_key_opens_a_session()
     {
         _caller.Send(_host, Attach(Call(), _hub.Key));
 
@@ -36,7 +38,7 @@ public sealed class AggregatorHostTests : ActorTest
     }
 
     [Test]
-    public void Who_signs_with_another_key_gets_nothing()
+    public void A_request_signed_with_another_key_is_ignored()
     {
         using var hospital = SiteKey.Create(SecureRandomSource.Instance);
         _caller.Send(_host, Attach(Call(), hospital));
@@ -45,7 +47,7 @@ public sealed class AggregatorHostTests : ActorTest
     }
 
     [Test]
-    public void What_opened_a_session_opens_no_other()
+    public void A_replayed_request_opens_no_second_session()
     {
         var attach = Attach(Call(), _hub.Key);
         _caller.Send(_host, attach);
@@ -80,7 +82,7 @@ public sealed class AggregatorHostTests : ActorTest
     }
 
     [Test]
-    public void What_hostile_bytes_name_is_not_made_under_the_hubs_own_signature_either_and_the_line_goes_on()
+    public void Hostile_payloads_signed_by_the_hub_create_no_object_and_the_session_continues()
     {
         var end = EndOf(Call(), _hub.Key);
         _caller.Send(_host, WireSerializer.Seal(end, 0, new SessionProtocol.Attach(Nonce)).Single());
@@ -111,7 +113,7 @@ public sealed class AggregatorHostTests : ActorTest
         return SessionProtocol.SessionOf(AggregatorHost.LineName, Nonce, challenge.HubNonce);
     }
 
-    // The host has read all that came before when it answers a call.
+    // When the host answers a call, it has handled all earlier messages.
     private void ExpectNothing()
     {
         Call();

@@ -12,7 +12,7 @@ using static FedActors.Core.Rounds.SupervisionProtocol;
 namespace FedActors.Actors.Tests.Transport;
 
 /// <summary>
-/// Hyperion makes what its bytes name. These tests write them with every type allowed, as an attacker would.
+/// Hyperion creates any type that a payload names. These tests serialize with all types allowed, as an attacker would.
 /// </summary>
 public sealed class ControlSerializerTests
 {
@@ -33,7 +33,7 @@ public sealed class ControlSerializerTests
     /// <summary>So no payload nests deeper than these records, and none holds an object,
     /// a list or a delegate.</summary>
     [Test]
-    public void What_can_be_made_are_control_messages_and_plain_values_within_them()
+    public void Only_control_messages_and_their_plain_values_can_be_deserialized()
     {
         HashSet<Type> within = [];
         foreach (var message in Messages)
@@ -56,7 +56,7 @@ public sealed class ControlSerializerTests
         }
     }
 
-    /// <summary>What no reader may make anything of, for whoever sends it.</summary>
+    /// <summary>Payloads that must never be deserialized. Other tests also send them.</summary>
     internal static IEnumerable<byte[]> HostilePayloads => Hostile().Select(data => (byte[])data.Arguments[0]!);
 
     private static IEnumerable<TestCaseData> Hostile()
@@ -71,10 +71,10 @@ public sealed class ControlSerializerTests
         yield return new TestCaseData(AsAnAttacker("text")).SetArgDisplayNames("a text");
         yield return new TestCaseData(Nested(100_000)).SetArgDisplayNames("nested without end");
         yield return new TestCaseData(Nested(500)).SetArgDisplayNames("nested, within the limit");
-        // Two billion numbers, says the one; a type's name of a billion letters, the other.
+        // The first payload claims two billion numbers. The second claims a type name of a billion characters.
         yield return new TestCaseData((byte[])[252, 13, 0xC7, 0xFF, 0xFF, 0x7F]).SetArgDisplayNames("a fake length");
         yield return new TestCaseData((byte[])[255, 0, 0, 0, 64, 1]).SetArgDisplayNames("a fake length of a name");
-        // Its reason of one letter has a billion, it says.
+        // The reason has one character, but claims to have a billion.
         yield return new TestCaseData((byte[])
             [.. AsAnAttacker(new SumRefused(Round, FaultNumber.PortInUse, "x"))[..^2], 255, 0, 0, 0, 64, 1])
             .SetArgDisplayNames("a fake length of a text");
@@ -82,7 +82,7 @@ public sealed class ControlSerializerTests
             .SetArgDisplayNames("a message and more");
         yield return new TestCaseData(Array.Empty<byte>()).SetArgDisplayNames("nothing");
         yield return new TestCaseData(AsAnAttacker(new SessionDurable(Round))[..^3]).SetArgDisplayNames("cut short");
-        // As no constructor would have made them.
+        // These messages hold invalid values.
         yield return new TestCaseData(AsAnAttacker(new SessionDurable(null!))).SetArgDisplayNames("no round");
         yield return new TestCaseData(AsAnAttacker(new SessionDurable(Round with { Round = 0 })))
             .SetArgDisplayNames("round 0");
@@ -93,7 +93,7 @@ public sealed class ControlSerializerTests
     }
 
     [TestCaseSource(nameof(Hostile))]
-    public void What_is_no_control_message_is_refused_and_never_made(byte[] payload)
+    public void Anything_but_a_control_message_is_refused_and_never_instantiated(byte[] payload)
     {
         var before = GC.GetAllocatedBytesForCurrentThread();
 
@@ -126,14 +126,14 @@ public sealed class ControlSerializerTests
         Assert.That(ControlSerializer.TryRead(AsAnAttacker(message), out _, out _), Is.False);
     }
 
-    /// <summary>Its line is read by <see cref="WireSerializer"/> alone.</summary>
+    /// <summary>Only <see cref="WireSerializer"/> reads messages from a hospital's connection.</summary>
     [Test]
-    public void Nothing_of_it_is_read_from_a_hospital() =>
+    public void Control_messages_from_a_hospital_are_refused() =>
         Assert.That(() => WireSerializer.Read(
             ControlSerializer.Manifest, ControlSerializer.Write(new GiveUp(Round, new HospitalId("berlin")))),
             Throws.InstanceOf<SerializationException>());
 
-    // The last link holds none, which is one byte, 0: every other one holds what begins like itself.
+    // A link ends with a 0 byte if its next link is null. Repeating the bytes before that 0 nests the links.
     private static byte[] Nested(int links)
     {
         var link = AsAnAttacker(new Chain())[..^1];
@@ -150,7 +150,7 @@ public sealed class ControlSerializerTests
         return stream.ToArray();
     }
 
-    /// <summary>Has an effect where it is made or called.</summary>
+    /// <summary>Has a side effect when it is created or called.</summary>
     public sealed class Gadget
     {
         public static int Effects { get; private set; }

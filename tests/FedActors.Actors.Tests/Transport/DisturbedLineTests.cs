@@ -79,7 +79,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         Assert.That(disturbed, Has.Some.Positive, "Not everything was disturbed.");
     }
 
-    // Time goes on when all that was said has been heard: who is busy is not taken for silent.
+    // Advances time only after all messages are handled, so that a busy actor does not time out.
     private async Task<List<object>> FollowAsync(
         List<IActorRef> actors, List<LocalHub> lines, JobProtocol.StartJob start)
     {

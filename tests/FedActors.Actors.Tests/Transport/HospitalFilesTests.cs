@@ -49,7 +49,7 @@ public sealed class HospitalFilesTests
     }
 
     [Test]
-    public void The_newest_open_sum_is_for_those_who_were_told_of_it_and_lies_there_once()
+    public void The_newest_open_sum_is_stored_once_and_served_only_to_notified_hospitals()
     {
         _files.Open(_cache);
         var (first, next) = (Sum(1), Sum(2));

@@ -14,7 +14,7 @@ public sealed class OutboxTests
     private readonly Outbox _hub = new(keepsLast: true, limit: 5);
 
     [Test]
-    public void What_was_not_heard_is_said_again_in_order_and_what_was_is_not()
+    public void Only_unacknowledged_messages_are_resent_and_they_keep_their_order()
     {
         for (var i = 1; i <= 4; i++)
             _hospital.Add(1, Say(i));
@@ -62,7 +62,7 @@ public sealed class OutboxTests
     }
 
     [Test]
-    public void What_was_said_while_nobody_was_there_waits()
+    public void Messages_sent_while_disconnected_are_queued()
     {
         _hub.Add(1, Say(1));
         _hub.Heard(1_000_000);
@@ -71,7 +71,7 @@ public sealed class OutboxTests
     }
 
     [Test]
-    public void Of_a_hospital_that_stays_away_the_oldest_messages_go()
+    public void The_oldest_messages_for_an_absent_hospital_are_dropped()
     {
         for (var i = 1; i <= 7; i++)
             _hub.Add(i, Say(i));

@@ -122,7 +122,7 @@ public sealed class ProxyTests : IAsyncDisposable
         Assert.That(trouble.Fault.Fix, Does.Contain("Write http://"));
     }
 
-    // Each hospital's open question is cut every second.
+    // The proxy cuts each hospital's long poll every second.
     [Test]
     public async Task A_proxy_that_cuts_silent_connections_early_changes_nothing()
     {
@@ -171,7 +171,7 @@ public sealed class ProxyTests : IAsyncDisposable
     private async Task StartProxy(string more)
     {
         var file = _federation.Office.PathOf("proxy.conf");
-        // It may connect to the hub only.
+        // The proxy may connect only to the hub.
         await File.WriteAllTextAsync(file, $"""
             Port {_port}
             Listen 127.0.0.1

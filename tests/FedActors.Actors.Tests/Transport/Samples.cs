@@ -6,9 +6,7 @@ using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Tests.Transport;
 
-/// <summary>
-/// Made-up values of any type that may stand in a message, and whether two of them are the same through and through.
-/// </summary>
+/// <summary>Generates values of any type that a message may contain, and compares such values deeply.</summary>
 internal static class Samples
 {
     private static readonly MethodInfo Freeze = typeof(Samples)

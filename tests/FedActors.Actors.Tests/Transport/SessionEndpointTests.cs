@@ -92,7 +92,7 @@ public sealed class SessionEndpointTests
     }
 
     [Test]
-    public void What_one_end_said_is_not_taken_for_what_the_other_said() =>
+    public void A_message_reflected_to_its_sender_is_refused() =>
         Assert.That(_hospital.Open(_hospital.Seal(1, "kind", [1]).Single()), Is.InstanceOf<SessionStep.Refused>());
 
     [Test]

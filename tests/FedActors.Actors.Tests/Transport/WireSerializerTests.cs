@@ -15,10 +15,10 @@ namespace FedActors.Actors.Tests.Transport;
 
 public sealed class WireSerializerTests : ActorTest
 {
-    // Stay within the hub's process, but for what a session's aggregator on another node sends and gets.
+    // These protocols stay in the hub's process, except for messages to and from an aggregator on another node.
     private static readonly Type[] WithinTheHub = [typeof(JobProtocol), typeof(SupervisionProtocol)];
 
-    // Everything else stands in an envelope, whose signature is checked before it is read.
+    // All other messages travel in an envelope, whose signature is checked before the message is read.
     private static readonly string[] Bare =
     [
         "hello/1", "challenge/1", "posted/1", "heard/1", "mail-wanted/1", "mail/1", "broken/1", "not-leading/1", "envelope/1", "pulse/1",
@@ -148,7 +148,7 @@ public sealed class WireSerializerTests : ActorTest
             }
             catch (SerializationException)
             {
-                // The only way to fail.
+                // This is the only exception allowed.
             }
         }, iter: 20_000);
 
@@ -173,7 +173,7 @@ public sealed class WireSerializerTests : ActorTest
         }, iter: 5_000, print: sample => $"{sample.Item1.GetType().Name}, byte {sample.Item2} = {sample.Item3}");
 
     [Test]
-    public void Off_the_network_nothing_is_read_but_what_opens_a_line_or_stands_in_an_envelope() =>
+    public void Only_session_messages_and_envelopes_are_read_from_the_network() =>
         Assert.Multiple(() =>
         {
             var serializer = new WireSerializer((ExtendedActorSystem)Sys);
@@ -188,8 +188,7 @@ public sealed class WireSerializerTests : ActorTest
             }
         });
 
-    /// <summary>A length that is a lie, and records in one another as deep as bytes allow,
-    /// cost no more than the bytes themselves.</summary>
+    /// <summary>A false length or extreme nesting must cost no more than the payload's real size.</summary>
     [Test]
     public void A_payload_that_lies_about_lengths_or_nests_without_end_is_refused()
     {
@@ -207,7 +206,7 @@ public sealed class WireSerializerTests : ActorTest
         }
         Assert.Multiple(() =>
         {
-            // Of a message without fields nothing is read.
+            // Skip messages without fields, because their payload is never read.
             foreach (var (manifest, _) in WireSerializer.Manifests
                 .Where(message => message.Value.GetProperties().Any(property => property.CanWrite)))
                 foreach (var hostile in (byte[][])[fakeLength, nested])
