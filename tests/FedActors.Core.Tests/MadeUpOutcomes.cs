@@ -12,7 +12,7 @@ internal static class MadeUpOutcomes
     public static readonly string[] Models =
         ["logistic", "linear", "softmax", "cox", "mlp binary tanh", "mlp class relu", "mlp real tanh"];
 
-    /// <summary>Those whose patients can be told apart.</summary>
+    /// <summary>The models that have a separate gradient for each patient.</summary>
     public static readonly string[] PerPatient = [.. Models.Where(name => name != "cox")];
 
     public static IModel Model(string name, int features) => name switch

@@ -8,7 +8,7 @@ namespace FedActors.Core.Tests;
 /// </summary>
 internal static class SharedFolder
 {
-    /// <param name="path">Within the folder.</param>
+    /// <param name="path">A path relative to the shared folder.</param>
     public static string Path(string path)
     {
         for (var folder = new DirectoryInfo(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)

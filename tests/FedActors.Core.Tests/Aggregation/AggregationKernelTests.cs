@@ -4,9 +4,7 @@ using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Tests.Aggregation;
 
-/// <summary>
-/// Each kernel beside a plain loop in binary64, on sizes that fill no vector.
-/// </summary>
+/// <summary>Compares each kernel with a plain binary64 loop, on sizes that leave a SIMD vector partly filled.</summary>
 public class AggregationKernelTests
 {
     private static readonly int[] Counts = [1, 2, 3, 4, 5, 8, 9, 33, 100];
@@ -117,7 +115,7 @@ public class AggregationKernelTests
     [Test]
     public void Updates_in_a_stream_give_the_same_bits_as_in_memory()
     {
-        // Longer than a window, and not in the order they are read.
+        // The updates are longer than a window, and are stored in a different order than they are read.
         var updates = MadeUp(4, 70_001);
         using var stream = new MemoryStream();
         var places = new long[4];

@@ -62,7 +62,7 @@ public sealed class FixedPointCodeTests
     {
         var code = new FixedPointCode(bits, 4, 16, 8, length);
         var random = new SplitMix64((ulong)length);
-        // Every third lies on a tie; of the wide ring's words some fill more than one half.
+        // Every third value is a rounding tie. In the wide ring, some values need more than half a word.
         var update = Enumerable.Range(0, length).Select(i => Math.Clamp(i % 3 == 0
             ? (Math.Floor(random.NextNormal() * Math.ScaleB(1000, i % 2 * 30)) + 0.5) / (5 * code.Scale)
             : Math.ScaleB(3 * random.NextNormal(), -i % 50), -8, 8)).ToArray();
@@ -99,7 +99,8 @@ public sealed class FixedPointCodeTests
         Assert.That(values, Is.EqualTo(new double[] { 7, -8, 8 }));
     }
 
-    // Coordinates that are cut one by one tell the sign of each hospital's update: the weights in the sum give it away.
+    // Clipping each coordinate separately would leave only signs. The weights in the sum would then reveal the signs of
+    // each hospital's update.
     [Test]
     public void A_tiny_range_does_not_turn_a_sum_into_signs()
     {

@@ -42,7 +42,7 @@ public class RobustRuleTests
         var off = Distance(Aggregate(rule, attacked), truth);
 
         var worstHonest = honest.Max(update => Distance([.. update.Select(x => (double)x)], truth));
-        // A bound on the length lets a liar push as hard as an honest hospital can, in a direction of its own.
+        // A norm bound lets an attacker move the model as far as an honest hospital can, in any direction.
         var allowed = rule == Algorithm.NormBound ? Length(truth) * 2.1 / 8 + worstHonest : worstHonest;
         Assert.That(off, Is.LessThan(allowed));
         if (factor != -1)
@@ -133,7 +133,7 @@ public class RobustRuleTests
     }
 
     [Test]
-    public void A_result_is_none_of_another_number_of_hospitals()
+    public void A_result_is_invalid_for_another_number_of_hospitals()
     {
         var code = new SingleUpdateCode(1, 100);
         var bytes = code.Write(new DecodedSum([1.5], 30, 3, 2, 1));
@@ -163,7 +163,7 @@ public class RobustRuleTests
     [Test]
     public void Nothing_of_secure_aggregation_can_be_given_to_a_robust_rule()
     {
-        // Both are public types without a way from one to the other: asking for both does not compile.
+        // No field or method of secure aggregation uses these types, so code that combines the two does not compile.
         Type[] single =
             [typeof(SingleUpdates), typeof(IRobustRule), typeof(RobustCollection), typeof(SingleUpdateCode)];
         var secure = typeof(IRobustRule).Assembly.GetTypes()

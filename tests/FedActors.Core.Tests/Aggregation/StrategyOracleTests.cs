@@ -8,8 +8,7 @@ using FedActors.Tabular.Training;
 
 namespace FedActors.Core.Tests.Aggregation;
 
-/// <summary>Each strategy with its hospitals over several rounds, beside the paper's algorithm written out once
-/// more in plain loops.</summary>
+/// <summary>Compares each strategy over several rounds with its paper's algorithm, written in plain loops.</summary>
 public class StrategyOracleTests
 {
     private const int Features = 4;
@@ -200,7 +199,8 @@ public class StrategyOracleTests
             w[i] += update[i];
     }
 
-    // All hospitals every round; what they do with a step is the pull alone, what the server does is the caller's.
+    // All hospitals train in every round. Their only gradient correction is the proximal pull. The caller supplies the
+    // server's step.
     private static void Compare(TrainingPlan plan, Action<double[], double[]> server, double pull = 0)
     {
         var w = new double[D];

@@ -19,7 +19,7 @@ public class BinaryCountsTests
     [Test]
     public void The_calibration_error_is_that_of_the_definition_within_what_is_rounded() => Patients.Sample(patients =>
     {
-        // Groups of one unit of log odds, the outer ones open.
+        // Each group spans one unit of log odds. The first and last groups are open-ended.
         var expected = patients.Scores.Zip(patients.Labels, (score, label) => (score, label))
             .GroupBy(one => Math.Clamp(Math.Floor(Math.Log(one.score / (1 - one.score)) + 8), 0, 15))
             .Sum(group => Math.Abs(group.Sum(one => one.score - one.label))) / patients.Scores.Length;

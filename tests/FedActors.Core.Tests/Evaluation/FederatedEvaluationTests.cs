@@ -48,7 +48,7 @@ public class FederatedEvaluationTests
                 Metric.RSquared => figures.RSquaredError + 1e-9,
                 _ => 1e-15,
             };
-            // The spread of a few labels can be lost in rounding: then no R² is told. None else may be lacking.
+            // Rounding can erase the variance of a few labels, so R² may be missing. No other metric may be lost.
             if (double.IsNaN(figures.Of(metric)))
                 Assert.That(metric == Metric.RSquared || double.IsNaN(all.Of(metric)));
             else
@@ -56,7 +56,7 @@ public class FederatedEvaluationTests
         }
     }
 
-    // Pairs are counted, and the likelihood stratified by hospital is written down, from their definitions.
+    // Computes the concordance and the likelihood, stratified by hospital, directly from their definitions.
     private static void HoldsWithinHospitals(
         Metrics figures, IModel model, double[] parameters, PatientTable[] hospitals, double step)
     {
@@ -211,7 +211,7 @@ public class FederatedEvaluationTests
             wrong[at] = -1;
             Assert.That(FederatedEvaluation.Of(plan, wrong, code), Is.Null);
         }
-        // More found, right, beyond or with an event than there are patients.
+        // Make one count larger than the number of patients.
         var many = model.Layout.Outcome == OutcomeKind.Binary ? 1 : 2;
         counts[many] = 1_000_000;
         Assert.That(FederatedEvaluation.Of(plan, counts, code), Is.Null);

@@ -38,7 +38,8 @@ public class ModelEvaluationTests
     [Test]
     public void Concordance_counts_pairs_of_which_one_is_known_to_have_lived_longer()
     {
-        // Events at 2 and 4; one is censored at 2, which counts as longer, one at 1, which says nothing.
+        // Events occur at 2 and 4. The patient censored at 2 outlives the event at 2. The one censored at 1 is in no
+        // pair.
         var outcomes = Outcomes.Survival([2, 4, 2, 1, 5], [1, 1, 0, 0, 0]);
         var metrics = Evaluated([3, 1, 3, 9, 2], outcomes);
         // Pairs: (0,1) right, (0,2) tied, (0,4) right, (1,4) wrong.

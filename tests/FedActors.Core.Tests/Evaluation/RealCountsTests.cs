@@ -29,7 +29,7 @@ public class RealCountsTests
     [Test]
     public void The_stated_errors_are_those_of_the_coarsest_rounding()
     {
-        // 0.49 rounds to 0: all but half a step off in the sum of squared errors.
+        // 0.49 rounds to 0, so the sum of squared errors is off by almost half a step.
         var figures = Figures([0.7, 4], [0, 4], unit: 1, bits: 0);
         Assert.That(figures.Rmse, Is.Zero);
         Assert.That(figures.RmseError, Is.EqualTo(0.5).Within(1e-15), "the root of half a step over two patients");

@@ -66,7 +66,7 @@ public class MaskStreamTests
     [Test]
     public void The_stream_is_what_openssl_gives()
     {
-        const int Length = 1_200_004;                                           // 75,001 blocks: three bytes count
+        const int Length = 1_200_004;                                           // 75,001 blocks: a three-byte counter
         byte[] expected;
         try
         {

@@ -5,7 +5,7 @@ using FedActors.Core.Tests.Training;
 
 namespace FedActors.Core.Tests.Jobs;
 
-/// <summary>Plans that only a changed hub sends.</summary>
+/// <summary>Invalid plans that only a tampered hub would send.</summary>
 public sealed class PlanRulesTests
 {
     private static readonly Preparation Honest = new(

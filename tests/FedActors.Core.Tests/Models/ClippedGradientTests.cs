@@ -8,7 +8,7 @@ using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Models;
 
-/// <summary>What every model that privacy can stand on must hold, patient by patient.</summary>
+/// <summary>Per-patient properties that a model must have to support differential privacy.</summary>
 public class ClippedGradientTests
 {
     private static readonly Gen<(int Rows, int Features, ulong Seed, double Clip, int[] Units)> Cases =
@@ -37,7 +37,7 @@ public class ClippedGradientTests
     {
         const int Features = 300;
         var (model, made, parameters) = Made(name, 450, Features, 8, null);
-        // Every second row is the one before it with another outcome, and the model hardly knows the two apart.
+        // Every second row copies the previous row with another outcome. The model barely distinguishes the two.
         var (values, labels) = (made.Values.ToArray(), made.Labels.ToArray());
         for (var row = 0; row < 450; row += 2)
         {
@@ -125,7 +125,7 @@ public class ClippedGradientTests
             MadeUpOutcomes.Parameters(model, seed));
     }
 
-    // What the models never do: each patient's gradient as a whole, clipped, and added.
+    // The naive method, which the models avoid: compute each patient's full gradient, clip it, and add it.
     private static double[] Written(IModel model, PatientTable patients, double[] parameters, double clip)
     {
         var (sum, gradient) = (new double[model.Layout.Length], new double[model.Layout.Length]);
@@ -142,7 +142,8 @@ public class ClippedGradientTests
 
     private static double Tolerance(string name) => name.StartsWith("mlp", StringComparison.Ordinal) ? 1e-5 : 1e-12;
 
-    // Single precision sums gradients on a grid that goes by the clip: half a unit off, and the clip is lowered for it.
+    // In single precision, gradients are summed on a grid that depends on the clip. Rounding errs by up to half a unit,
+    // and the clip is lowered to allow for that.
     private static double Rounding(string name, double clip, int dimension) =>
         name.StartsWith("mlp", StringComparison.Ordinal)
         ? new ExactSums(clip, dimension).Unit / 2 * (1 + Math.Sqrt(dimension))

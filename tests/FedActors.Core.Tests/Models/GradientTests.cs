@@ -7,7 +7,7 @@ using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Models;
 
-/// <summary>What every model must hold of its derivatives.</summary>
+/// <summary>Properties that the derivatives of every model must have.</summary>
 public class GradientTests
 {
     private const int Pieces = 256;
@@ -32,7 +32,7 @@ public class GradientTests
                 var (above, below) = (at.ToArray(), at.ToArray());
                 (above[k], below[k]) = (above[k] + step, below[k] - step);
                 var slope = (model.Loss(above, Batch()) - model.Loss(below, Batch())) / (2 * step);
-                // Where relu has kinks on the way, it is the mean of the gradients there.
+                // If the step crosses a kink of ReLU, the slope is the mean of the gradients along the step.
                 var expected = name.Contains("relu")
                     ? Enumerable.Range(0, Pieces).Average(i => At((2 * i + 1 - Pieces) * step / Pieces))
                     : gradient[k];

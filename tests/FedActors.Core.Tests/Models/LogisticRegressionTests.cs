@@ -6,7 +6,7 @@ namespace FedActors.Core.Tests.Models;
 
 public class LogisticRegressionTests
 {
-    // Below, at, above and between the eight lanes; rows below, at and above the sixty-four of a chunk.
+    // The widths lie around multiples of the 8 SIMD lanes. The heights lie around the chunk size of 64 rows.
     private static readonly int[] Widths = [1, 2, 7, 8, 9, 13, 16, 30, 31, 36, 64, 67];
     private static readonly int[] Heights = [1, 7, 8, 63, 64, 65, 200];
 

@@ -10,7 +10,7 @@ namespace FedActors.Core.Tests.Numerics;
 /// <summary>The kernels against MathNet, and each form against the others, bit for bit.</summary>
 public unsafe class MatrixProductTests
 {
-    // Below, at and above the tile of 8 x 32 and the vectors in it; the last is a real layer.
+    // The shapes lie below, at and above the 8 x 32 tile and its vectors. They include a real layer.
     private static readonly (int M, int N, int K)[] Shapes =
         [(1, 1, 1), (1, 33, 7), (7, 31, 3), (8, 32, 16), (9, 34, 17), (10, 2, 64), (13, 65, 129), (64, 256, 784),
             (40, 16, 36)];

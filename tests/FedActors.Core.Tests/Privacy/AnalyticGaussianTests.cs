@@ -36,7 +36,7 @@ public sealed class AnalyticGaussianTests
             foreach (var delta in new[] { 1e-200, 1e-12, 1e-6, 1e-3, 0.5, 0.99 })
             {
                 var mu = 1 / AnalyticGaussian.Sigma(epsilon, delta);
-                // Rounding up twice: at most a relative 1e-12 of delta times how steep the curve is.
+                // Two upward roundings add a relative error of at most 1e-12 in delta, times the slope of the curve.
                 Assert.That(AnalyticGaussian.Delta(epsilon, mu) / delta - 1, Is.InRange(-1e-9, 1e-11),
                     $"{epsilon} {delta}");
                 Assert.That(AnalyticGaussian.Epsilon(mu, delta),

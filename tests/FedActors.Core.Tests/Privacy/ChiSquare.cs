@@ -5,9 +5,11 @@ namespace FedActors.Core.Tests.Privacy;
 /// <summary>Pearson's goodness of fit.</summary>
 internal static class ChiSquare
 {
-    /// <summary>Cells of at least 20 expected draws, all rarer values in one; a true sampler
-    /// fails once in 10,000.</summary>
-    /// <param name="weights">In proportion to the probabilities, of every value that can be expected at all.</param>
+    /// <summary>
+    /// Each cell expects at least 20 draws, and rarer values share one cell. A correct sampler fails once in 10,000
+    /// runs.
+    /// </summary>
+    /// <param name="weights">The relative probability of every value that can plausibly occur.</param>
     public static void Fits(
         IReadOnlyDictionary<long, long> counts, IReadOnlyDictionary<long, double> weights, long draws, string label)
     {

@@ -23,7 +23,7 @@ public sealed class CounterSourceTests
         }
         using var source = new CounterSource(new Given(Bytes(0, 32)), asked);
         var bytes = new byte[expected.Count];
-        // In pieces of unlike lengths, across the ends of parts.
+        // Read in pieces of varying length that cross the boundaries between parts.
         for (var (at, next) = (0, 1); at < bytes.Length; at += next, next = next * 3 % 9973)
             source.Fill(bytes.AsSpan(at, Math.Min(next, bytes.Length - at)));
         Assert.That(bytes, Is.EqualTo(expected));
@@ -39,7 +39,7 @@ public sealed class CounterSourceTests
     }
 
     [Test]
-    public void What_was_wiped_gives_nothing_more()
+    public void A_wiped_source_gives_no_more_bytes()
     {
         var source = new CounterSource(new Given(Bytes(1, 32)));
         source.Fill(new byte[10]);

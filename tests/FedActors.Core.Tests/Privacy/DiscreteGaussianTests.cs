@@ -42,7 +42,7 @@ public sealed class DiscreteGaussianTests
         Assert.That(distance, Is.LessThan(2.2 / Math.Sqrt(draws.Length) + 0.5 / sigma), $"seed {Seed}");
         Assert.That(draws.Average(x => x / sigma * (x / sigma)),
             Is.EqualTo(1).Within(4.5 * Math.Sqrt(2.0 / draws.Length)), $"seed {Seed}");
-        // Expected beyond 4.5 sigma: 6.8; the least bits are fair.
+        // On average, 6.8 draws lie beyond 4.5 sigma. The lowest bit is unbiased.
         Assert.That(draws.Count(x => Math.Abs((double)x) > 4.5 * sigma), Is.InRange(0, 22), $"seed {Seed}");
         Assert.That(draws.Count(x => (x & 1) == 0),
             Is.EqualTo(draws.Length / 2).Within(4 * Math.Sqrt(draws.Length) / 2), $"seed {Seed}");
@@ -71,8 +71,8 @@ public sealed class DiscreteGaussianTests
     }
 
     /// <summary>
-    /// Of 65,536 words each value has the whole part of its share, by look-up of all of them, so that what is left for
-    /// the exact rest is what is missing: a wrong entry of the table would give a value too many words.
+    /// Looks up all 65,536 words. Each value must get its share of the words, rounded down. The exact sampler covers
+    /// the remainder. A wrong table entry would give some value too many words.
     /// </summary>
     [TestCase(0.3)]
     [TestCase(20)]
@@ -128,7 +128,7 @@ public sealed class DiscreteGaussianTests
         for (var run = 0; run < 200; run++)
         {
             source.Fill(bits);
-            // A word of the table that is 0 for sure, and nothing below it: with either sign.
+            // Force one lane to zero, in both its table word and its low bits. Its sign alternates.
             (bits[5], bits[64 + 5], bits[128 + 10], bits[128 + 11]) = (0, 0, 0, (byte)(run << 7));
             if (scaleBits > 15)
                 (bits[256 + 10], bits[256 + 11]) = (0, 0);
@@ -155,14 +155,14 @@ public sealed class DiscreteGaussianTests
     }
 
     /// <summary>
-    /// A draw from the rest is decided by 16 bits of y and bounds of gamma: with fractions of all bits it comes out the
-    /// same, wherever the known bits of its coin decide at all.
+    /// A draw from the remainder is decided by 16 bits of y and bounds on gamma. Exact fractions must give the same
+    /// result whenever the known bits of the coin are enough to decide.
     /// </summary>
     [TestCase(90.75)]
     [TestCase(1048576.5)]
     [TestCase(2965821)]
     [TestCase(3e10)]
-    public void What_y_undoes_is_what_exact_fractions_undo(double sigma)
+    public void Rejection_by_y_agrees_with_exact_fractions(double sigma)
     {
         var gaussian = DiscreteGaussian.OfSigma(Rational.Of(sigma));
         var scaleBits = 0;
@@ -176,7 +176,7 @@ public sealed class DiscreteGaussianTests
         var (kept, undone, open) = (0, 0, 0);
         for (var run = 0; run < 20_000; run++)
         {
-            // A block whose first lane is of the rest; the draw from it and its coin; then one that shows 0.
+            // Script a block whose first lane falls in the remainder, then that draw and its coin, then a draw of 0.
             var block = new ulong[GaussianBlock.WordsOf(scaleBits)];
             (block[0], block[8]) = ((ulong)(rare >> 8), (ulong)(rare & 255));
             var (word, coin) = (random.NextUInt64(), random.NextUInt64());
@@ -207,15 +207,15 @@ public sealed class DiscreteGaussianTests
     }
 
     /// <summary>
-    /// Thirteen guide bits and the next 64 of the uniform real that draws from the rest are the very first bits of a
-    /// threshold, so neither can decide; the words behind them then do, and the draw is the one on their side.
+    /// A uniform real number draws from the remainder. Here its 13 guide bits and next 64 bits equal the leading bits
+    /// of a threshold. So the following words must decide on which side of the threshold the draw falls.
     /// </summary>
     [TestCase(0.5)]
     [TestCase(3)]
     [TestCase(20)]
     public void Where_77_bits_do_not_decide_a_draw_more_are_taken_until_it_is_certain(double sigma)
     {
-        // What is left of P[X = 0] of the half-normal beyond its words of the table, in the rest: to 77 bits.
+        // Compute, to 77 bits, the part of the half-normal's P[X = 0] that the table leaves to the remainder.
         var weights = Enumerable.Range(0, (int)(14 * sigma) + 4).Select(x => Exp(x * x, sigma)).ToArray();
         var total = weights.Aggregate(BigInteger.Zero, (sum, weight) => sum + weight);
         var gaussian = DiscreteGaussian.OfSigma(Rational.Of(sigma));
@@ -225,7 +225,8 @@ public sealed class DiscreteGaussianTests
         var rare = Enumerable.Range(0, 1 << 16).First(word => gaussian.Table.Look(word) == DyadicTable.Rest);
         foreach (var (next, expected) in new[] { (0UL, 0L), (ulong.MaxValue, 1L) })
         {
-            // A block whose first lane is of the rest; then the guide with sign 0, a coin, the 64 bits, and the side.
+            // Script a block whose first lane falls in the remainder. Then come the guide with sign 0, a coin, the 64
+            // bits, and the side.
             var block = new ulong[32];
             (block[0], block[8]) = ((ulong)(rare >> 8), (ulong)(rare & 255));
             var noise = new long[1];

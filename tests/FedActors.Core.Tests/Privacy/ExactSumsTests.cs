@@ -69,7 +69,8 @@ public unsafe class ExactSumsTests
     [Test]
     public void A_number_that_is_not_odd_is_rounded_by_what_others_added()
     {
-        // What the last bit is for: half a unit goes to the even neighbour, and which that is another patient decides.
+        // This shows why the last bit is set. Half a unit rounds to the even neighbour, and another patient's value
+        // decides which neighbour is even.
         var exact = new ExactSums(1, 16);
         var half = (float)(exact.Unit / 2);
         var (alone, other) = (Sum(1, 1, 16, [1], Sixteen(half), exact.Start, SimdForms.Best)[0], (float)exact.Unit);
@@ -137,7 +138,7 @@ public unsafe class ExactSumsTests
     public void A_clip_that_single_precision_cannot_hold_is_refused(double clip) =>
         Assert.That(() => new ExactSums(clip, 1), Throws.InstanceOf<ArgumentException>());
 
-    // Every third row's values grow, until single precision has none for them.
+    // Scales up every third row. A large power makes the values overflow single precision.
     private static PatientTable Stretched(PatientTable patients, int power, int[]? units)
     {
         var values = patients.Values.ToArray();

@@ -33,6 +33,6 @@ public sealed class MembershipBoundTests
     [TestCase(0)]
     [TestCase(1)]
     [TestCase(double.NaN)]
-    public void A_share_of_alarms_that_is_none_is_refused(double alarms) =>
+    public void An_invalid_false_alarm_rate_is_refused(double alarms) =>
         Assert.Throws<ArgumentOutOfRangeException>(() => MembershipBound.Found(PldAccountant.Empty, alarms));
 }

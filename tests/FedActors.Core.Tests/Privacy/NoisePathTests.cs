@@ -17,11 +17,11 @@ public sealed class NoisePathTests
     private static readonly Dictionary<short, OpCode> OpCodes = typeof(OpCodes).GetFields()
         .Select(field => (OpCode)field.GetValue(null)!).ToDictionary(code => code.Value);
 
-    // What random bits are had from. Whoever has them in hand makes noise of them, or could.
+    // The sources of random bits. Any code that uses them could generate noise.
     private static readonly Type[] Bits = [typeof(IRandomSource), typeof(RandomWords)];
 
-    // These have the bits for others, and sums of patients in doubles besides: NoisyGrid.md says how the two are kept
-    // apart, and PoissonSampling compares whole words.
+    // These types pass random bits on and also use doubles. NoisyGrid.md explains how NoisyGrid keeps the two apart.
+    // PoissonSampling compares only integers.
     private static readonly Type[] Exceptions = [typeof(NoisyGrid), typeof(PoissonSampling)];
 
     [Test]

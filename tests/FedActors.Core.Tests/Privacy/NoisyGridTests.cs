@@ -36,7 +36,7 @@ public sealed class NoisyGridTests
         Gen.Select(Gen.Int[1, 12], Gen.Int[0, 60], Gen.Double[0.01, 100], Gen.Int[0, 20], Gen.ULong)
             .Sample((dimension, others, clip, bits, seed) =>
         {
-            // At 0 bits the clip is one unit, and the rounding of coordinates is all there is.
+            // At 0 bits, the clip is one unit, so the rounding of the coordinates dominates.
             var grid = new NoisyGrid(dimension, clip, 100, 1, bits, mostUnits: 64);
             var random = new SplitMix64(seed);
             var with = new double[dimension];
@@ -57,7 +57,7 @@ public sealed class NoisyGridTests
     }
 
     [Test]
-    public void What_is_not_a_number_counts_as_nothing_and_what_is_infinite_as_the_end_of_the_range()
+    public void NaN_counts_as_zero_and_infinity_as_the_end_of_the_range()
     {
         var grid = new NoisyGrid(3, 1, 20, 1, 10, 4);
         Assert.That(Whole(grid, [double.NaN, double.PositiveInfinity, double.NegativeInfinity], 4),
@@ -95,8 +95,8 @@ public sealed class NoisyGridTests
     }
 
     /// <summary>
-    /// Mironov 2012: noise in floating point leaves gaps that depend on the true value. Whole numbers have none: the
-    /// low bits of a release are fair, and the sets of them the same, whatever was summed.
+    /// Floating-point noise leaves gaps that depend on the true value (Mironov 2012). Integer noise has no gaps. The
+    /// low bits of a release are unbiased, and take the same values for any sum.
     /// </summary>
     [Test]
     public void No_low_bit_of_a_release_depends_on_what_was_summed()
@@ -177,7 +177,7 @@ public sealed class NoisyGridTests
 
     private static double[] Contribution(SplitMix64 random, int dimension, double clip)
     {
-        // As long as the clip allows, or far beyond it before clipping.
+        // The length varies widely before clipping, and can be far above the clip.
         var values = MadeUpPatients.Normals(random, dimension);
         var size = Math.Pow(10, 6 * random.NextUniform() - 3);
         for (var i = 0; i < dimension; i++)
@@ -192,7 +192,9 @@ public sealed class NoisyGridTests
             sum[i] += contribution[i];
     }
 
-    /// <summary>What is released, less the noise: that of the same bits around nothing.</summary>
+    /// <summary>
+    /// Returns the release without its noise. The noise is the release of a zero sum with the same seed.
+    /// </summary>
     private static long[] Whole(NoisyGrid grid, double[] sum, int mostUnits = 64) =>
         [.. Released(grid, sum, new SeededSource(Seed), mostUnits)
             .Zip(Released(grid, new double[sum.Length], new SeededSource(Seed)), (a, b) => a - b)];

@@ -88,7 +88,7 @@ public sealed class NormClippingTests
     [TestCase(double.PositiveInfinity, 0)]
     [TestCase(-1, 0)]
     [TestCase(0, 1)]
-    public void A_norm_that_is_none_gives_the_factor_nought(double norm, double factor) =>
+    public void An_invalid_norm_gives_the_factor_zero(double norm, double factor) =>
         Assert.That(NormClipping.Factor(norm, 1, 10), Is.EqualTo(factor));
 
     /// <summary>The sign of |values|^2 - clip^2, in whole numbers.</summary>

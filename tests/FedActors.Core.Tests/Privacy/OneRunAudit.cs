@@ -3,19 +3,19 @@ using MathNet.Numerics.Distributions;
 namespace FedActors.Core.Tests.Privacy;
 
 /// <summary>
-/// What one run betrays about canaries that were each in or out by a coin: Steinke, Nasr, Jagielski, "Privacy auditing
-/// with one training run", NeurIPS 2023, Theorem 5.2 and the code of its appendix.
+/// Measures how much one run reveals about canaries that were each included by a coin toss. See Steinke, Nasr,
+/// Jagielski, "Privacy auditing with one training run", NeurIPS 2023, Theorem 5.2 and the code in its appendix.
 /// </summary>
 internal static class OneRunAudit
 {
-    /// <summary>How likely an (epsilon, delta)-private mechanism lets at least so many guesses be right.</summary>
-    /// <param name="canaries">Coins tossed.</param>
-    /// <param name="guesses">Canaries that the auditor guessed about, in or out.</param>
-    /// <param name="correct">Right ones among them.</param>
+    /// <summary>Bounds the probability of at least this many correct guesses under (epsilon, delta)-privacy.</summary>
+    /// <param name="canaries">The number of canaries.</param>
+    /// <param name="guesses">The number of canaries for which the auditor made a guess.</param>
+    /// <param name="correct">The number of correct guesses.</param>
     public static double PValue(int canaries, int guesses, int correct, double epsilon, double delta)
     {
         var chance = 1 / (1 + Math.Exp(-epsilon));
-        // Upper tail and probabilities from their logarithms: the tail is a sum of the latter.
+        // Compute the probabilities from their logarithms, and sum them to get the upper tail.
         var log = Enumerable.Range(0, guesses + 1).Select(right => Binomial.PMFLn(chance, guesses, right)).ToArray();
         var beta = Enumerable.Range(correct, guesses - correct + 1).Sum(right => Math.Exp(log[right]));
         var (alpha, sum) = (0.0, 0.0);

@@ -85,7 +85,7 @@ public sealed class PldAccountantTests
     [Test]
     public void Every_delta_of_the_reference_is_met()
     {
-        // The reference's own rounding ends near 1.5e-15: below it is only known that ours is smaller.
+        // The reference is accurate only down to about 1.5e-15. Below that, check only an upper bound.
         foreach (var row in ReferenceTable.Of("b_pld_delta_for_eps"))
         {
             var delta = PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(row["q"], row["sigma"], row.Steps))
@@ -193,7 +193,7 @@ public sealed class PldAccountantTests
                     PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(rate, sigma, count))
                         .Spent(Math.Exp(logDelta)).Epsilon;
                 var rate = Math.Exp(logRate);
-                // Each figure is above the truth by up to the aim of its grid.
+                // Each epsilon may exceed the true value by up to the target accuracy of its grid.
                 var spent = Spent(rate, noise, steps) * (1 - 1e-3) - 1e-4;
                 return Spent(Math.Min(1, 1.5 * rate), noise, steps) >= spent && Spent(rate, noise / 1.5, steps) >= spent
                     && Spent(rate, noise, 2 * steps) >= spent;

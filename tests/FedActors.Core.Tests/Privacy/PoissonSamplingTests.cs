@@ -53,8 +53,8 @@ public sealed class PoissonSamplingTests
     }
 
     /// <summary>
-    /// Of 65,536 words each gap has the whole part of its share, by look-up of all of them; what is missing is drawn
-    /// exactly. Rates with few and with many units between two that are taken.
+    /// Looks up all 65,536 words. Each gap must get its share of the words, rounded down. The remainder is drawn
+    /// exactly. The rates cover both short and long gaps between sampled units.
     /// </summary>
     [TestCase(0.3)]
     [TestCase(1.0 / 3)]
@@ -106,7 +106,7 @@ public sealed class PoissonSamplingTests
     [TestCase(-0.1)]
     [TestCase(1.0000001)]
     [TestCase(double.NaN)]
-    public void A_rate_that_is_none_is_refused(double rate) =>
+    public void An_invalid_rate_is_refused(double rate) =>
         Assert.Throws<ArgumentOutOfRangeException>(() => _ = new PoissonSampling(rate));
 
     [Test]
@@ -133,7 +133,7 @@ public sealed class PoissonSamplingTests
             yield return drawn[..sampling.Draw(source, units, drawn)];
     }
 
-    /// <summary>Given words, then ones for ever.</summary>
+    /// <summary>Returns the given words, and after that only one bits.</summary>
     private sealed class Script(ulong[] words) : IRandomSource
     {
         private int _next;

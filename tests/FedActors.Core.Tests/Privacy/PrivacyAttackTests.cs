@@ -8,13 +8,12 @@ using FedActors.Tabular.Training;
 
 namespace FedActors.Core.Tests.Privacy;
 
-/// <summary>Attacks on what leaves a hospital, each with a control arm that shows what it does where
-/// there is no privacy.</summary>
+/// <summary>Attacks on a hospital's releases. Each has a control arm that runs the attack without privacy.</summary>
 public sealed class PrivacyAttackTests
 {
     private const int Features = 12;
 
-    // What reference.conf ships, with the epsilon of its example.
+    // The defaults of reference.conf, with the epsilon of its example.
     private const double Epsilon = 2;
     private const double Delta = 1e-6;
     private const int Rounds = 66;
@@ -24,8 +23,8 @@ public sealed class PrivacyAttackTests
     private const int Attempts = 100;
 
     /// <summary>
-    /// An attacker who knows every patient of a hospital but one takes their gradients off the update; for a logistic
-    /// model what is left is r (x, 1), so the quotients by its last coordinate are the patient.
+    /// An attacker knows all patients of a hospital but one, and subtracts their gradients from the update. For a
+    /// logistic model, r (x, 1) remains. Dividing by the last coordinate reveals the patient's features.
     /// </summary>
     [Test]
     public void A_patient_is_read_off_an_update_without_privacy()
@@ -47,14 +46,14 @@ public sealed class PrivacyAttackTests
     }
 
     /// <summary>
-    /// The same attacker under the shipped default. He sees all that the hospital releases in the job, and picks among
-    /// candidates the one whose gradient fits it best: the most likely one, and no rule is right more often.
+    /// The same attacker faces the default settings and sees all of the hospital's releases in the job. The attacker
+    /// picks the candidate whose gradient fits them best. No other rule is right more often.
     /// </summary>
     [Test]
     public void Under_the_shipped_default_a_patient_is_picked_among_candidates_no_oftener_than_the_bound_allows()
     {
         var noise = Calibration.Noise(RdpAccountant.Integer, Epsilon, Delta, rate: 1, Rounds * Steps).NoiseMultiplier;
-        // Without the victim each candidate is named once in so many attempts, in the mean: as a false alarm.
+        // Without the victim, each candidate is picked with probability 1 / Candidates. That is the false alarm rate.
         var bound = MembershipBound.Found(
             PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(1, noise, Rounds * Steps)), 1.0 / Candidates);
         var most = bound + 3 * Math.Sqrt(bound * (1 - bound) / Attempts);
@@ -63,8 +62,9 @@ public sealed class PrivacyAttackTests
         Assert.That(Picked(noise / 4), Is.GreaterThan(most), "the attack finds whom a quarter of the noise betrays");
     }
 
-    /// <summary>Who was in the training set has lower losses: an attacker who ranks by loss
-    /// is measured by his AUROC.</summary>
+    /// <summary>
+    /// Training patients have lower losses. The attacker ranks patients by loss, and AUROC measures the success.
+    /// </summary>
     [Test]
     public void Members_are_told_from_strangers_by_their_loss_without_privacy_and_not_beyond_the_bound_with_it()
     {
@@ -87,8 +87,8 @@ public sealed class PrivacyAttackTests
                 update);
             hidden += Advantage(model, update, members, strangers) / Sets;
         }
-        // A Gaussian mechanism of signal to noise mu lets no attacker's AUROC beyond
-        // Phi(mu / sqrt 2); here mu = sqrt(steps)/z.
+        // A Gaussian mechanism with signal-to-noise ratio mu limits any attacker's AUROC to Phi(mu / sqrt 2). Here, mu
+        // = sqrt(steps)/z.
         var bound = 1 - StandardNormal.UpperTail(Math.Sqrt(30) / noise / Math.Sqrt(2));
         var spread = 1 / Math.Sqrt(12.0 * Patients / 2 * Sets);
         Assert.That(clear, Is.GreaterThan(0.7), "the control arm is attackable");
@@ -144,7 +144,7 @@ public sealed class PrivacyAttackTests
             [.. Enumerable.Repeat(1.0, members.Rows), .. Enumerable.Repeat(0.0, strangers.Rows)]);
     }
 
-    // Labels are coins: whatever a model knows of them, it knows by heart.
+    // The labels are random, so a model can only memorise them.
     private static PatientTable Coins(int rows, int features, ulong seed)
     {
         var random = new SplitMix64(seed + 500);

@@ -8,8 +8,8 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Core.Tests.Privacy;
 
 /// <summary>
-/// Attacks from the inside: 20,000 canaries, each a patient whose gradient is the clip in a direction of its own and
-/// who took part or did not by a coin. Whoever sees the release guesses about the 5 % that look most in or out.
+/// Audits a release with 20,000 canaries. Each canary is a patient who is included by a coin toss. Its gradient has the
+/// length of the clip and a unique direction. The auditor guesses about the 5 % with the clearest evidence.
 /// </summary>
 public sealed class PrivacyAuditTests
 {
@@ -106,8 +106,10 @@ public sealed class PrivacyAuditTests
         return OneRunAudit.EpsilonAtLeast(Canaries, Guesses, correct, Delta);
     }
 
-    /// <summary>Patient k's gradient is endless in direction k, and so the clip after clipping.</summary>
-    /// <param name="forgetful">By how much the clip is missed: 1 is right.</param>
+    /// <summary>
+    /// Patient k's gradient is unbounded in direction k, so after clipping its length equals the clip.
+    /// </summary>
+    /// <param name="forgetful">The factor by which the model exceeds the clip; 1 for a correct model.</param>
     private sealed class CanaryModel(double forgetful) : IPerPatientModel
     {
         public string Formula => "";

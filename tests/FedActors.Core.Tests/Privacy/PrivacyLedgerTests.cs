@@ -192,7 +192,7 @@ public sealed class PrivacyLedgerTests
     }
 
     [Test]
-    public void An_operator_answers_with_name_and_reason_for_a_charge_that_is_none_below_zero()
+    public void Reconciling_needs_a_name_a_reason_and_a_charge_that_is_not_negative()
     {
         Assert.Throws<ArgumentException>(() => New().Reconcile("", "x", null, default, default, Now));
         Assert.Throws<ArgumentException>(() => New().Reconcile("x", " ", null, default, default, Now));
@@ -264,12 +264,12 @@ public sealed class PrivacyLedgerTests
                         ledger = ledger.Close(name, Request(name, 1).PlanHash, Now).Next();
                     else if (ledger.Charge(name, round, attempt: what) is LedgerDecision.Accepted accepted)
                     {
-                        // A process may end after any record: what is durable by then is a prefix.
+                        // A process may die after any record, so only a prefix of the records may be durable.
                         ledger = what == 9 ? ledger.Apply(accepted.Records[0]) : accepted.Next;
                         released[name] = released.GetValueOrDefault(name) + (ledger.Head == accepted.Next.Head ? 1 : 0);
                     }
                 }
-                // What was released is covered by grants that count, and those by the limit.
+                // The counted grants cover all releases, and stay within the limit.
                 var counted = ledger.Grants.Where(grant => grant.Counts).ToArray();
                 return ledger.Spent.Epsilon <= Limit.Epsilon
                     && counted.Sum(grant => grant.Terms.Cost.Epsilon) <= Limit.Epsilon + 1e-12

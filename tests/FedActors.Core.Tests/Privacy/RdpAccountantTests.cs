@@ -171,7 +171,7 @@ public sealed class RdpAccountantTests
         Assert.That(typeof(DpEvent).GetNestedTypes(), Has.Length.EqualTo(3), "each kind stands above");
     }
 
-    // Near order 1 a divergence is tiny; an epsilon of 0 read off it would be wrong where the exact one is above.
+    // Near order 1, the divergence is tiny. It must not yield an epsilon of 0 when the exact epsilon is positive.
     [Test]
     public void Without_sampling_no_epsilon_is_below_the_exact_one_however_little_is_released() =>
         Gen.Select(Gen.Double[-2, 6], Gen.Double[-35, -0.1]).Sample(

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Core.Tests.Rounds;
 
-/// <summary>What GroupTraining.md proves, with code that returns anything.</summary>
+/// <summary>Checks the claims of GroupTraining.md with training code that returns arbitrary values.</summary>
 [CancelAfter(60_000)]
 public sealed class GroupTrainingTests
 {
@@ -146,7 +146,7 @@ public sealed class GroupTrainingTests
             new AggregatedUpdate(sum.Mean.AsMemory()[..4], sum.TotalWeight, 1));
     }
 
-    // Code that knows everybody in a group. Half of its numbers are huge, tiny or none at all.
+    // Training code that sees all patients of a group. It may throw, or return huge, tiny or NaN values.
     private static Code Anything(string[] patients, int groups) => new(group =>
     {
         var lots = Key.LotsOf(patients);

@@ -43,7 +43,7 @@ public class ModelRulesTests
         ModelRules.Faults(plan, "job.conf").Select(fault => fault.Number);
 
     [Test]
-    public void What_the_inputs_mean_is_part_of_a_plans_name()
+    public void The_meaning_of_the_inputs_is_part_of_a_plans_hash()
     {
         var age = new InputPlan("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10 };
         var (plan, other) = (PlanOf(age), PlanOf(age with { Scale = 12 }));

@@ -66,7 +66,7 @@ public class ModelSelectionTests
         new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)), new PrivacyPlan(PrivacyMode.Off),
         Plan());
 
-    // Each value is the figure of every metric in one round; null where nobody evaluated.
+    // Each value is used for every metric of one round. Null means that the round was not evaluated.
     private static RoundRecord[] Rounds(params double?[] values) =>
         Of(
             [.. values.Select(value => value is { } v

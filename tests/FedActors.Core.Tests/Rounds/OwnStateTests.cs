@@ -7,7 +7,7 @@ public class OwnStateTests
     private static readonly OwnState AfterTwo = OwnState.Empty.Trained(2, [1, 2]).Settle(lastIncluded: 2);
 
     [Test]
-    public void What_was_trained_counts_once_the_hub_says_that_its_round_does()
+    public void Trained_state_counts_once_the_hub_confirms_its_round()
     {
         var trained = AfterTwo.Trained(5, [3, 4]);
         Assert.That(trained.Kept, Is.EqualTo(new double[] { 1, 2 }));

@@ -63,7 +63,7 @@ public sealed class ParticipationStateTests
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.Refused));
     }
 
-    // Two hospitals never hide one another, and a plan may ask for more than three.
+    // A sum of two hospitals cannot hide one's update from the other. A plan may also require more than three.
     [TestCase(2, 1, false)]
     [TestCase(3, 4, false)]
     [TestCase(3, 1, true)]
@@ -84,7 +84,7 @@ public sealed class ParticipationStateTests
         Assert.That(answer, isTrained
             ? Is.InstanceOf<OfferAnswer.Train>()
             : Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-5007"));
-        // What is declined has no thresholds to open a session with.
+        // A declined offer has no valid thresholds, so no session can open.
         Assert.That(() => RoundCode.ThresholdsOf(plan, invited),
             isTrained ? Throws.Nothing : Throws.InstanceOf<ArgumentException>());
     }
@@ -137,8 +137,10 @@ public sealed class ParticipationStateTests
                 .And.Property("Detail").StartsWith("FA-6036").And.Property("Detail").Contains(reason));
     }
 
-    /// <summary>No rule of the policy is what stops these: a hub that shares noise where sums are plain, or over several
-    /// steps, has the hospital release a share that hides nothing.</summary>
+    /// <summary>
+    /// These refusals do not depend on the policy. With plain sums or several steps, a hospital's share of the noise
+    /// would not protect its patients.
+    /// </summary>
     [TestCase(true, 1, 3, null)]
     [TestCase(false, 1, 3, "plain sums")]
     [TestCase(true, 2, 3, "one gradient sum a round")]

@@ -24,7 +24,7 @@ public sealed class PrivacyForecastTests
         {
             Privacy = Plan.Privacy with { Mode = PrivacyMode.PatientDistributed, MinimumSurvivors = 9 },
         };
-        // The noise of 8 shares is whole, and ten are there.
+        // Eight shares make up the full noise, and the sum contains ten.
         Assert.That(PrivacyForecast.Of(shared, Size).SignalToNoise,
             Is.EqualTo(100 / (10 * Math.Sqrt(10 / 8.0))).Within(1e-12));
     }

@@ -24,8 +24,10 @@ public sealed class RoundCodeTests
         Assert.That(RoundCode.Of(spec), Is.EqualTo(code));
     }
 
-    /// <summary>Each share of the noise is as small as this many survivors allow: with fewer in a sum, the sum would
-    /// hold less noise than was charged.</summary>
+    /// <summary>
+    /// The noise shares are sized for this many survivors. A sum with fewer survivors would have less noise than the
+    /// ledger assumes.
+    /// </summary>
     [TestCase(PrivacyMode.PatientDistributed, 9, 0, 9)]
     [TestCase(PrivacyMode.Hospital, 3, 0.85, 9)]
     [TestCase(PrivacyMode.PatientLocal, 9, 0, 7)]

@@ -67,7 +67,7 @@ public sealed class SchedulerStateTests
 
     [TestCase("b")]
     [TestCase("a")]
-    public void What_is_not_there_or_over_is_not_aborted(string job) => Assert.That(
+    public void An_unknown_or_finished_job_cannot_be_aborted(string job) => Assert.That(
         With(Submit("a"), state => state.DecideEnd("a", JobStage.Done, "", Now)).DecideAbort(job, "why", Now),
         Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
 

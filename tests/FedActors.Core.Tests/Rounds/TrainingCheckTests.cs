@@ -9,7 +9,7 @@ namespace FedActors.Core.Tests.Rounds;
 
 public sealed class TrainingCheckTests
 {
-    // The losses of real jobs, as their rounds told them.
+    // The losses that real jobs reported in each round.
     private static readonly Dictionary<string, double[]> RanAway = new()
     {
         ["inputs that are not scaled"] = [0.693, 8, 8, 8, 8, 8, 8, 8],

@@ -6,9 +6,8 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 namespace FedActors.Core.Tests.SecureAggregation;
 
 /// <summary>
-/// A hub that wrote everything down, with hospitals that tell it all their secrets. It derives every key it can,
-/// takes every mask off every vector that it can, and then looks for one hospital's update among all sums
-/// and differences of what is left.
+/// A hub that records all messages and knows the secrets of colluding hospitals. It derives every key and removes every
+/// mask that it can. Then it searches all sums and differences of the vectors for one hospital's update.
 /// </summary>
 internal sealed class Adversary
 {

@@ -65,7 +65,7 @@ internal sealed class Conversation : IDisposable
     public Func<FromHospital, FromHospital?> ToHub { get; set; } = message => message;
 
     /// <summary>
-    /// An update with marks that no sum or difference of others gives by chance, and 1 at the constant's place.
+    /// An update whose values no sum or difference of other updates matches by chance. Its constant coordinate is 1.
     /// </summary>
     public static byte[] Update(HospitalId id, RoundSpec spec)
     {
@@ -84,7 +84,7 @@ internal sealed class Conversation : IDisposable
             BinaryPrimitives.WriteInt64LittleEndian(vector.AsSpan(index * 8), value);
     }
 
-    /// <summary>The sum as integers give it, mod 2^w.</summary>
+    /// <summary>The expected sum, computed with plain integers mod 2^w.</summary>
     public byte[] Oracle(IEnumerable<HospitalId> survivors)
     {
         var sum = new byte[Spec.Ring.Bytes];
@@ -137,7 +137,7 @@ internal sealed class Conversation : IDisposable
         return decision;
     }
 
-    /// <summary>A message to a hospital, and its answers to the hub.</summary>
+    /// <summary>Delivers a message to a hospital, and passes the hospital's answers to the hub.</summary>
     public MaskingDecision Deliver(HospitalId id, FromCoordinator message)
     {
         Transcript.Add(message);

@@ -7,7 +7,7 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 namespace FedActors.Core.Tests.SecureAggregation;
 
 /// <summary>
-/// Hospitals that fall silent: up to n - q of them cost nothing but their own update, one more costs the sum.
+/// If up to n - q hospitals fall silent, at most their own updates are lost. With one more, the sum fails.
 /// </summary>
 public class DropoutTests
 {
@@ -38,7 +38,7 @@ public class DropoutTests
             Assert.That(play.Hub.Aborted.Culprits, Is.EqualTo(silent), "the missing are named");
             return;
         }
-        // Whoever fell silent after its vector was in is in the sum; before, it is named as a dropout.
+        // A hospital that falls silent after sending its vector is in the sum. Otherwise it is listed as a dropout.
         var survivors = phase > AggregationPhase.Masking ? consortium.Ids : consortium.Ids[..(n - count)];
         Assert.That(play.Hub.Sum!.Survivors, Is.EqualTo(survivors));
         Assert.That(play.Hub.Sum.Residues.ToArray(), Is.EqualTo(play.Oracle(survivors)));

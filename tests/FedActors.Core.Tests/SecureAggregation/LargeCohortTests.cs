@@ -17,14 +17,14 @@ public class LargeCohortTests
         using var play = new Conversation(
             consortium, consortium.Spec(corrupt: Corrupt), policy: new MaskingPolicy(Corrupt));
         Assert.That(play.Spec.Graph.IsComplete, Is.False);
-        // Each checks the signatures of all others: a hundred who never answer spare most of that.
+        // Each hospital checks the signatures of all others. Keeping 100 hospitals silent saves most of that work.
         var absent = consortium.Ids[160..];
         play.RunTo(AggregationPhase.Masking, (id, _) => absent.Contains(id));
         var degree = play.Spec.Graph.Degree;
         Assert.That(play.Transcript.OfType<Shares>().Select(shares => shares.Envelopes.Length), Is.All.EqualTo(degree));
 
-        // The hub has no message in which it could name neighbours; an inbox of others than
-        // the hospital's own is refused.
+        // No message lets the hub choose neighbours. A hospital refuses an inbox with a sender that is not its
+        // neighbour.
         var victim = consortium.Ids[0];
         var inbox = (Inbox)play.Hub.MessagesFor(victim)[0];
         var stranger = consortium.Ids.First(id => id != victim && inbox.Envelopes.All(envelope => envelope.Peer != id));

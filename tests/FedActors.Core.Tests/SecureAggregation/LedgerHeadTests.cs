@@ -5,8 +5,10 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
 namespace FedActors.Core.Tests.SecureAggregation;
 
-/// <summary>Heads of privacy ledgers that go out with the keys of a round under noise:
-/// hub and peers hold hospitals to them.</summary>
+/// <summary>
+/// In a round with noise, each hospital sends its ledger head with its keys. The hub and the other hospitals check
+/// later heads against it.
+/// </summary>
 public sealed class LedgerHeadTests
 {
     private Consortium _consortium = null!;
@@ -45,7 +47,7 @@ public sealed class LedgerHeadTests
         {
             Assert.That(refusal.Why.Code, Is.EqualTo(AbortCode.LedgerBehind));
             Assert.That(refusal.Why.Culprits.Single(), Is.EqualTo(Restored));
-            // The evidence: what the hospital itself signed, for the hub to hand back to it.
+            // The evidence is a head that the hospital itself signed. The hub can pass it back to that hospital.
             Assert.That(refusal.Send!.Ledger!.Head.Sequence, Is.EqualTo(60));
             Assert.That(refusal.Send.Ledger.IsSignedBy(_consortium.Keys[Restored].Public));
         }
@@ -132,7 +134,7 @@ public sealed class LedgerHeadTests
         Assert.That(_play.Hub.Sum!.Survivors, Is.EqualTo(_consortium.Ids));
     }
 
-    // One round with the heads at this record; what each hospital's journal then says.
+    // Plays one round with all ledger heads at this record. Returns each hospital's journal state.
     private Func<HospitalId, MaskingLedger> PlayOnce(long head)
     {
         _play.View = id => ViewOf(id, head);

@@ -6,8 +6,8 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 namespace FedActors.Core.Tests.SecureAggregation;
 
 /// <summary>
-/// A coordinator that signs what it likes. The numbers are those of the adversarial cases in the protocol's design:
-/// each ends in its named refusal, never in shares, a signature or a vector that it should not have.
+/// Tests a coordinator that signs anything. The numbers refer to the adversarial cases in the protocol's design. Each
+/// case must end in the named refusal. The coordinator must gain no forbidden shares, signature or vector.
 /// </summary>
 [Category("MaliciousCoordinator")]
 public class MaliciousCoordinatorTests
@@ -224,9 +224,9 @@ public class MaliciousCoordinatorTests
     [TestCase(true)]
     public void Case_16_a_view_that_differs_leaves_masks_that_do_not_cancel(bool differs)
     {
-        // The coordinator tells hospital 1 that hospital 5 did not share, the others that it did; it ignores the hash
-        // that gives this away, sums all five vectors and takes off every own mask. What is left is noise; with one
-        // view for all it is the sum.
+        // The coordinator tells hospital 1 that hospital 5 did not share, and tells the others that it did. It ignores
+        // the hash that reveals the lie, sums all five vectors, and removes all self masks. The result is noise. If all
+        // hospitals have the same view, the result is the sum.
         _play.RunTo(AggregationPhase.Masking);
         if (differs)
             _play.ToHospital = (id, message) => id == Ids[0] && message is Inbox inbox

@@ -6,8 +6,8 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 namespace FedActors.Core.Tests.SecureAggregation;
 
 /// <summary>
-/// Hospitals that lie, and a wire that changes what it carries: the sum is right and names exactly whose it is, or
-/// there is none and the refusal names the culprit.
+/// Hospitals lie, or the network alters messages. Either the sum is correct and lists exactly its contributors, or
+/// there is no sum and the refusal names the culprit.
 /// </summary>
 public class MaliciousHospitalTests
 {
@@ -112,8 +112,9 @@ public class MaliciousHospitalTests
     [TestCase(3, false)]
     public void Case_14_a_dealer_whose_shares_do_not_fit_together(int wrong, bool corrected)
     {
-        // The dealer is honest but for the shares it seals for `wrong` holders: they are random, in valid envelopes.
-        // Seven shares of threshold five: one is corrected by decoding, two by leaving out, three are too many.
+        // The dealer seals random shares in valid envelopes for `wrong` holders, and is otherwise honest. There are
+        // seven shares with a threshold of five. Decoding corrects one bad share. Leaving shares out corrects two.
+        // Three are too many.
         ReplaceShares(Ids[6], Ids[..wrong]);
         _play.Run();
         if (corrected)
@@ -375,7 +376,7 @@ public class MaliciousHospitalTests
     }
 
     [Test]
-    public void Who_signed_what_is_wrong_is_not_waited_for_and_who_did_not_sign_it_is()
+    public void The_hub_stops_waiting_for_a_hospital_only_if_it_signed_the_invalid_message()
     {
         _play.ToHub = message => message switch
         {

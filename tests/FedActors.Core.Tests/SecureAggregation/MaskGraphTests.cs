@@ -75,7 +75,8 @@ public class MaskGraphTests
     [Test]
     public void The_ring_is_drawn_uniformly()
     {
-        // Of nine places, two are next to the first member: over 9,000 draws the second stands there 2,000 times.
+        // Two of nine positions are next to the first member. So the second member lands there in about 2,000 of 9,000
+        // draws.
         var members = Members(10);
         var next = 0;
         for (var i = 0; i < 9000; i++)

@@ -5,9 +5,7 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
 namespace FedActors.Core.Tests.SecureAggregation;
 
-/// <summary>
-/// What a crash of the hub or of a hospital leaves, at every point where something was or was not yet written.
-/// </summary>
+/// <summary>Crashes the hub or a hospital before and after each write, and checks the recovery.</summary>
 public class RestartTests
 {
     private Consortium _consortium = null!;

@@ -7,9 +7,7 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
 namespace FedActors.Core.Tests.SecureAggregation;
 
-/// <summary>
-/// Secrets stay where they are made: in no message, journal, text or type that could be written, and wiped in time.
-/// </summary>
+/// <summary>Secrets appear in no message, journal, text or serializable type, and are wiped in time.</summary>
 public class SecretsTests
 {
     private static readonly Type[] SecretTypes =
@@ -77,7 +75,7 @@ public class SecretsTests
         using var play = new Conversation(consortium);
         play.Run((id, phase) => lost && id == consortium.Ids[4] && phase >= AggregationPhase.Masking);
         Assert.That(play.Hub.Sum, Is.Not.Null);
-        // Refusals and withdrawals speak too.
+        // Refusals and withdrawals could also leak secrets.
         var conflict = play.Coordinator(new Survivors(play.Hub.Session, consortium.Ids[..4]));
         play.Deliver(consortium.Ids[0], lost ? conflict with { Hospitals = consortium.Ids } : conflict);
         Assert.That(play.Refusals, Is.Not.Empty);
@@ -99,7 +97,7 @@ public class SecretsTests
         foreach (var (name, secret) in secrets)
             Assert.That(corpus.Holds(secret), Is.False, $"{name} is in what was sent or written");
 
-        // The grep itself finds what is there: the beacons are public, a survivor's seed share was released.
+        // Control check: the search finds a public beacon and a survivor's released seed share.
         Assert.That(corpus.Holds(play.Randoms[consortium.Ids[0]].Drawn[3]), Is.True);
         Assert.That(corpus.Holds(play.Transcript.OfType<UnmaskResponse>().First().Shares[0].Share.Span.ToArray()),
             Is.True);
@@ -156,7 +154,9 @@ public class SecretsTests
         Assert.That(buffer.ToString(), Is.EqualTo("secret"));
     }
 
-    /// <summary>Every secret of a run, derived independently of the machines from what they drew.</summary>
+    /// <summary>
+    /// Derives every secret of a run from the recorded random bytes, without using the state machines.
+    /// </summary>
     private static IEnumerable<(string Name, byte[] Bytes)> Secrets(Conversation play)
     {
         var session = play.Hub.Session;

@@ -86,7 +86,7 @@ public class SecureAggregationProtocolTests
             Is.EqualTo(new MaskedChunk(default, default, 0, ByteString.Own([1]))));
     }
 
-    /// <summary>Codes and their fault numbers are on wires, in journals and in the manual.</summary>
+    /// <summary>The codes and their fault numbers appear in network messages, journals and the manual.</summary>
     [Test]
     public void Abort_codes_are_frozen_and_each_has_its_fault_number()
     {

@@ -13,9 +13,9 @@ using NUnit.Framework.Internal;
 namespace FedActors.Core.Tests.SecureAggregation;
 
 /// <summary>
-/// Breaks the code on purpose, as SeededFaults.md says, and wants a red test for each break. Core is compiled once, in
-/// this process, with the broken methods beside the sound ones: the number of a fault chooses. The named test of this
-/// very assembly runs against it in a load context of its own.
+/// Breaks the code on purpose, as listed in SeededFaults.md, and expects a failing test for each fault. Core is
+/// compiled once, in this process, with both the broken and the correct methods. The fault's number selects between
+/// them. The named test of this assembly then runs against that build in a separate load context.
 /// </summary>
 [Category("Slow")]
 [Parallelizable(ParallelScope.Self)]
@@ -80,7 +80,7 @@ public class SeededFaultsTests
             $"{fault.Red} stays green: {result.PassCount} passed, {result.SkipCount} skipped");
     }
 
-    // Tabular reads the fault's Core as the project's file allows.
+    // Tabular needs the internals of the broken Core, as in Core's project file.
     private const string Marks = """
         [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("FedActors.Tabular")]
         static class Seeded { public static int Fault; }
@@ -144,13 +144,13 @@ public class SeededFaultsTests
             {
                 ["NumberOfTestWorkers"] = 0,
                 ["StopOnError"] = true,
-                // no other test is as much as made
+                // Load only the named tests.
                 ["LOAD"] = assembly.GetTypes().SelectMany(type => type.GetMethods())
                     .Where(method => tests.Contains(method.Name))
                     .Select(method => $"{method.DeclaringType}.{method.Name}").ToArray(),
             });
             ITestResult? result = null;
-            // Neither knows of the other: the run inside has a thread without this test's context.
+            // Isolate the inner run on a thread that does not inherit this test's context.
             using (ExecutionContext.SuppressFlow())
             {
                 var thread = new Thread(() => result = runner.Run(TestListener.NULL, TestFilter.Empty));
@@ -168,7 +168,7 @@ public class SeededFaultsTests
     private static string Messages(ITestResult result) =>
         string.Join('\n', result.Children.Select(Messages).Prepend(result.HasChildren ? "" : result.Message));
 
-    /// <summary>From SeededFaults.md, which says in which form.</summary>
+    /// <summary>Reads the faults from SeededFaults.md, which also describes their format.</summary>
     private static List<Fault> Read()
     {
         var faults = new List<Fault>();
@@ -215,7 +215,8 @@ public class SeededFaultsTests
         public override string ToString() => Name;
     }
 
-    // Core from the image, and Tabular, which uses Core. All else, NUnit too, is this process's.
+    // Loads the broken Core, and Tabular, which uses it. Other dependencies, such as NUnit, are shared with this
+    // process.
     private sealed class BrokenCore(byte[] image, int fault) : AssemblyLoadContext("broken", isCollectible: true)
     {
         private Assembly? _core;

@@ -40,9 +40,8 @@ public class ShamirSecretSharingTests
     [Test]
     public void Fewer_shares_are_consistent_with_every_secret()
     {
-        // For any t - 1 shares and any secret there is a polynomial of degree t - 1 through them:
-        // the secret interpolated as a share at a further position, together with the t - 1,
-        // gives back that very secret. So they rule nothing out.
+        // For any t - 1 shares and any secret, a polynomial of degree t - 1 passes through them all. So one more share
+        // can make the t - 1 shares yield any secret. They therefore reveal nothing.
         Gen.Select(Gen.Int[2, 20], Gen.Long, Gen.Byte.Array[Size]).Sample((n, seed, other) =>
         {
             var random = new TestRandom(seed);

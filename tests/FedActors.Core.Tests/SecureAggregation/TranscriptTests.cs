@@ -6,7 +6,7 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 namespace FedActors.Core.Tests.SecureAggregation;
 
 /// <summary>
-/// From everything the hub saw, and the secrets of fewer hospitals than the threshold, no single update comes out.
+/// The hub cannot recover a single update, even with the secrets of fewer hospitals than the threshold.
 /// </summary>
 [Category("MaliciousCoordinator")]
 [Parallelizable(ParallelScope.Self)]

@@ -126,7 +126,7 @@ public class NoisyStatisticsTests
         Assert.That((statistics.Records, statistics.LeftOut), Is.EqualTo((180, 75)));
     }
 
-    // Else the sum fails, or not, because of a single patient.
+    // Otherwise a single patient could determine whether the sum fails.
     [Test]
     public async Task A_hospital_declines_questions_whose_answers_do_not_fit()
     {

@@ -463,7 +463,7 @@ public class PreparationStatisticsTests
         return Preparation.Of(complete.Model);
     }
 
-    // What a secure sum gives: it adds whole numbers up to a limit.
+    // Mimics a secure sum, which adds whole numbers up to a limit.
     private static double[] SumOf(JobPlan job, Records[] hospitals)
     {
         var sums = new double[job.Model.Sums];

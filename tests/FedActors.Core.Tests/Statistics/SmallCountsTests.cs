@@ -4,7 +4,7 @@ using FedActors.Tabular.Statistics;
 
 namespace FedActors.Core.Tests.Statistics;
 
-/// <summary>People see no number that tells of fewer than 10 patients.</summary>
+/// <summary>No displayed number describes fewer than 10 patients.</summary>
 public sealed class SmallCountsTests
 {
     [Test]

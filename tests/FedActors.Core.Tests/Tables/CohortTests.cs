@@ -5,7 +5,7 @@ using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Tables;
 
-/// <summary>Epsilon bounds what one patient changes. So no patient may decide about another one.</summary>
+/// <summary>Epsilon bounds the effect of one patient. So no patient may affect how another patient is used.</summary>
 public class CohortTests
 {
     private static readonly KeyedHoldout Holdout =
@@ -61,7 +61,7 @@ public class CohortTests
     [Test]
     public void A_patient_is_never_on_both_sides([Values] bool hasHeldOut) => Visits.Sample(visits =>
     {
-        // Some records belong to no hospital. A patient with such a record only tests.
+        // Some records belong to no hospital. A patient with such a record is used only for testing.
         visits = [.. visits.Select((visit, row) => row % 17 == 0 ? visit with { Hospital = null } : visit)];
         var sides = PlacesOf(visits, hasId: true, hasHeldOut).ToLookup(place => place.Patient, place => place.Side);
         return sides.All(patient => patient.Distinct().Count() == 1)

@@ -2,7 +2,7 @@ using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Tables;
 
-/// <summary>The program notices who is one patient, and which hospital writes in its own way.</summary>
+/// <summary>The checks detect rows of the same patient, and hospitals that record values differently.</summary>
 public sealed class HospitalChecksTests
 {
     private const int Rows = 200;
@@ -51,7 +51,7 @@ public sealed class HospitalChecksTests
         Assert.That(advice, says is null ? Is.Null : Does.Contain(says).And.Contain("CASE \"stage\""));
     }
 
-    // Four rows in a row are of one patient.
+    // Each patient has four consecutive rows.
     private static Table With(Column column) => new(
         [
             column,

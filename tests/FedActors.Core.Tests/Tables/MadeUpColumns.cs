@@ -14,7 +14,7 @@ internal static class MadeUpColumns
         return new Column(name, [.. all.Select(word => word is null ? -1 : codes[word])], [.. different]);
     }
 
-    /// <summary>All rows, each of another patient.</summary>
+    /// <summary>Records in which each row is a different patient.</summary>
     public static Records RecordsOf(int rows, params Column[] columns)
     {
         int[] all = [.. Enumerable.Range(0, rows)];

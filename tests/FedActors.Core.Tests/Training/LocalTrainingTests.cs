@@ -211,7 +211,8 @@ public class LocalTrainingTests
             RoundSeed.Of(1, berlin, 1), RoundSeed.Of(2, berlin, 1),
             RoundSeed.Of(1, paris, 1), RoundSeed.Of(1, berlin, 2)];
         Assert.That(seeds, Is.Unique);
-        // Frozen, from an independent SHA-256: a run repeats on another machine and in another version.
+        // The value comes from an independent SHA-256. It must not change, so that runs repeat across machines and
+        // versions.
         Assert.That(seeds[0], Is.EqualTo(12708887203261437566));
     }
 
@@ -230,7 +231,7 @@ public class LocalTrainingTests
         var hospitals =
             new[] { MadeUpPatients.Of(40, Features, 1), MadeUpPatients.Of(90, Features, 2),
                 aColumnIsConstantAtOneHospital ? WithConstantColumn(third) : third };
-        // By itself such a hospital has no single model where nothing is penalised; with the others it has.
+        // Without a penalty, such a hospital has no unique fit on its own. The pooled fit is unique.
         var l2 = aColumnIsConstantAtOneHospital ? 0 : 1;
         var pooled = NewtonFit.Run(Model, PatientTable.Concat(hospitals), l2);
         var strategy = AggregationStrategies.Create(Newton(l2), Model.Layout);

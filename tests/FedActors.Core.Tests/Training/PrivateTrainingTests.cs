@@ -46,7 +46,7 @@ public sealed class PrivateTrainingTests
         var plan = PrivatePlans.Of(3, rate: 1e-12, weightCap: 64);
         var (model, grid, source) = (new LogisticRegression(3), Grid(plan, 3), new SeededSource(Seed));
         var (noise, released) = (new long[4], new long[4]);
-        // The draw comes first: the same number of words is taken off a twin.
+        // Sampling comes before the noise, so consume the same number of random words from an identical source.
         using var twin = grid.Open(new SeededSource(Seed));
         new PoissonSampling(1e-12).Draw(twin.Words, 20, new int[20]);
         grid.Release(new double[4], 1, twin, noise);
@@ -89,7 +89,9 @@ public sealed class PrivateTrainingTests
         }
     }
 
-    /// <summary>The hub weighs an update by the hospital's public number, by which the hospital divided.</summary>
+    /// <summary>
+    /// The hospital divides its update by its public weight. The hub multiplies it by the same weight.
+    /// </summary>
     [TestCase(10)]
     [TestCase(1_000_000)]
     public void A_hospital_that_weighs_more_moves_the_weighted_sum_by_no_more_for_one_patient(int weight)
@@ -135,8 +137,10 @@ public sealed class PrivateTrainingTests
         Assert.That(update, Is.EqualTo(local.Zip(parameters, (after, before) => after - before)).Within(1e-14));
     }
 
-    /// <summary>A network takes its steps in single precision and a memory of its own: from batches that fit one exact
-    /// sum, from larger ones, and where patients have several rows.</summary>
+    /// <summary>
+    /// A network trains in single precision in its own buffers. The cases cover batches that fit one exact sum, larger
+    /// batches, and patients with several rows.
+    /// </summary>
     [TestCase(40, 0.7, false)]
     [TestCase(300, 0.9, false)]
     [TestCase(180, 0.6, false)]
@@ -145,7 +149,7 @@ public sealed class PrivateTrainingTests
     public void The_steps_of_a_network_are_the_releases_that_any_model_makes(int units, double rate, bool joined)
     {
         const int Features = 5;
-        // A cap of one clip a coordinate, so that it is reached.
+        // The cap is only one clip for each coordinate, so that the test reaches it.
         var plan = PrivatePlans.Of(Features, clip: 0.7, rate: rate, steps: 4, l2: 2, patients: 500, learningRate: 0.25,
             weightCap: 1);
         var model = new MultilayerPerceptron(Features, [16, 3], Activation.Tanh, OutcomeKind.Binary);

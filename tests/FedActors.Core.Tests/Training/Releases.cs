@@ -7,7 +7,7 @@ using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Training;
 
-/// <summary>Private training of any model that clips, without the plan that would make the model.</summary>
+/// <summary>Runs private training on a given model that clips, instead of creating the model from a plan.</summary>
 internal static class Releases
 {
     public static void Local(
