@@ -6,7 +6,7 @@ namespace FedActors.Images.Tests;
 internal static class TestEncoder
 {
     /// <summary>An encoder that returns the mean of each channel.</summary>
-    /// <param name="shape">Of the input, with -1 for any length.</param>
+    /// <param name="shape">The input's shape, with -1 for any length.</param>
     public static byte[] Means(params int[] shape) => shape is [_, _, _, 1 or 3]
         ? Model(shape, Node("Transpose", "image", "turned", Ints("perm", 0, 3, 1, 2)), Node("GlobalAveragePool", "turned", "means"))
         : Model(shape, Node("GlobalAveragePool", "image", "means"));
