@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace FedActors.Torch.Tests;
 
-/// <summary>A folder that goes with its test.</summary>
+/// <summary>A temporary folder that is deleted after its test.</summary>
 internal sealed class TestFolder : IDisposable
 {
     /// <summary>The repository's samples.</summary>
