@@ -43,7 +43,6 @@ if (args is ["crowd-sites", var folder, var port, var sites, var sums])
     return;
 }
 
-// Each benchmark is a program of its own, built with all it refers to: two minutes,
-// the default, can be too few for that.
+// Each benchmark is built as a separate program with all its dependencies. That can exceed the default of two minutes.
 var config = ManualConfig.Create(DefaultConfig.Instance).WithBuildTimeout(TimeSpan.FromMinutes(10));
 BenchmarkSwitcher.FromAssembly(typeof(Program).Assembly).Run(args, config);

@@ -7,8 +7,8 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Benchmarks;
 
 /// <summary>
-/// Whole rounds through the actors with two made-up patients at every hospital, so that training costs next to nothing:
-/// CPU and wall time of a round, and the most memory beyond data and runtime.
+/// Measures a round's CPU time, wall time, and peak memory beyond data and runtime. The rounds use the real actors.
+/// Each hospital has only two made-up patients, so training costs almost nothing.
 /// </summary>
 internal static class RoundBench
 {

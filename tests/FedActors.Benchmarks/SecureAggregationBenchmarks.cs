@@ -34,7 +34,7 @@ public class MaskBenchmarks
     [GlobalCleanup]
     public void Free() => _aes.Dispose();
 
-    /// <summary>The stream alone, as the platform makes it: added to nothing.</summary>
+    /// <summary>The baseline only generates the platform's AES stream, and does not add it to a vector.</summary>
     [Benchmark(Baseline = true)]
     public void PlatformStream()
     {
@@ -56,7 +56,7 @@ public class MaskBenchmarks
     public void ExpandAndAdd64() => MaskStream.Apply(_vector, 64, _keys, _subtract);
 }
 
-/// <summary>One 32-byte secret among n holders, two thirds and one needed.</summary>
+/// <summary>Shares a 32-byte secret among n holders. The threshold is two thirds of them plus one.</summary>
 public class ShamirBenchmarks
 {
     private readonly byte[] _secret = RandomNumberGenerator.GetBytes(ShamirSecretSharing.Size);
