@@ -75,26 +75,24 @@ public sealed class ShareCombiner
     public ShareCombiner(ReadOnlySpan<ushort> positions)
     {
         // lambda_i = product over j != i of x_j / (x_j + x_i): the value at 0 of the Lagrange polynomial of x_i.
-        var n = positions.Length;
-        _coefficients = new UInt128[n];
-        var denominators = new UInt128[n];
-        for (var i = 0; i < n; i++)
+        // Multiplying numerator and denominator by x_i gives all fractions the same numerator.
+        _coefficients = new UInt128[positions.Length];
+        UInt128 numerator = 1;
+        for (var i = 0; i < positions.Length; i++)
         {
-            UInt128 numerator = 1, denominator = 1;
-            for (var j = 0; j < n; j++)
+            UInt128 denominator = positions[i];
+            for (var j = 0; j < positions.Length; j++)
             {
-                if (j == i)
-                    continue;
-                if (positions[j] == 0 || positions[i] == positions[j])
-                    throw new ArgumentException("The positions must be distinct and not 0.", nameof(positions));
-                numerator = BinaryField128.Multiply(numerator, positions[j]);
-                denominator = BinaryField128.Multiply(denominator, (UInt128)(positions[i] ^ positions[j]));
+                if (j != i)
+                    denominator = BinaryField128.Multiply(denominator, (UInt128)(positions[i] ^ positions[j]));
             }
-            (_coefficients[i], denominators[i]) = (numerator, denominator);
+            if (denominator == 0)
+                throw new ArgumentException("The positions must be distinct and not 0.", nameof(positions));
+            (numerator, _coefficients[i]) = (BinaryField128.Multiply(numerator, positions[i]), denominator);
         }
-        BinaryField128.InvertAll(denominators);
-        for (var i = 0; i < n; i++)
-            _coefficients[i] = BinaryField128.Multiply(_coefficients[i], denominators[i]);
+        BinaryField128.InvertAll(_coefficients);
+        foreach (ref var coefficient in _coefficients.AsSpan())
+            coefficient = BinaryField128.Multiply(numerator, coefficient);
     }
 
     /// <summary>The number of shares for a secret.</summary>
