@@ -22,20 +22,11 @@ public sealed class SitePublicKey : IEquatable<SitePublicKey>
 
     public P256Point Point { get; }
 
-    /// <exception cref="ArgumentException">The platform does not accept the point.</exception>
-    public static SitePublicKey Of(P256Point point)
-    {
-        var key = new SitePublicKey(point);
-        try
-        {
-            key._idle.Add(key.Import());
-        }
-        catch (CryptographicException e)
-        {
-            throw new ArgumentException("Not a P-256 public key.", nameof(point), e);
-        }
-        return key;
-    }
+    /// <summary>The platform imports the key only when it is first used, because a roster can have thousands.</summary>
+    /// <exception cref="ArgumentException">The point is the default value.</exception>
+    public static SitePublicKey Of(P256Point point) => point.Span.IsEmpty
+        ? throw new ArgumentException("Not a P-256 public key.", nameof(point))
+        : new SitePublicKey(point);
 
     /// <summary>The public part of a key, for example from a certificate.</summary>
     /// <exception cref="ArgumentException">The key is not a P-256 key.</exception>
@@ -62,7 +53,7 @@ public sealed class SitePublicKey : IEquatable<SitePublicKey>
         Span<byte> hash = stackalloc byte[Digest.Size];
         statement.CopyTo(hash);
         if (!_idle.TryTake(out var key))
-            key = Import();
+            key = ECDsa.Create(Point.ToParameters());
         try
         {
             return key.VerifyHash(hash, signature.Span, DSASignatureFormat.IeeeP1363FixedFieldConcatenation);
@@ -85,8 +76,6 @@ public sealed class SitePublicKey : IEquatable<SitePublicKey>
     /// is valid.</summary>
     internal void Recognise(Digest statement, Signature signature) =>
         _signed[(uint)Interlocked.Increment(ref _next) % _signed.Length] = new Signed(statement, signature);
-
-    private ECDsa Import() => ECDsa.Create(Point.ToParameters());
 
     private sealed record Signed(Digest Statement, Signature Signature);
 }
