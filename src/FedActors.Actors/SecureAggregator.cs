@@ -196,7 +196,8 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
         }
     }
 
-    private IEnumerable<HospitalId> Awaited => _session.Awaited.Where(hospital => !_absent.Contains(hospital));
+    private IEnumerable<HospitalId> Awaited =>
+        _session.Members.Where(hospital => _session.Awaits(hospital) && !_absent.Contains(hospital));
 
     // Ends the phase when enough hospitals have answered, or when no other hospital can answer.
     private void Step()

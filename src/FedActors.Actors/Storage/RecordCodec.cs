@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.Serialization;
@@ -17,6 +18,10 @@ internal sealed class RecordCodec
 {
     // Each part of a record gets its own buffer, and most parts are short. Protobuf's default is 4,096 bytes.
     private const int BufferBytes = 256;
+    private const int LargestScratch = 1 << 18;
+
+    // A new stream doubles its array while it grows. Such large arrays cause full garbage collections.
+    private static readonly ConcurrentBag<MemoryStream> Scratch = [];
 
     private readonly bool _isJournal;
     private readonly ImmutableArray<Field> _fields;
@@ -108,10 +113,14 @@ internal sealed class RecordCodec
 
     public byte[] ToBytes(object record)
     {
-        using var stream = new MemoryStream();
+        var stream = Scratch.TryTake(out var used) ? used : new MemoryStream();
+        stream.SetLength(0);
         using (var output = new CodedOutputStream(stream, BufferBytes, leaveOpen: true))
             Write(output, record);
-        return stream.ToArray();
+        var bytes = stream.ToArray();
+        if (stream.Capacity <= LargestScratch)
+            Scratch.Add(stream);
+        return bytes;
     }
 
     private static Field FieldOf(Type type, string name, int number, Func<Type, ValueCodec> partOf)

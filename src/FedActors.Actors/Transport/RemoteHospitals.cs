@@ -51,12 +51,12 @@ public sealed class RemoteHospitals(
     public bool IsAttached(HospitalId hospital) => AbsenceOf(hospital) is null;
 
     public string? AbsenceOf(HospitalId hospital) =>
-        !Members.Contains(hospital) ? "no member any more"
+        Members.BinarySearch(hospital) < 0 ? "no member any more"
         : Suspended.Contains(hospital) ? "suspended"
         : !_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > patience ? "away"
         : null;
 
-    public bool IsGone(HospitalId hospital) => !Members.Contains(hospital) || Suspended.Contains(hospital)
+    public bool IsGone(HospitalId hospital) => Members.BinarySearch(hospital) < 0 || Suspended.Contains(hospital)
         || clock.GetUtcNow() - (_heard.TryGetValue(hospital, out var last) ? last.At : _start) > patience;
 
     public bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender)
