@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
+using Akka.Configuration;
 using FedActors.Actors;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
@@ -116,7 +117,7 @@ internal static class ConnectionBench
             new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1_000_000, Metric.Auroc));
         var (hubKit, ids, files) = (Kit.Open(federation.KitOf("hub")), federation.Hospitals, new HospitalFiles());
         using var hubKey = SiteKey.Own(federation.KeyOf("hub"));
-        using var hub = ActorSystem.Create("hub", Reference.Config);
+        using var hub = ActorSystem.Create("hub", NodeSettings());
         var identity = new HubIdentity(hubKey, hubKit.Roster);
         var gateway = hub.ActorOf(HospitalGateway.Props(identity, TimeProvider.System, files));
         await using var port = await federation.ListenAsync(gateway, files, hub);
@@ -159,7 +160,9 @@ internal static class ConnectionBench
     public static async Task RunSitesAsync(string folder, int port, int hospitals, bool isSecure)
     {
         using var federation = new Federation(hospitals, folder, port);
-        using var sites = ActorSystem.Create("sites", Reference.Config);
+        // A node has one thread for masking. Here all hospitals share the threads.
+        using var sites = ActorSystem.Create("sites", NodeSettings(
+            $"fedactors.masking-dispatcher.dedicated-thread-pool.thread-count = {Environment.ProcessorCount}"));
         var roster = Kit.Open(federation.KitOf("hub")).Roster;
         foreach (var id in federation.Hospitals)
         {
@@ -175,6 +178,10 @@ internal static class ConnectionBench
         }
         await Task.Delay(Timeout.Infinite);
     }
+
+    // A node ticks as rarely as this.
+    private static Config NodeSettings(string more = "") =>
+        ConfigurationFactory.ParseString($"akka.scheduler.tick-duration = 100ms\n{more}").WithFallback(Reference.Config);
 
     private static PatientTable TwoPatients => new(["a", "b"], [0.5, -1, 1, 0.25], [0, 1]);
 
