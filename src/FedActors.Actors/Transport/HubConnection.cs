@@ -77,6 +77,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private TimeSpan _wait = LongestWait;
     private TimeSpan _pause = Pause;
     private (Fault Fault, DateTimeOffset At)? _logged;
+    private (Digest Roster, int Version)? _hubKit;
     private Fault? _kitLogged;
     private DateTimeOffset _marked;
 
@@ -99,6 +100,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         // The hub learns the new list of members at once.
         Receive<KitWatch.Changed>(_ =>
         {
+            CompareKits();
             if (!LeaveFormerHub() && _wanted is not null)
                 AskForMail();
         });
@@ -174,6 +176,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                     AskLater(answered.Question);
                     return;
                 }
+                HearKit(challenge.Roster, challenge.Kit);
                 // Anybody gets a challenge. Only the next answer shows that the hub accepts this hospital.
                 Attach(challenge);
                 return;
@@ -188,7 +191,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 break;
             case SessionProtocol.Mail mail when ReferenceEquals(answered.Question, _wanted):
                 _wait = _wait + ShortestWait < LongestWait ? _wait + ShortestWait : LongestWait;
-                CompareKits(mail);
+                HearKit(mail.Roster, mail.Kit);
                 if (mail.Messages.All(Take))
                     AskForMail();
                 else
@@ -317,12 +320,19 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         Ask(_wanted = wanted with { Signature = _settings.Key.Sign(wanted.Statement()) });
     }
 
-    private void CompareKits(SessionProtocol.Mail mail)
+    private void HearKit(Digest? roster, int? version)
     {
-        if (mail is not { Roster: { } roster, Kit: { } version })
+        if (roster is not null && version is not null)
+            _hubKit = (roster.Value, version.Value);
+        CompareKits();
+    }
+
+    private void CompareKits()
+    {
+        if (_hubKit is not { } hubKit)
             return;
         var own = _settings.Roster();
-        var difference = Kit.Difference(_settings.Hospital, (own.Hash, own.Version), (roster, version));
+        var difference = Kit.Difference(_settings.Hospital, (own.Hash, own.Version), hubKit);
         if (difference is not null && difference != _kitLogged)
             _log.Warning("{Fault}", difference);
         _settings.KitsCompared?.Invoke(_kitLogged = difference);

@@ -105,6 +105,19 @@ public sealed class HubConnectionTests : VirtualTimeTest
         await next;
     }
 
+    [Test]
+    public async Task A_hospital_compares_the_kits_when_it_connects_and_when_its_kit_changes_without_waiting_for_mail()
+    {
+        Connect(difference => TestActor.Tell(difference?.Code ?? "the same"));
+
+        await _hub.Answer<Hello>(hello =>
+            LedBy("first", epoch: 1).Answer(hello) with { Roster = Digest.Of("other members"u8), Kit = 2 });
+        await ExpectMsgAsync("FA-7040", Patience);
+
+        _connection.Tell(new KitWatch.Changed([]));
+        await ExpectMsgAsync("FA-7040", Patience);
+    }
+
     [TestCase(-2)]
     [TestCase(2)]
     public async Task A_hospital_attaches_only_when_its_clock_and_the_hubs_agree(int hours)
@@ -232,11 +245,12 @@ public sealed class HubConnectionTests : VirtualTimeTest
         return message => _hub.Answer<MailWanted, Mail>(_ => new Mail([.. WireSerializer.Seal(end!, 1, message)]));
     }
 
-    private void Connect()
+    private void Connect(Action<Fault?>? kitsCompared = null)
     {
         var settings = new HubConnection.Settings(
             Berlin, _consortium.SecurityOf(Berlin, new MemorySpool()).Key, () => _consortium.Hub.Roster, _hub,
-            SecureRandomSource.Instance, Clock);
+            SecureRandomSource.Instance, Clock)
+        { KitsCompared = kitsCompared };
         _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCache(), _downloads.FullName));
     }
 
