@@ -88,19 +88,20 @@ internal sealed partial class CsvFile(string path)
 
     /// <summary>The marks for missing values in the first megabytes, such as NA, with their columns.</summary>
     public IEnumerable<(string Column, string Cell)> MissingMarks() =>
-        CellsIn(FirstPart(path, MarkBytes), ColumnChecks.IsMissingMark);
+        CellsIn(FirstPart(path, MarkBytes), MarkBytes, ColumnChecks.IsMissingMark);
 
     /// <summary>The columns with codes such as 0x1F in the first lines. The database would read them as numbers.
     /// </summary>
     public IEnumerable<string> HexadecimalColumns() => Hexadecimal().IsMatch(_firstPart.Value)
-        ? CellsIn(_firstPart.Value, Hexadecimal().IsMatch).Select(one => one.Column)
+        ? CellsIn(_firstPart.Value, PartBytes, Hexadecimal().IsMatch).Select(one => one.Column)
         : [];
 
-    // The last line of the text can be cut off.
-    private IEnumerable<(string Column, string Cell)> CellsIn(string text, Func<string, bool> isWanted)
+    // The text holds the file's first bytes. If the file has more, the last line of the text can be cut off.
+    private IEnumerable<(string Column, string Cell)> CellsIn(string text, int bytes, Func<string, bool> isWanted)
     {
         var (header, mark) = (Header, Mark);
-        return text.Split('\n').Skip(1).SkipLast(1).Select(line => Cells(line, mark))
+        var isCut = Read(path, file => FirstBytes(file, bytes + 1))?.Length > bytes;
+        return text.Split('\n').Skip(1).SkipLast(isCut ? 1 : 0).Select(line => Cells(line, mark))
             .Where(cells => cells.Length == header.Length)
             .SelectMany(cells => header.Zip(cells).Where(one => isWanted(one.Second))).Distinct();
     }
@@ -319,11 +320,13 @@ internal sealed partial class CsvFile(string path)
         ? new GZipStream(File.OpenRead(path), CompressionMode.Decompress)
         : File.OpenRead(path);
 
-    private static string FirstPart(string path, int most) => Text(path, file =>
+    private static string FirstPart(string path, int most) => Text(path, file => FirstBytes(file, most));
+
+    private static byte[] FirstBytes(Stream file, int most)
     {
         var bytes = new byte[most];
         return bytes[..file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false)];
-    });
+    }
 
     // A packed file has no end to jump to.
     private static string LastPart(string path) => Text(path, file =>

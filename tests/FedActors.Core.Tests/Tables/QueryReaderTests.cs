@@ -78,6 +78,13 @@ public sealed class QueryReaderTests
     }
 
     [Test]
+    public void The_note_about_a_comparison_also_sees_a_last_line_without_a_line_end()
+    {
+        _files.Write("p.csv", "k,status\n1,dead\n2,alive\n3,NA");
+        Assert.That(_files.Read("SELECT status = 'dead' AS died FROM 'p.csv'").Notes, Has.One.Contains("'NA'"));
+    }
+
+    [Test]
     public void Hexadecimal_ids_keep_their_spelling()
     {
         _files.Write("p.csv", "patient,age\n0x1F,50\n31,60\n0x001F,70\n");
