@@ -127,12 +127,13 @@ internal static partial class QueryFiles
             Check(source, name, expected);
         var files = readings.Values.SelectMany(reading => reading?.Paths ?? []).Distinct();
         opening.GetAwaiter().GetResult();
-        // With a smaller buffer for the result, only one thread reads a CSV file.
+        // With a small buffer for the result, only one thread reads a CSV file. But the database does not count long
+        // texts towards the buffer's size. So the buffer gets only a small part of the memory.
         Sql.Run(connection, $"""
             SET autoinstall_known_extensions = false; SET autoload_known_extensions = false;
             SET allow_persistent_secrets = false; SET memory_limit = '{source.MemoryMegabytes}MB';
             SET temp_directory = ''; SET allowed_paths = [{string.Join(", ", files.Select(Sql.Text))}];
-            SET streaming_buffer_size = '128MB';
+            SET streaming_buffer_size = '{Math.Clamp(source.MemoryMegabytes / 32, 1, 128)}MB';
             SET enable_external_access = false; SET lock_configuration = true
             """);
         var withPaths = Rewrite(_ => "");
