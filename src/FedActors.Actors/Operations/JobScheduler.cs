@@ -25,7 +25,7 @@ namespace FedActors.Actors.Operations;
 /// An operator's command to the job also applies to its statistics job. Another statistics job can follow the training,
 /// for example for the baseline of a survival model.
 /// Parent: the hub. Children: a Coordinator for each job, created when it is first needed. Persistence id:
-/// <c>scheduler</c>.
+/// <c>desk</c>.
 /// </summary>
 public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWithTimers
 {
