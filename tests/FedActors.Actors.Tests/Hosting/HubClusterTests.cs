@@ -14,6 +14,7 @@ namespace FedActors.Actors.Tests.Hosting;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
+[Parallelizable(ParallelScope.All)]
 public sealed class HubClusterTests : IAsyncDisposable
 {
     // Over a slow link, these rounds take longer than the cluster needs to remove an unresponsive node.
