@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 
@@ -50,7 +51,11 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     }
 
     /// <summary>The size limit of a message from a hospital. Its shares for many thousand hospitals fit.</summary>
-    public const int MessageBytes = 16 << 20;
+    public const int MessageBytes = 2 << 20;
+
+    /// <summary>The gateway takes at most this many pieces from one question. The hospital sends the rest again. So a
+    /// question costs few checks of signatures, and the other hospitals get their turn.</summary>
+    public const int PiecesAtOnce = 8;
 
     // The hub forgets the oldest messages to a hospital that stays away.
     private const int OutboxLimit = 256;
@@ -108,6 +113,21 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
     protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Look), Look.Instance, Rhythm);
 
+    // A restart would forget that this node leads, and so shut out all hospitals. No question may cause one.
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        try
+        {
+            return base.AroundReceive(receive, message);
+        }
+        catch (Exception e) when (message is SessionProtocol.IQuestion question)
+        {
+            _log.Error("{Number}: the hub cannot answer {Hospital}: {Place}",
+                FaultNumber.Unexpected.Code(), question.Hospital, Unforeseen.PlaceOf(e));
+            return true;
+        }
+    }
+
     private void Answer(SessionProtocol.Hello hello)
     {
         if (!_identity.Roster.Contains(hello.Hospital))
@@ -131,7 +151,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         if (_identity.Roster.KeyOf(posted.Hospital) is not { } key)
             return;
         var box = BoxOf(posted.Hospital);
-        foreach (var piece in posted.Messages)
+        foreach (var piece in posted.Messages.Take(PiecesAtOnce))
         {
             if (piece.Hospital != posted.Hospital)
                 return;
@@ -155,8 +175,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
                     Hear(posted.Hospital, box);
                     break;
                 case SessionStep.Refused refused:
-                    _log.Warning(
-                        "A message in the name of {Hospital} is refused: {Reason}", posted.Hospital, refused.Reason);
+                    LogRefusal(posted.Hospital, refused.Reason);
                     return;
                 case SessionStep.Broken broken:
                     _log.Info("{Hospital} must start a new session: {Reason}", posted.Hospital, broken.Reason);
@@ -185,11 +204,21 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     private void Read(HospitalId hospital, SessionStep.Whole whole)
     {
         if (!WireSerializer.TryRead(whole, out var message, out var reason))
-            _log.Warning("A message of {Hospital} cannot be read: {Reason}", hospital, reason);
+            LogRefusal(hospital, $"It cannot be read: {reason}");
         else if (message is not IFromHospital from || from.Hospital != hospital)
-            _log.Warning("{Hospital} may not send {Message}", hospital, message.GetType().Name);
+            LogRefusal(hospital, $"{hospital} may not send {message.GetType().Name}.");
         else if (_askers.TryGetValue(whole.Conversation, out var asker))
             asker.Tell(message);
+    }
+
+    // A flood must not fill the disk. The reason can quote the message.
+    private void LogRefusal(HospitalId hospital, string reason)
+    {
+        var (box, now) = (BoxOf(hospital), _clock.GetUtcNow());
+        if (now - box.RefusalLogged < Rhythm)
+            return;
+        box.RefusalLogged = now;
+        _log.Warning("A message in the name of {Hospital} is refused: {Reason}", hospital, PeerText.Safe(reason));
     }
 
     private void HandOut(SessionProtocol.MailWanted wanted)
@@ -204,8 +233,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         }
         if (!key.Verifies(wanted.Statement(), wanted.Signature))
         {
-            _log.Warning(
-                "A question in the name of {Hospital} is refused, because its signature is wrong", wanted.Hospital);
+            LogRefusal(wanted.Hospital, "Its signature is wrong.");
             return;
         }
         Hear(wanted.Hospital, box);
@@ -215,7 +243,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         box.Outbox.Heard(wanted.Heard);
         // The newest question counts. An older one belongs to a connection that failed.
         box.Reply(new SessionProtocol.Mail([]));
-        var wait = TimeSpan.FromTicks(Math.Min(wanted.Wait.Ticks, Hospitals.Patience.Ticks / 2));
+        var wait = TimeSpan.FromTicks(Math.Clamp(wanted.Wait.Ticks, 0, Hospitals.Patience.Ticks / 2));
         (box.Reader, box.Question, box.Until) = (Sender, wanted, _clock.GetUtcNow() + wait);
         SendReady(box);
     }
@@ -380,6 +408,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
         /// <summary>The last difference between the kits that the log mentions.</summary>
         public string? KitLogged { get; set; }
+
+        public DateTimeOffset RefusalLogged { get; set; }
 
         /// <summary>Answers the open question, if there is one.</summary>
         public void Reply(IWireMessage answer)

@@ -9,6 +9,7 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Provisioning;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -49,7 +50,7 @@ public sealed class HospitalPort : IAsyncDisposable
     /// connection carries one request at a time, so this also limits a flood of requests.</summary>
     public const int MostOfOneHospital = 16;
 
-    private const int LongestMessage = 1 << 20;
+    private const int LongestMessage = 1 << 17;
     private const int PieceBytes = 1 << 18;
     private const int BufferBytes = 1 << 20;
 
@@ -184,7 +185,7 @@ public sealed class HospitalPort : IAsyncDisposable
     {
         ((IDisposable)connection.Items[_unproven]!).Dispose();
         var shown = connection.Features.Get<ITlsConnectionFeature>()!.ClientCertificate!;
-        var member = new Member(new HospitalId(Certificates.NameOf(shown)), Certificates.KeyOf(shown));
+        var member = new Member(new HospitalId(Certificates.NameOf(shown)), Certificates.KeyOf(shown), shown.NotAfter);
         using var place = _proven.Enter(member.Hospital, () =>
             Abort(connection, $"{member.Hospital} has more than {MostOfOneHospital} connections"));
         connection.Items[typeof(Member)] = member;
@@ -212,8 +213,7 @@ public sealed class HospitalPort : IAsyncDisposable
         // One line a second is enough to find the cause. A flood must not fill the disk.
         var (now, last) = (Environment.TickCount64, Interlocked.Read(ref _refusalLogged));
         if (now - last >= 1000 && Interlocked.CompareExchange(ref _refusalLogged, now, last) == last)
-            _log.Warning("A connection from {Address} is refused: {Reason}", address,
-                reason.ReplaceLineEndings(" "));                                // it quotes a stranger
+            _log.Warning("A connection from {Address} is refused: {Reason}", address, PeerText.Safe(reason));
     }
 
     private async Task AnswerAsync(HttpContext context)
@@ -250,8 +250,9 @@ public sealed class HospitalPort : IAsyncDisposable
         }
     }
 
-    // A new list of members counts for connections that are already open.
-    private bool IsStill(Member member) => member.Key.Equals(_kit.NewestRoster.KeyOf(member.Hospital));
+    // A new list of members, and the end of a certificate, also count for connections that are already open.
+    private bool IsStill(Member member) => member.Key.Equals(_kit.NewestRoster.KeyOf(member.Hospital))
+        && _admission.Clock.GetUtcNow() <= member.ValidUntil;
 
     private async Task<int> ExchangeAsync(HttpContext context, Member member)
     {
@@ -352,5 +353,5 @@ public sealed class HospitalPort : IAsyncDisposable
         }
     }
 
-    private sealed record Member(HospitalId Hospital, SitePublicKey Key);
+    private sealed record Member(HospitalId Hospital, SitePublicKey Key, DateTimeOffset ValidUntil);
 }

@@ -320,8 +320,7 @@ public sealed partial class HubClient : IHubClient
         }
 
         // The message can quote a proxy's answer.
-        static string Cause(Exception e) => string.Concat(
-            e.GetBaseException().Message.Split('\n')[0].TrimEnd('.').Where(letter => !char.IsControl(letter)));
+        static string Cause(Exception e) => PeerText.Safe(e.GetBaseException().Message.Split('\n')[0].TrimEnd('.'));
     }
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;

@@ -11,6 +11,7 @@ using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
+using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Actors.Tests.Transport;
 
@@ -20,6 +21,7 @@ public sealed class HospitalPortTests : ActorTest
     private readonly Office _office = new("berlin", "paris");
     private readonly HospitalFiles _files = new();
     private readonly ModelCache _models = new();
+    private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
     private Kit _kit = null!;
     private ECDsa _key = null!;
     private HospitalPort _port = null!;
@@ -29,7 +31,7 @@ public sealed class HospitalPortTests : ActorTest
     {
         (_kit, _key) = (Kit.Open(_office.KitOf("hub")), PrivateFile.Read(_office.KeyOf("hub")));
         _port = await HospitalPort.OpenAsync(
-            "127.0.0.1", _office.Port, _kit, _key, TestActor, _files, TimeProvider.System, Sys.Log);
+            "127.0.0.1", _office.Port, _kit, _key, TestActor, _files, _clock, Sys.Log);
         _files.Open(_models);
     }
 
@@ -155,6 +157,17 @@ public sealed class HospitalPortTests : ActorTest
         Assert.That(await Ask(berlin, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 403"));
         Assert.That((_kit.Revokes(revoked), _kit.Revokes(_kit.Certificate)), Is.EqualTo((true, false)));
         await AssertServed(paris);
+    }
+
+    [Test]
+    public async Task An_expired_certificate_does_not_count_on_a_connection_that_is_already_open()
+    {
+        await using var berlin = await Connect("berlin");
+        await AssertServed(berlin);
+
+        _clock.SetUtcNow(Kit.Open(_office.KitOf("berlin")).Certificate.NotAfter.ToUniversalTime().AddSeconds(1));
+
+        Assert.That(await Ask(berlin, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 403"));
     }
 
     [Test]

@@ -1,0 +1,89 @@
+using Akka.Actor;
+using Akka.Event;
+using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
+using FedActors.Actors.Tests.TestKit;
+using FedActors.Actors.Transport;
+using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
+using FedActors.Simulation;
+using static FedActors.Actors.Transport.SessionProtocol;
+
+namespace FedActors.Actors.Tests.Transport;
+
+/// <summary>A member with a valid key attacks the gateway.</summary>
+public sealed class HospitalGatewayTests : VirtualTimeTest
+{
+    private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris");
+
+    private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of([Berlin, Paris]);
+    private IActorRef _gateway = ActorRefs.Nobody;
+    private SessionEndpoint _berlin = null!;
+
+    private SiteKey Key => _consortium.SecurityOf(Berlin, new MemorySpool()).Key;
+
+    [SetUp]
+    public void AttachBerlin()
+    {
+        _gateway = Sys.ActorOf(HospitalGateway.Props(_consortium.Hub, Clock, new HospitalFiles()));
+        _gateway.Tell(new HospitalGateway.Open(
+            new RemoteHospitals([Berlin, Paris], TimeSpan.FromMinutes(1), Clock), new ModelCache(), default, 0));
+        var session = SessionOf(Berlin, default, Ask<Challenge>(new Hello(Berlin, default)).HubNonce);
+        _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, _consortium.Hub.Key.Public, PieceBytes);
+        Ask<Heard>(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 0, new Attach(default))]));
+    }
+
+    [Test]
+    public void A_question_with_an_impossible_time_to_wait_is_answered([Values(long.MinValue, long.MaxValue)] long ticks)
+    {
+        _gateway.Tell(new HospitalGateway.Say(Berlin, WitnessProtocol.SurvivorsAsked.Instance), TestActor);
+        var wanted = new MailWanted(Berlin, _berlin.Session, 0, TimeSpan.FromTicks(ticks));
+
+        var mail = Ask<Mail>(wanted with { Signature = Key.Sign(wanted.Statement()) });
+
+        Assert.That(mail.Messages, Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public void An_exception_during_one_question_does_not_shut_out_the_other_hospitals()
+    {
+        _gateway.Tell(new Posted(Berlin, [.. _berlin.Seal(0, "kind", []).Select(one => one with { Manifest = null! })]));
+
+        Ask<Challenge>(new Hello(Paris, default));
+    }
+
+    [Test]
+    public void A_long_batch_takes_several_questions_and_loses_nothing()
+    {
+        const int Count = HospitalGateway.PiecesAtOnce + 3;
+        var asker = CreateTestProbe();
+        _gateway.Tell(new HospitalGateway.Say(Berlin, WitnessProtocol.SurvivorsAsked.Instance), asker);
+        var answers = Enumerable.Range(1, Count).Select(i => new RoundProtocol.UpdateReady(new("job", i, 1), Berlin));
+        var pieces = answers.SelectMany(answer => WireSerializer.Seal(_berlin, 1, answer)).ToArray();
+
+        var heard = Ask<Heard>(new Posted(Berlin, [.. pieces])).Number;
+        Ask<Heard>(new Posted(Berlin, [.. pieces.Where(piece => piece.Number > heard)]));
+
+        Assert.That(heard, Is.EqualTo(1 + HospitalGateway.PiecesAtOnce));
+        Assert.That(asker.ReceiveN(Count), Is.EqualTo(answers));
+    }
+
+    [Test]
+    public void Many_refused_messages_give_one_short_line_in_the_log()
+    {
+        var warnings = CreateTestProbe();
+        Sys.EventStream.Subscribe(warnings, typeof(Warning));
+
+        for (var i = 0; i < 3; i++)
+            Ask<Heard>(new Posted(Berlin, [.. _berlin.Seal(0, $"\nforged\e[2J{new string('a', 50_000)}", [])]));
+
+        Assert.That($"{warnings.ExpectMsg<Warning>().Message}", Does.Contain(" forged [2J").And.Length.LessThan(3000));
+        warnings.ExpectNoMsg(TimeSpan.Zero);
+    }
+
+    private TAnswer Ask<TAnswer>(IQuestion question)
+    {
+        _gateway.Tell(question, TestActor);
+        return ExpectMsg<TAnswer>();
+    }
+}
