@@ -150,6 +150,7 @@ public sealed partial class JobScheduler
             other.Tell(JobProtocol.LedgersWanted.Instance);
         if (_hub.Identity is not { Roster.Hospitals: var roster })
             return;
+        _mayTellLedgers.UnionWith(roster);
         foreach (var hospital in roster)
         {
             var question = new WitnessProtocol.LedgersAsked(LedgerWitness.Watched(hospital, roster));
@@ -161,7 +162,11 @@ public sealed partial class JobScheduler
 
     private void OnLedgersRemembered(WitnessProtocol.LedgersRemembered told)
     {
-        var news = _witness.NewsIn(told.Heads, _hub.Identity!.Roster);
+        // Each head costs the check of a signature. So only one answer of a possible length counts.
+        if (!_mayTellLedgers.Remove(told.Hospital))
+            return;
+        var news = _witness.NewsIn(
+            [.. told.Heads.Take(LedgerWitness.MostWatched * LedgerWitness.MostScopes)], _hub.Identity!.Roster);
         _witness = _witness.Remember(news);
         if (_askedHospitals.Remove(told.Hospital))
             BeginIfAnswered();

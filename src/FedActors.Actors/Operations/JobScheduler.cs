@@ -192,6 +192,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private readonly List<IActorRef> _waiting = [];
     private readonly HashSet<IActorRef> _askedForLedgers = [];
     private readonly HashSet<HospitalId> _askedHospitals = [];
+    private readonly HashSet<HospitalId> _mayTellLedgers = [];                  // also hospitals that are absent
     private readonly HashSet<HospitalId> _askedForSurvivors = [];
     private readonly List<(IActorRef Operator, string Job)> _accepted = [];     // operators that wait for an answer
     private readonly Dictionary<string, JobPlan?> _plans = [];

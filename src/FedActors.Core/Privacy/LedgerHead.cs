@@ -22,8 +22,9 @@ public sealed record SignedLedgerHead(HospitalId Hospital, string Scope, LedgerH
     public static SignedLedgerHead By(SiteKey key, HospitalId hospital, string scope, LedgerHead head) =>
         new(hospital, scope, head, key.Sign(Statement(hospital, scope, head)));
 
-    /// <summary>Whether this head was signed with <paramref name="key"/>.</summary>
-    public bool IsSignedBy(SitePublicKey key) => key.Verifies(Statement(Hospital, Scope, Head), Signature);
+    /// <summary>Whether this head has a possible scope and was signed with <paramref name="key"/>.</summary>
+    public bool IsSignedBy(SitePublicKey key) =>
+        Scope.Length <= PrivacyLedger.LongestScope && key.Verifies(Statement(Hospital, Scope, Head), Signature);
 
     /// <summary>Writes the hash of this head and its signature into a message that contains the head.</summary>
     internal void WriteTo(CanonicalWriter writer) =>

@@ -12,12 +12,16 @@ public sealed class LedgerWitness
     /// <summary>Largest number of hospitals that one hospital watches. See <see cref="Watched"/>.</summary>
     public const int MostWatched = 32;
 
-    private readonly ImmutableDictionary<(HospitalId, string), SignedLedgerHead> _newest;
+    /// <summary>A witness remembers this many ledgers of one hospital, and ignores further ones. Otherwise a hospital
+    /// could fill the journals of all others.</summary>
+    public const int MostScopes = 32;
 
-    private LedgerWitness(ImmutableDictionary<(HospitalId, string), SignedLedgerHead> newest) => _newest = newest;
+    private readonly ImmutableDictionary<HospitalId, ImmutableList<SignedLedgerHead>> _newest;
+
+    private LedgerWitness(ImmutableDictionary<HospitalId, ImmutableList<SignedLedgerHead>> newest) => _newest = newest;
 
     /// <summary>A witness without any heads.</summary>
-    public static LedgerWitness Empty { get; } = new(ImmutableDictionary<(HospitalId, string), SignedLedgerHead>.Empty);
+    public static LedgerWitness Empty { get; } = new([]);
 
     /// <summary>
     /// The hospitals whose heads a hospital remembers if sums are plain. In a small federation these are all others. In
@@ -32,12 +36,11 @@ public sealed class LedgerWitness
     }
 
     /// <summary>All heads of one hospital.</summary>
-    public IEnumerable<SignedLedgerHead> Of(HospitalId hospital) =>
-        _newest.Values.Where(head => head.Hospital == hospital);
+    public ImmutableList<SignedLedgerHead> Of(HospitalId hospital) => _newest.GetValueOrDefault(hospital, []);
 
     /// <summary>All heads of these hospitals.</summary>
     public ImmutableArray<SignedLedgerHead> Of(ImmutableArray<HospitalId> hospitals) =>
-        _newest.IsEmpty ? [] : [.. _newest.Values.Where(head => hospitals.Contains(head.Hospital))];
+        _newest.IsEmpty ? [] : [.. hospitals.Distinct().SelectMany(Of)];
 
     /// <summary>
     /// Selects the new heads: later than the known ones and signed by their hospitals. Two different heads at the same
@@ -49,7 +52,7 @@ public sealed class LedgerWitness
     /// <summary>Adds heads whose signatures were already checked. Ignores heads that are not later than the known ones.
     /// </summary>
     public LedgerWitness Remember(params IEnumerable<SignedLedgerHead> heads) => heads.Aggregate(this, (known, head) =>
-        known.IsAhead(head) ? new LedgerWitness(known._newest.SetItem((head.Hospital, head.Scope), head)) : known);
+        known.IsAhead(head) ? known.With(head) : known);
 
     /// <summary>
     /// The known head that contradicts the head that a hospital shows: a later head of the same ledger, or a different
@@ -60,13 +63,19 @@ public sealed class LedgerWitness
     {
         if (shown is null)
             return Of(hospital).FirstOrDefault();
-        return _newest.TryGetValue((hospital, shown.Scope), out var known)
+        return Find(hospital, shown.Scope) is { } known
             && (known.Head.Sequence > shown.Head.Sequence
                 || (known.Head.Sequence == shown.Head.Sequence && known.Head.Hash != shown.Head.Hash))
             ? known
             : null;
     }
 
-    private bool IsAhead(SignedLedgerHead head) =>
-        !_newest.TryGetValue((head.Hospital, head.Scope), out var known) || known.Head.Sequence < head.Head.Sequence;
+    private SignedLedgerHead? Find(HospitalId hospital, string scope) => Of(hospital).Find(head => head.Scope == scope);
+
+    private bool IsAhead(SignedLedgerHead head) => Find(head.Hospital, head.Scope) is { } known
+        ? known.Head.Sequence < head.Head.Sequence
+        : Of(head.Hospital).Count < MostScopes;
+
+    private LedgerWitness With(SignedLedgerHead head) =>
+        new(_newest.SetItem(head.Hospital, Of(head.Hospital).RemoveAll(old => old.Scope == head.Scope).Add(head)));
 }

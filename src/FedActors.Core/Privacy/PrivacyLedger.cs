@@ -68,6 +68,9 @@ public interface IStoredLedger
 /// </summary>
 public sealed class PrivacyLedger
 {
+    /// <summary>The most characters in the name of a scope.</summary>
+    public const int LongestScope = 200;
+
     private readonly ImmutableDictionary<long, LedgerGrant> _grants;
     private readonly ImmutableDictionary<(string Job, Digest Plan), long> _newest;
     private readonly ImmutableList<PrivacyBudget> _reconciled;
@@ -119,8 +122,8 @@ public sealed class PrivacyLedger
     /// <exception cref="ArgumentOutOfRangeException">The rule's order is below 2 or above 4096.</exception>
     public static LedgerRecord Open(string scope, CompositionRule rule, PrivacyBudget limit, DateTimeOffset now)
     {
-        if (string.IsNullOrWhiteSpace(scope) || scope.Length > 200)
-            throw new ArgumentException("A scope must have 1 to 200 characters.", nameof(scope));
+        if (string.IsNullOrWhiteSpace(scope) || scope.Length > LongestScope)
+            throw new ArgumentException($"A scope must have 1 to {LongestScope} characters.", nameof(scope));
         PrivacyFilter.Start(rule);
         return LedgerCodec.Seal(0, default, new LedgerEvent.Opened(now, scope, rule, limit));
     }

@@ -40,6 +40,21 @@ public sealed class LedgerWitnessTests
         Assert.That((Head(3) with { Hospital = new HospitalId("rome") }).IsSignedBy(Key.Public), Is.False);
     }
 
+    [TestCase(PrivacyLedger.LongestScope, ExpectedResult = 1)]
+    [TestCase(PrivacyLedger.LongestScope + 1, ExpectedResult = 0)]
+    public int A_head_counts_only_if_a_ledger_can_have_its_scope(int letters) => LedgerWitness.Empty
+        .NewsIn([SignedLedgerHead.By(Key, Berlin, new string('a', letters), Head(1).Head)], Roster).Length;
+
+    [Test]
+    public void A_hospital_with_ever_new_scopes_neither_fills_a_witness_nor_pushes_out_its_known_ledger()
+    {
+        var witness = LedgerWitness.Empty.Remember(Head(3))
+            .Remember(Enumerable.Range(0, 100).Select(i => Head(1) with { Scope = $"{i}" })).Remember(Head(7));
+
+        Assert.That(witness.Of(Berlin), Has.Count.EqualTo(LedgerWitness.MostScopes));
+        Assert.That(witness.Against(Berlin, Head(5))?.Head, Is.EqualTo(Head(7).Head));
+    }
+
     [Test]
     public void Each_patient_population_has_a_head_of_its_own() =>
         Assert.That(
