@@ -127,7 +127,7 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
 
     private void Take(RoundProtocol.UpdateChunk chunk)
     {
-        if (_uploads is null || chunk.Id != _task!.Id || IsBehind(chunk))
+        if (_uploads is null || chunk.Id != _task!.Id || !_uploads.Expects(chunk.Hospital) || IsBehind(chunk))
             return;
         switch (_uploads.Accept(chunk))
         {
@@ -159,11 +159,11 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
     private bool IsBehind(RoundProtocol.UpdateChunk chunk)
     {
         var (offer, hospital) = (_task!.Offer, chunk.Hospital);
-        if (offer.Plan.Privacy.Mode == PrivacyMode.Off || chunk.Offset > 0 || !_uploads!.Expects(hospital))
+        if (offer.Plan.Privacy.Mode == PrivacyMode.Off || chunk.Offset > 0)
             return false;
         if (LedgerWitness.Empty.Remember(offer.Ledgers).Against(hospital, chunk.Ledger) is { } ahead)
         {
-            _uploads.GiveUp(hospital);
+            _uploads!.GiveUp(hospital);
             _supervisor.Tell(new SupervisionProtocol.HospitalOut(chunk.Id, hospital, DropReason.PrivacyRefused,
                 new PrivacyRefusal.LedgerRollback(chunk.Ledger?.Head, ahead.Head).ToString()));
             Release(hospital);

@@ -63,7 +63,8 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
         (_id, _hub, JournalPluginId) = (id, hub, hub.Journal);
         _state = RoundState.Before(id, rules);
         Command<SupervisionProtocol.OpenRound>(Open);
-        Command<RoundProtocol.Declined>(message => Drop(message.Id, message.Hospital, message.Reason, message.Detail));
+        Command<RoundProtocol.Declined>(message => _state.CanDrop(message.Hospital), message =>
+            Drop(message.Id, message.Hospital, message.Reason, message.Detail));
         Command<RoundProtocol.UpdateReady>(OnUpdateReady);
         Command<SupervisionProtocol.HospitalOut>(message =>
             Drop(message.Id, message.Hospital, message.Reason, message.Detail));
@@ -389,8 +390,9 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
     {
         if (id != _id)
             return;
+        detail = PeerText.Safe(detail);
         // The connection's log says once that a hospital is away. Do not repeat it in every round.
-        if (reason != DropReason.Silent)
+        if (reason != DropReason.Silent && _state.CanDrop(hospital))
             _log.Warning("Round {RoundId}: {Hospital} is out: {Reason}, {Detail}", _id, hospital, reason, detail);
         _state = _state.Drop(hospital, reason, detail);
         _aggregator.Tell(new SupervisionProtocol.GiveUp(_id, hospital));

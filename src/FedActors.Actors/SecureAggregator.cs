@@ -45,6 +45,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
     private readonly Dictionary<HospitalId, AbortCode> _withdrawn = [];
     private readonly SortedSet<HospitalId> _differing = [];                     // in only one of the two sets
     private readonly HashSet<HospitalId> _gotInbox = [];
+    private readonly HashSet<(AbortCode, HospitalId)> _logged = [];             // a flood must not fill the log
     private AggregationSession _session = null!;
     private SupervisionProtocol.BeginSession _task = null!;
     private ImmutableHashSet<HospitalId> _absent = [];
@@ -361,7 +362,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
         // Late answers are normal. Hospitals send more signatures and shares than the quorum needs.
         if (why.Code is AbortCode.WrongPhase or AbortCode.DeadlinePassed)
             _log.Debug("Round {RoundId}: {Refusal}", _task.Id, why);
-        else
+        else if (_logged.Add((why.Code, why.Culprits.FirstOrDefault())))
             _log.Warning("Refused: {Fault}", why.ToFault($"{_task.Id}"));
         TellDropouts();
     }

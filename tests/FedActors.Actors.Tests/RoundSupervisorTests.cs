@@ -81,6 +81,20 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
     }
 
     [Test]
+    public void A_hospitals_reason_becomes_one_short_line()
+    {
+        Open();
+        _hospitals[Cohort[0]].FishForMessage<RoundProtocol.RoundOffered>(_ => true);
+        _hospitals[Cohort[0]].Reply(
+            new RoundProtocol.Declined(Id, Cohort[0], DropReason.Failed, $"No.\nforged{new string('a', 1_000_000)}"));
+        foreach (var hospital in Cohort[1..])
+            Send(hospital);
+
+        Assert.That(_coordinator.ExpectMsg<SupervisionProtocol.RoundEnded>().Dropped.Single().Detail,
+            Does.StartWith("No. forged").And.Length.EqualTo(PeerText.Longest));
+    }
+
+    [Test]
     public void A_hospital_that_is_not_attached_is_named_and_not_waited_for()
     {
         _directory.Detach(Cohort[2]);

@@ -50,6 +50,10 @@ public sealed class HospitalPort : IAsyncDisposable
     /// connection carries one request at a time, so this also limits a flood of requests.</summary>
     public const int MostOfOneHospital = 16;
 
+    /// <summary>A hospital replaces each connection after this time. An open connection outlasts its certificate by at
+    /// most this time.</summary>
+    public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromHours(1);
+
     private const int LongestMessage = 1 << 17;
     private const int PieceBytes = 1 << 18;
     private const int BufferBytes = 1 << 20;
@@ -252,7 +256,7 @@ public sealed class HospitalPort : IAsyncDisposable
 
     // A new list of members, and the end of a certificate, also count for connections that are already open.
     private bool IsStill(Member member) => member.Key.Equals(_kit.NewestRoster.KeyOf(member.Hospital))
-        && _admission.Clock.GetUtcNow() <= member.ValidUntil;
+        && _admission.Clock.GetUtcNow() <= member.ValidUntil + ConnectionLifetime;
 
     private async Task<int> ExchangeAsync(HttpContext context, Member member)
     {

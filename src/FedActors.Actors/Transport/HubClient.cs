@@ -52,7 +52,7 @@ public sealed partial class HubClient : IHubClient
             ConnectTimeout = Patience,
             Expect100ContinueTimeout = Patience,
             // A renewed certificate counts for new connections.
-            PooledConnectionLifetime = TimeSpan.FromHours(1),
+            PooledConnectionLifetime = HospitalPort.ConnectionLifetime,
             Proxy = _proxy,
             SslOptions = new SslClientAuthenticationOptions
             {

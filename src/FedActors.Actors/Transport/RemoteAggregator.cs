@@ -29,6 +29,10 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
         public static Tick Instance { get; } = new();
     }
 
+    // A hospital needs five answers. It repeats one after each lost connection.
+    private const int MostAnswers = 64;
+
+    private readonly Dictionary<HospitalId, int> _forwarded = [];
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly IActorRef _supervisor = Context.Parent;
     private readonly HubServices _hub;
@@ -57,7 +61,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
         Receive<SupervisionProtocol.OpenSum>(open => Say(new SupervisionProtocol.SessionDurable(open.Id)));
         Receive<SupervisionProtocol.ISessionMessage>(Say);
         Receive<RoundProtocol.SumFollowed>(_supervisor.Forward);
-        Receive<IFromHospital>(Say);
+        Receive<IFromHospital>(Forward);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -98,6 +102,17 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
             Stash.UnstashAll();
         }
         _line.Heard(pulse);
+    }
+
+    // Messages wait here until the other node takes them. So one hospital must not send any number of them.
+    private void Forward(IFromHospital message)
+    {
+        var chunks = _task.Spec.Ring.Bytes / RoundProtocol.ChunkBytes;
+        var count = _forwarded.GetValueOrDefault(message.Hospital);
+        if (count > MostAnswers + 2 * chunks)
+            return;
+        _forwarded[message.Hospital] = count + 1;
+        Say(message);
     }
 
     private void Say(IWireMessage message)

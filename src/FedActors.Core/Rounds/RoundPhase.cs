@@ -29,3 +29,14 @@ public enum RoundPhase
     Closed = 8,
     Aborted = 9,
 }
+
+/// <summary>Groups of phases. The numbers of phases say nothing about their order.</summary>
+public static class RoundPhases
+{
+    public static bool IsOver(this RoundPhase phase) => phase is RoundPhase.Closed or RoundPhase.Aborted;
+
+    public static bool IsOpen(this RoundPhase phase) => phase != RoundPhase.NotOpened && !phase.IsOver();
+
+    /// <summary>Whether the round needs nothing more from hospitals.</summary>
+    public static bool IsDecided(this RoundPhase phase) => phase == RoundPhase.Commit || phase.IsOver();
+}

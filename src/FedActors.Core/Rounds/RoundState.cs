@@ -80,14 +80,17 @@ public sealed record RoundState
     /// the abort.</summary>
     public RoundState Drop(HospitalId hospital, DropReason reason, string detail)
     {
-        if (Phase is RoundPhase.NotOpened or >= RoundPhase.Closed || !HospitalSet.Holds(Cohort, hospital)
-            || Dropped.ContainsKey(hospital) || Unheard.ContainsKey(hospital))
+        if (!CanDrop(hospital))
             return this;
         var dropout = new Dropout(hospital, Phase, reason, detail);
         return Phase < RoundPhase.Consistency
             ? this with { Dropped = Dropped.Add(hospital, dropout) }
             : this with { Unheard = Unheard.Add(hospital, dropout) };
     }
+
+    /// <summary>Whether the round is open, and this hospital is invited and has not left.</summary>
+    public bool CanDrop(HospitalId hospital) => Phase.IsOpen() && HospitalSet.Holds(Cohort, hospital)
+        && !Dropped.ContainsKey(hospital) && !Unheard.ContainsKey(hospital);
 
     /// <summary>Hospitals that have gone away and that the attempt does not wait for. If too few others are left, this
     /// is empty, and the attempt waits for all until its deadline. But if so many hospitals have declined to train that

@@ -72,6 +72,17 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         Assert.That(OfferedTo(Hospitals[1], first).Ledgers.Single().Head.Sequence, Is.EqualTo(7));
     }
 
+    [Test]
+    public void A_second_answer_to_one_question_is_ignored()
+    {
+        Answer(Hospitals[0]);
+        Answer(Hospitals[0], HeadOf(Hospitals[2], 9));
+        Answer(Hospitals[1]);
+        Answer(Hospitals[2]);
+
+        Assert.That(OfferedTo(Hospitals[2]).Ledgers, Is.Empty);
+    }
+
     private void Answer(HospitalId hospital, params SignedLedgerHead[] heads) =>
         _scheduler.Tell(new WitnessProtocol.LedgersRemembered(hospital, [.. heads]), TestActor);
 

@@ -160,12 +160,12 @@ public sealed class HospitalPortTests : ActorTest
     }
 
     [Test]
-    public async Task An_expired_certificate_does_not_count_on_a_connection_that_is_already_open()
+    public async Task An_open_connection_outlasts_its_certificate_by_an_hour_at_most()
     {
         await using var berlin = await Connect("berlin");
         await AssertServed(berlin);
 
-        _clock.SetUtcNow(Kit.Open(_office.KitOf("berlin")).Certificate.NotAfter.ToUniversalTime().AddSeconds(1));
+        _clock.SetUtcNow(Kit.Open(_office.KitOf("berlin")).Certificate.NotAfter.ToUniversalTime().AddMinutes(61));
 
         Assert.That(await Ask(berlin, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 403"));
     }

@@ -58,7 +58,7 @@ public sealed class LedgerWitnessTests
     [Test]
     public void Each_patient_population_has_a_head_of_its_own() =>
         Assert.That(
-            LedgerWitness.Empty.Remember(Head(3), Head(1, "cardiology")).Of(Berlin).Count(), Is.EqualTo(2));
+            LedgerWitness.Empty.Remember(Head(3), Head(1, "cardiology")).Of(Berlin), Has.Count.EqualTo(2));
 
     [Test]
     public void Every_ledger_is_watched_by_all_others_and_in_a_large_federation_by_as_many_as_each_watches(
