@@ -89,7 +89,7 @@ public sealed partial class HospitalAgent
     private bool Enter(FromCoordinator message, SiteSecurity security)
     {
         // A repeated message of another session. The open session continues: its secrets exist only once.
-        if (message is not RoundOpen && _masking is { Phase: < MaskingPhase.Ended })
+        if (message is not RoundOpen && _masking is { Phase: not MaskingPhase.Ended })
             return false;
         var recovered = HospitalMasking.Recover(
             _site.Hospital, security.Key, security.Roster, security.Policy, _ledger, message.Session);

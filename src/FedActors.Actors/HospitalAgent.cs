@@ -98,7 +98,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
     {
         // The event was not written, so its message was never sent. Leave the round, or the hub waits for the message.
         _log.Error("The journal of {Hospital} refused a write: {Reason}", _site.Hospital, reason);
-        if (_masking is { Phase: < MaskingPhase.Ended } masking)
+        if (_masking is { Phase: not MaskingPhase.Ended } masking)
             _aggregator.Tell(masking.Withdraw(AbortCode.SecretsLost));
         EndSession();
     }

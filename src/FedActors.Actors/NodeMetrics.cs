@@ -14,7 +14,7 @@ public static class NodeMetrics
     public const string Name = "FedActors";
 
     private static readonly RoundPhase[] Phases =
-        [.. Enum.GetValues<RoundPhase>().Where(phase => phase is > RoundPhase.NotOpened and < RoundPhase.Closed)];
+        [.. Enum.GetValues<RoundPhase>().Where(RoundPhases.IsOpen)];
 
     private static readonly Meter Meter = new(Name);
 

@@ -11,7 +11,7 @@ public sealed partial class RoundSupervisor
     // them have the model in their journals. Otherwise, after a crash of all, nobody might know the model.
     private void FinishIfFollowed()
     {
-        if (_opened is not { } opened || _state.Phase >= RoundPhase.Commit)
+        if (_opened is not { } opened || _state.Phase.IsDecided())
             return;
         if (!IsSecure || _followed.Count >= ToldByHonest)
         {

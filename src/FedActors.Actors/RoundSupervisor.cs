@@ -180,7 +180,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
     // A hospital that returns before the attempt ends still counts.
     private void LookForGone()
     {
-        if (_order is not { Plan: var plan } || _state.Phase >= RoundPhase.Commit)
+        if (_order is not { Plan: var plan } || _state.Phase.IsDecided())
             return;
         var gone = _state.NotAwaited(
             _hub.Hospitals.IsGone, RoundCode.SurvivorsNeeded(plan, _state.Cohort.Length));
@@ -357,7 +357,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
     // The session continues on this node from the journal, as after a restart of the hub.
     private void GoOnHere(string what, string why)
     {
-        if (_state.Phase >= RoundPhase.Closed)
+        if (_state.Phase.IsOver())
             return;
         _log.Warning("Round {RoundId}: {What}, the session goes on here: {Reason}", _id, what, why);
         (_isAggregatorLost, _aggregator, _collected) = (true, ActorRefs.Nobody, null);

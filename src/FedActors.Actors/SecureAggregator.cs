@@ -203,7 +203,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
     // Ends the phase when enough hospitals have answered, or when no other hospital can answer.
     private void Step()
     {
-        if (_session is null || _isWaitingForJournal || _session.Phase >= AggregationPhase.Opened)
+        if (_session is null || _isWaitingForJournal || _session.IsOver)
             return;
         if (_session.IsReady)
             Apply(_session.Advance());

@@ -81,6 +81,22 @@ public sealed partial class ArchitectureTests
     [GeneratedRegex(@"^using (static |\w+ = )?(?<project>FedActors\.(Core|Tabular|Actors))(\.(?<folder>\w+))?")]
     private static partial Regex Using();
 
+    /// <summary>A new value gets the next free number, wherever it belongs. A range would then be wrong.</summary>
+    [Test]
+    public void No_code_asks_whether_an_enum_is_above_or_below_one_of_its_values()
+    {
+        var enums = typeof(Fault).Assembly.GetTypes().Concat(typeof(Coordinator).Assembly.GetTypes())
+            .Where(type => type.IsEnum).SelectMany(type => Enum.GetNames(type).Select(name => $"{type.Name}.{name}"));
+
+        var compared = Directory.GetFiles(Path.Combine(Root(), "src"), "*.cs", SearchOption.AllDirectories)
+            .SelectMany(file => Compared().Matches(File.ReadAllText(file))).Select(match => match.Groups[1].Value);
+
+        Assert.That(compared.Intersect(enums), Is.Empty);
+    }
+
+    [GeneratedRegex(@" [<>]=? (\w+\.\w+)")]
+    private static partial Regex Compared();
+
     [Test]
     public void Core_stands_on_the_base_library_and_MathNet_alone()
     {

@@ -83,7 +83,7 @@ public sealed record RoundState
         if (!CanDrop(hospital))
             return this;
         var dropout = new Dropout(hospital, Phase, reason, detail);
-        return Phase < RoundPhase.Consistency
+        return Phase is not (RoundPhase.Consistency or RoundPhase.Unmask or RoundPhase.Commit)
             ? this with { Dropped = Dropped.Add(hospital, dropout) }
             : this with { Unheard = Unheard.Add(hospital, dropout) };
     }
@@ -202,7 +202,7 @@ public sealed record RoundState
             Accumulator = e.Accumulator,
             BytesUp = e.BytesUp,
         },
-        ( < RoundPhase.Closed, RoundEvent.Aborted e) => this with
+        (_, RoundEvent.Aborted e) when !Phase.IsOver() => this with
         {
             Phase = RoundPhase.Aborted,
             Abort = e,

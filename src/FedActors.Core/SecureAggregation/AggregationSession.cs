@@ -78,6 +78,9 @@ public sealed class AggregationSession
     /// <summary>The current phase.</summary>
     public AggregationPhase Phase { get; private set; }
 
+    /// <summary>Whether the session has ended, with or without a sum.</summary>
+    public bool IsOver => Phase is AggregationPhase.Opened or AggregationPhase.Aborted;
+
     /// <summary>
     /// Hospitals that still have to answer in this phase, sorted. Does not include hospitals that withdrew or were
     /// excluded.
@@ -149,7 +152,7 @@ public sealed class AggregationSession
 
     /// <summary>Whether <see cref="Awaited"/> contains <paramref name="hospital"/>.</summary>
     public bool Awaits(HospitalId hospital) =>
-        Phase < AggregationPhase.Opened && HospitalSet.Holds(Members, hospital) && !_left.ContainsKey(hospital)
+        !IsOver && HospitalSet.Holds(Members, hospital) && !_left.ContainsKey(hospital)
         && !(Phase switch
         {
             AggregationPhase.Advertising => _adverts.ContainsKey(hospital),
@@ -187,7 +190,7 @@ public sealed class AggregationSession
         if (message.Session != Session)
             return Refuse(AbortCode.StaleRound, message.Hospital,
                 $"a message of {message.Hospital} for another session");
-        if (Phase >= AggregationPhase.Opened)
+        if (IsOver)
             return Refuse(AbortCode.WrongPhase, message.Hospital, "this session is over");
         if (_left.ContainsKey(message.Hospital))
             return Refuse(AbortCode.WrongPhase, message.Hospital, $"{message.Hospital} left this session");
@@ -210,8 +213,9 @@ public sealed class AggregationSession
         var hospital = message.Hospital;
         if (message.Session != Session)
             return Refuse(AbortCode.StaleRound, hospital, $"an upload of {hospital} for another session");
+        var isEarly = Phase is AggregationPhase.Advertising or AggregationPhase.Sharing;
         if (Phase != AggregationPhase.Masking)
-            return Refuse(Phase < AggregationPhase.Masking ? AbortCode.WrongPhase : AbortCode.DeadlinePassed, hospital,
+            return Refuse(isEarly ? AbortCode.WrongPhase : AbortCode.DeadlinePassed, hospital,
                 $"an upload of {hospital} while the session is {Phase}");
         if (!HospitalSet.Holds(_u2, hospital))
             return Refuse(AbortCode.NotInvited, hospital, $"{hospital} did not share its secrets in time");
@@ -273,12 +277,12 @@ public sealed class AggregationSession
 
     /// <summary>Continues with the hospitals that answered, or aborts if they are too few.</summary>
     public SessionDecision DeadlinePassed() =>
-        Phase >= AggregationPhase.Opened ? SessionDecision.Accepted.Nothing : GoOn(deadlinePassed: true);
+        IsOver ? SessionDecision.Accepted.Nothing : GoOn(deadlinePassed: true);
 
     /// <summary>Ends the session without a sum.</summary>
     public SessionDecision Abort(Refusal why)
     {
-        if (Phase >= AggregationPhase.Opened)
+        if (IsOver)
             return SessionDecision.Accepted.Nothing;
         (Phase, Aborted, _sum, _broadcast) = (AggregationPhase.Aborted, why, null, null);
         return new SessionDecision.Rejected(why, Ends: true);
@@ -316,8 +320,10 @@ public sealed class AggregationSession
                     return few;
                 (Phase, _broadcast) = (AggregationPhase.Unmasking, null);
                 return SessionDecision.Accepted.Nothing;
-            default:
+            case AggregationPhase.Unmasking:
                 return Open(deadlinePassed || Awaited.IsEmpty);
+            default:
+                throw new InvalidOperationException($"A session that is {Phase} has no next phase.");
         }
     }
 

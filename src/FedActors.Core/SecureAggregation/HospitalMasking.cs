@@ -119,7 +119,7 @@ public sealed class HospitalMasking : IDisposable
         var u1Hash = HospitalSet.KeysHash(_session, adverts);
         if (!_roster.Coordinator.Verifies(Roster1.StatementOf(_session, u1Hash), message.Signature))
             return Ignore(AbortCode.BadSignature, "the keys are not signed by the coordinator");
-        if (Phase > MaskingPhase.Advertised)
+        if (Phase != MaskingPhase.Advertised)
             return u1Hash == _u1Hash
                 ? Repeat(_shares)
                 : End(AbortCode.Equivocation, "the coordinator shows two sets of keys for one session");
@@ -213,7 +213,7 @@ public sealed class HospitalMasking : IDisposable
             return unfit;
         if (!IsFromCoordinator(message))
             return Ignore(AbortCode.BadSignature, "the survivors are not signed by the coordinator");
-        if (Phase < MaskingPhase.Masked)
+        if (_masked is null)
             return Ignore(AbortCode.WrongPhase, "survivors before this hospital masked its update");
         var u3 = message.Hospitals;
         if (_consistency is not null)

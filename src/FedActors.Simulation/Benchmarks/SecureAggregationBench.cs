@@ -155,7 +155,7 @@ public static class SecureAggregationBench
                 Server(() => _hub.Accumulator);                                 // the vectors are not read later
             }
             Server(_hub.DeadlinePassed);
-            while (_hub.Phase < AggregationPhase.Opened)
+            while (!_hub.IsOver)
                 Phase(staying, Answer);
 
             var verified = _hub.Sum is { } sum && sum.Survivors.SequenceEqual(staying)
