@@ -99,14 +99,16 @@ internal static class PrivacyCommands
     {
         "pld" => "pld: gives the smallest epsilon, for information only.",
         "rdp-integer" => "rdp-integer: uses only the whole Renyi orders, which are proven for discrete noise.",
-        _ => "rdp: uses Renyi orders from 1.1 to 1024.",
+        "rdp" => "rdp: uses Renyi orders from 1.1 to 1024.",
+        _ => throw new ArgumentOutOfRangeException(nameof(accountant), accountant, "Unknown accountant."),
     };
 
     private static IPrivacyAccountant AccountantOf(string name) => name switch
     {
         "pld" => PldAccountant.Empty,
         "rdp-integer" => RdpAccountant.Integer,
-        _ => RdpAccountant.Standard,
+        "rdp" => RdpAccountant.Standard,
+        _ => throw new ArgumentOutOfRangeException(nameof(name), name, "Unknown accountant."),
     };
 
     private static CommandWithExample Question(

@@ -29,7 +29,9 @@ public static class ModelRules
     /// Whether the loss is a sum over patients. Only then can a trainer limit what one patient adds to a gradient.
     /// Programs of hospitals train on groups of patients instead.
     /// </summary>
-    public static bool CanClipPatients(ModelPlan model) => model.Kind != ModelKind.Cox && !model.IsUnknownProgram;
+    public static bool CanClipPatients(ModelPlan model) => !model.IsUnknownProgram
+        && model.Kind is ModelKind.LogisticRegression or ModelKind.Softmax or ModelKind.LinearRegression
+            or ModelKind.Mlp or ModelKind.Statistics or ModelKind.External;
 
     /// <summary>The errors in the plan. Empty if there are none. The plan's outcome must be known.</summary>
     /// <param name="file">The file name that the errors show.</param>

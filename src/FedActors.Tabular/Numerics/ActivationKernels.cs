@@ -40,7 +40,8 @@ internal static unsafe class ActivationKernels
                 {
                     Activation.Tanh => Tanh(score),
                     Activation.Relu => Vector512.Max(score, Vector512<float>.Zero),
-                    _ => score,
+                    null => score,
+                    _ => throw new ArgumentOutOfRangeException(nameof(activation)),
                 };
                 answer.Store(z + j);
             }
@@ -55,10 +56,12 @@ internal static unsafe class ActivationKernels
         for (var j = 0; j < count; j += Lanes)
         {
             var (d, a) = (Vector512.Load(delta + j), Vector512.Load(answers + j));
-            var slope = activation == Activation.Tanh
-                ? Vector512.FusedMultiplyAdd(-a, a, Vector512<float>.One)
-                : Vector512.ConditionalSelect(
-                    Vector512.GreaterThan(a, Vector512<float>.Zero), Vector512<float>.One, Vector512<float>.Zero);
+            var slope = activation switch
+            {
+                Activation.Tanh => Vector512.FusedMultiplyAdd(-a, a, Vector512<float>.One),
+                Activation.Relu => Vector512.GreaterThan(a, Vector512<float>.Zero) & Vector512<float>.One,
+                _ => throw new ArgumentOutOfRangeException(nameof(activation)),
+            };
             (d * slope).Store(delta + j);
         }
     }
