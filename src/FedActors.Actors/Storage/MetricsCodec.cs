@@ -42,7 +42,7 @@ internal static class MetricsCodec
             for (var i = 0; i < names.Length; i++)
             {
                 var value = ValueOf(metrics, names[i]);
-                if (value == 0)
+                if (BitConverter.DoubleToInt64Bits(value) == 0)
                     continue;
                 if (WholeNumbers.Contains(names[i]))
                 {

@@ -64,7 +64,7 @@ internal sealed class RecordCodec
                 foreach (var item in (IEnumerable)value!)
                     field.Write(output, item!);
             }
-            else if (value is not null && !(_isJournal && !field.IsOptional && value.Equals(field.Default)))
+            else if (value is not null && !(_isJournal && !field.IsOptional && field.IsDefault(value)))
             {
                 field.Write(output, value);
             }
@@ -204,6 +204,10 @@ internal sealed class RecordCodec
             method.Name == nameof(ImmutableArray.ToImmutableArray)
             && method.GetParameters() is [{ ParameterType: { IsGenericType: true } parameter }]
             && parameter.GetGenericTypeDefinition() == typeof(IEnumerable<>));
+
+        // -0.0 equals 0.0, but has another hash and another signature. So the journal must keep its sign.
+        public bool IsDefault(object value) =>
+            value.Equals(Default) && !(value is double one && double.IsNegative(one));
 
         public void Write(CodedOutputStream output, object value)
         {

@@ -177,6 +177,18 @@ public sealed class JournalSerializerTests : ActorTest
         Assert.That((again.Record.Shortened, again.Record.Failed), Is.EqualTo((3, 2)));
     }
 
+    /// <summary>The audit chain hashes these bits. If they changed, the hub would refuse its own journal.</summary>
+    [Test]
+    public void Any_number_in_a_hospitals_ledger_head_reads_back_bit_for_bit([Values(0, long.MinValue, -1, 1)] long bits)
+    {
+        var spent = new PrivacyBudget(BitConverter.Int64BitsToDouble(bits), 0);
+        var written = new MaskingEvent.LedgersWitnessed([new(A, "ward", new LedgerHead(1, One, spent), default)]);
+
+        var again = (MaskingEvent.LedgersWitnessed)Serializer.FromBinary(Serializer.ToBinary(written), "ledgers-witnessed/1");
+
+        Assert.That(BitConverter.DoubleToInt64Bits(again.Ledgers[0].Head.Spent.Epsilon), Is.EqualTo(bits));
+    }
+
     private static FederationEvent.RoundCommitted Counted(Metrics figures) =>
         new(At, new RoundRecord(Id, [A], [], One, 0.25, null, 40, 0, 5, 6, TimeSpan.Zero, Two, figures));
 
