@@ -32,6 +32,10 @@ public abstract record Invitation
         JobPlan plan, int round, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence,
         ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> remembered)
     {
+        // A hospital signs only sorted sets that include itself. Any other answer is false.
+        remembered = remembered.SetItems(remembered
+            .Where(one => !HospitalSet.IsSorted(one.Value.Last) || !HospitalSet.Holds(one.Value.Last, one.Key))
+            .Select(one => KeyValuePair.Create(one.Key, one.Value with { Last = [] })));
         var present = members.Where(hospital => absence(hospital) is null).ToHashSet();
         var bound = members.Where(hospital => SetOf(hospital).Length > 0).ToImmutableArray();
         var free = Draw(plan, round, members.RemoveRange(bound), present);

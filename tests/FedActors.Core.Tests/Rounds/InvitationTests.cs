@@ -149,7 +149,7 @@ public sealed class InvitationTests
             var away = string.Concat(Members.Where((_, i) => (bits >> i & 1) == 1));
             (string Hospital, WithoutNoise Rule, string Last)[] answers = [.. drawn
                 .Select((one, i) => ($"{Members[i]}", (WithoutNoise)one.Item1, sets[one.Item2]))
-                .Where(answer => answer.Item2 > 0)];
+                .Where(answer => answer.Item2 > 0 && (answer.Item3 == "" || answer.Item3.Contains(answer.Item1)))];
             var complete = sets.Where(set => set.Length > 0 && set.All(name =>
                 "abcdef".Contains(name, StringComparison.Ordinal) && !away.Contains(name, StringComparison.Ordinal))
                 && answers.Any(one => one.Rule == WithoutNoise.SameHospitals && one.Last == set)
@@ -168,6 +168,14 @@ public sealed class InvitationTests
                 || one.Rule == WithoutNoise.AnyHospitals
                 || one.Rule == WithoutNoise.SameHospitals && (one.Last.Length == 0 || one.Last == set));
         });
+    }
+
+    [Test]
+    public void A_set_that_the_hospital_cannot_have_signed_is_ignored([Values("aaaaaaa", "fedcba", "bcdef")] string last)
+    {
+        var ready = Ready(Ask(away: "", ("a", WithoutNoise.SameHospitals, last)));
+
+        Assert.That((string.Concat(ready.Cohort), ready.NeedsAll), Is.EqualTo(("abcdef", false)));
     }
 
     private static Invitation Ask(string away, params (string Hospital, WithoutNoise Rule, string Last)[] answers) =>
