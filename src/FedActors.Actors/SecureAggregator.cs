@@ -42,7 +42,6 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
     private readonly HubServices _hub;
     private readonly Dictionary<HospitalId, Upload> _uploads = [];
     private readonly Queue<MaskedUpload> _announced = new();                    // signed, but not requested yet
-    private readonly Dictionary<HospitalId, AbortCode> _withdrawn = [];
     private readonly SortedSet<HospitalId> _differing = [];                     // in only one of the two sets
     private readonly HashSet<HospitalId> _gotInbox = [];
     private readonly HashSet<(AbortCode, HospitalId)> _logged = [];             // a flood must not fill the log
@@ -165,10 +164,9 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
 
     private void Remember(Withdrawal withdrawal)
     {
-        _withdrawn[withdrawal.Hospital] = withdrawal.Code;
-        if (withdrawal.Code == AbortCode.LedgerConflict)
+        if (withdrawal.Code == AbortCode.LedgerConflict && _task.Spec.Noise.Kind == NoiseKind.None)
             _differing.Add(withdrawal.Culprit);
-        if (withdrawal.Ledger is { } ahead)
+        if (_session.ProofIn(withdrawal) is { } ahead)
         {
             _ahead = ahead;
             _supervisor.Tell(new SupervisionProtocol.LedgersShown(_task.Id, [ahead]));
@@ -371,7 +369,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
     // refusal names only the first such hospital.
     private SupervisionProtocol.SumRefused Refused(Refusal why)
     {
-        var conflict = _withdrawn.ContainsValue(AbortCode.LedgerConflict);
+        var conflict = _differing.Count > 0;
         if (_ahead is { } ahead && !conflict)
             return new SupervisionProtocol.SumRefused(_task.Id, FaultNumber.SecaggLedgerBehind,
                 $"The privacy ledger of {ahead.Hospital} lacks record {ahead.Head.Sequence}, which this hospital "

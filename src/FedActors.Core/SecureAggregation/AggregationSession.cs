@@ -269,6 +269,13 @@ public sealed class AggregationSession
         _dropouts.Add(_left[hospital]);
     }
 
+    /// <summary>The head in a withdrawal, if it proves that another hospital shows an old ledger. Else null.</summary>
+    public SignedLedgerHead? ProofIn(Withdrawal withdrawal) =>
+        withdrawal.Ledger is { } head && head.Hospital != withdrawal.Hospital
+        && _adverts.TryGetValue(head.Hospital, out var advert) && head.IsSignedBy(_roster.KeyOf(head.Hospital)!)
+            ? RosterChecks.LedgerAhead(advert, Spec, LedgerWitness.Empty.Remember(head))
+            : null;
+
     /// <summary>Continues with the next phase once <see cref="IsReady"/> is true.</summary>
     /// <exception cref="InvalidOperationException">Not ready.</exception>
     public SessionDecision Advance() => IsReady

@@ -54,6 +54,21 @@ public sealed class LedgerHeadTests
     }
 
     [Test]
+    public void The_hub_believes_an_accusation_only_with_a_newer_head_that_the_accused_hospital_signed()
+    {
+        _play.View = id => ViewOf(id, 12);
+        _play.Run();
+        var (other, newer) = (_consortium.Ids[0], HeadOf(Restored, 60));
+        SignedLedgerHead? Proof(HospitalId by, SignedLedgerHead head) => _play.Hub.ProofIn(
+            new Withdrawal(_play.Hub.Session, by, AbortCode.LedgerBehind, Restored, default) { Ledger = head });
+
+        Assert.That(Proof(other, newer), Is.EqualTo(newer));
+        Assert.That(Proof(other, HeadOf(other, 60) with { Hospital = Restored }), Is.Null, "forged");
+        Assert.That(Proof(other, HeadOf(Restored, 11)), Is.Null, "older");
+        Assert.That(Proof(Restored, newer), Is.Null, "The hub would keep another head than the hospitals.");
+    }
+
+    [Test]
     public void A_ledger_that_is_gone_is_noticed_as_one_that_is_old()
     {
         var journals = PlayOnce(head: 60);
