@@ -80,12 +80,18 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         var (file, hub) = (_federation.WriteJob(keys: "inputs { x { scale = auto } }"), await StartHub());
         await One(hub, "job submit", file);
-        foreach (var hospital in SmallFederation.Hospitals)
-            await _federation.StartHospital(hospital);
 
         var told = new List<string>();
         await foreach (var reply in Run(hub, "rounds watch"))
+        {
             told.Add(reply.Text);
+            if (told.Count > 1)
+                continue;
+            // Both jobs end before this watch looks again.
+            foreach (var hospital in SmallFederation.Hospitals)
+                await _federation.StartHospital(hospital);
+            await foreach (var _ in Run(hub, "job watch", "small")) { }
+        }
 
         Assert.That(told.Where(text => text.Contains(": done", StringComparison.Ordinal))
             .Select(text => text.Split(':')[0]), Is.EqualTo(new[] { "Job small.statistics", "Job small" }));

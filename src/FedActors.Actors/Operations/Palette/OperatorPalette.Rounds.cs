@@ -80,8 +80,9 @@ public static partial class OperatorPalette
                     $"Job {job.Job.Name}: {Word(job.Stage)}, {job.Job.Reason}"
                         + (await WarningAsync(hub, job, records, cancel) is { } warning ? $"\n{warning}" : ""));
                 // After the statistics that a job needed comes the job. Both have the same text.
-                if (name is not null || (await hub.ViewAsync(cancel)).Jobs.FirstOrDefault(other =>
-                    !other.Stage.IsOver() && other.Job.Text == job.Job.Text) is not { } next)
+                // A short job can be over already.
+                if (name is not null || (await hub.ViewAsync(cancel)).Jobs.Where(one => one.Job.Text == job.Job.Text)
+                    .SkipWhile(one => one.Job.Name != job.Job.Name).ElementAtOrDefault(1) is not { } next)
                     yield break;
                 (job, committed, failures) = (next, 0, 0);
                 continue;
