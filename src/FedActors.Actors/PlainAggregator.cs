@@ -96,7 +96,7 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
         var cohort = task.Offer.Cohort;
         IUpdateSink sink = task.Offer.Plan.Training.Robust is { } plan
             ? _robust = new RobustCollection(plan, RoundCode.SingleOf(task.Code), SpoolFor(task))
-            : new ModularSum(task.Code.RingBits, task.Code.Bytes);
+            : new ModularSum(task.Code.RingBits, task.Code.Bytes) { Code = task.Code };
         _uploads = new UploadCollection(sink, cohort);
         var atOnce = Math.Max(LeastAtOnce, _hub.Hospitals.UpdateMemoryBytes / (MemoryOfOne * sink.UpdateBytes));
         _isWindowed = atOnce < cohort.Length;

@@ -81,6 +81,23 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
     }
 
     [Test]
+    public void A_plain_update_with_an_impossible_weight_constant_or_count_costs_only_its_sender([Range(0, 3)] int word)
+    {
+        var code = RoundCode.Of(Plan, round: 1, Cohort.Length, updateLength: 5);
+        Open();
+        Send(Cohort[0], update =>
+        {
+            update[(code.Values + word + 1) * code.RingBits / 8 - 1] = 0x7F;
+            return update;
+        });
+        foreach (var hospital in Cohort[1..])
+            Send(hospital);
+
+        Assert.That(_coordinator.ExpectMsg<SupervisionProtocol.RoundEnded>().Dropped.Single(),
+            Has.Property("Hospital").EqualTo(Cohort[0]).And.Property("Detail").StartsWith("FA-5026"));
+    }
+
+    [Test]
     public void A_hospitals_reason_becomes_one_short_line()
     {
         Open();

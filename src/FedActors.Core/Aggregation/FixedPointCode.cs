@@ -186,13 +186,9 @@ public sealed record FixedPointCode
     /// another length. </returns>
     public DecodedSum? Decode(ReadOnlySpan<byte> sum, int parties)
     {
-        if (sum.Length != Bytes)
+        if (!IsSumOf(sum, parties))
             return null;
-        var (weight, ones) = (Word(sum, Values), Word(sum, ConstantOneAt));
-        var (shortened, failed) = (Word(sum, Values + 2), Word(sum, Values + 3));
-        if (ones != parties || weight < parties || weight > (long)parties * WeightCap
-            || shortened < 0 || shortened > parties || failed < 0 || failed > parties)
-            return null;
+        var (weight, shortened, failed) = (Word(sum, Values), Word(sum, Values + 2), Word(sum, Values + 3));
         var mean = new double[Values];
         var unit = Scale * weight;
         if (RingBits == 32)
@@ -212,6 +208,16 @@ public sealed record FixedPointCode
             counts[i] = Word(sum, Values + HiddenCoordinates + i);
         return new DecodedSum(ImmutableCollectionsMarshal.AsImmutableArray(mean), weight, parties, (int)shortened,
             (int)failed, [.. counts]);
+    }
+
+    /// <summary>Whether length, constant, total weight and counts of parties fit a sum of this many updates.</summary>
+    public bool IsSumOf(ReadOnlySpan<byte> sum, int parties)
+    {
+        if (sum.Length != Bytes)
+            return false;
+        var (weight, shortened, failed) = (Word(sum, Values), Word(sum, Values + 2), Word(sum, Values + 3));
+        return Word(sum, ConstantOneAt) == parties && weight >= parties && weight <= (long)parties * WeightCap
+            && shortened >= 0 && shortened <= parties && failed >= 0 && failed <= parties;
     }
 
     // Word() needs a little-endian machine. Of the platforms that .NET 10 supports, only s390x is not.

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 
 namespace FedActors.Core.Aggregation;
@@ -35,9 +36,14 @@ public sealed class ModularSum : IUpdateSink
 
     ImmutableArray<byte> IUpdateSink.Total => ImmutableCollectionsMarshal.AsImmutableArray(_words);
 
-    // Every word is a valid residue, so there is nothing to check.
+    /// <summary>The code of unmasked updates. If set, an uploaded update must fit this code. Otherwise one hospital
+    /// could spoil the sum without being named.</summary>
+    public FixedPointCode? Code { get; init; }
+
     string? IUpdateSink.Take(HospitalId hospital, ReadOnlySpan<byte> update)
     {
+        if (Code?.IsSumOf(update, parties: 1) == false)
+            return $"{FaultNumber.SecaggBadUpload.Code()}: The update has an impossible weight, constant or count.";
         Add(update);
         return null;
     }
