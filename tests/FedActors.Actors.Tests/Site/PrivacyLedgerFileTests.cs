@@ -41,6 +41,23 @@ public sealed class PrivacyLedgerFileTests
         Assert.That(again.Ledger.Grants.Single().Charged, Is.EqualTo(2));
     }
 
+    /// <summary>The code of commit 7ccefd4 wrote these files and printed these figures.</summary>
+    [TestCase("basic", "21f665c011ad4acd", "epsilon 2.5523 at delta 2e-6")]
+    [TestCase("renyi", "94040f1cbdb05b1a", "epsilon 1.6831 at delta 1e-6")]
+    public void A_ledger_of_the_previous_version_has_the_same_total_and_its_open_job_continues(
+        string rule, string hash, string spent)
+    {
+        File.Copy($"{ArchitectureTests.Root()}/tests/FedActors.Actors.Tests/Site/{rule}.previous.ledger", Path);
+        using var ledger = Open();
+        Assert.That($"{ledger.Ledger.Head.Hash}", Does.StartWith(hash));
+
+        ledger.Charge(new ChargeRequest("b", Digest.Of("plan"u8), 2, 1, Terms), Limit, Now);
+
+        Assert.That($"{ledger.Ledger.Spent}", Is.EqualTo(spent));
+        Assert.That(ledger.Ledger.Grants.Select(grant => (grant.Job, grant.Charged, grant.IsClosed)),
+            Is.EqualTo(new[] { ("a", 2L, true), ("b", 2L, false) }));
+    }
+
     [Test]
     public void A_ledger_that_is_there_is_never_made_anew()
     {
