@@ -6,7 +6,6 @@ using FedActors.Core.Privacy;
 
 namespace FedActors.Core.Tests.Privacy;
 
-[Parallelizable(ParallelScope.Self)]
 public sealed class DiscreteGaussianTests
 {
     [Test]

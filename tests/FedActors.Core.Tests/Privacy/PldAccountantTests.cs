@@ -4,7 +4,6 @@ using FedActors.Core.Privacy;
 
 namespace FedActors.Core.Tests.Privacy;
 
-[Parallelizable(ParallelScope.Self)]
 public sealed class PldAccountantTests
 {
     // q, sigma, steps, delta; lower bound of an independent accountant (PRV) and a

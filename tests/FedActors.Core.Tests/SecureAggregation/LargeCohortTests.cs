@@ -5,7 +5,6 @@ namespace FedActors.Core.Tests.SecureAggregation;
 
 /// <summary>Above 256 hospitals each shares masks and secrets with some neighbours only.</summary>
 [Category("Slow")]
-[Parallelizable(ParallelScope.Self)]
 public class LargeCohortTests
 {
     [Test]

@@ -18,7 +18,6 @@ namespace FedActors.Core.Tests.SecureAggregation;
 /// them. The named test of this assembly then runs against that build in a separate load context.
 /// </summary>
 [Category("Slow")]
-[Parallelizable(ParallelScope.Self)]
 public class SeededFaultsTests
 {
     private static readonly CSharpParseOptions Language = new(LanguageVersion.Latest);

@@ -9,7 +9,6 @@ namespace FedActors.Core.Tests.SecureAggregation;
 /// The hub cannot recover a single update, even with the secrets of fewer hospitals than the threshold.
 /// </summary>
 [Category("MaliciousCoordinator")]
-[Parallelizable(ParallelScope.Self)]
 public class TranscriptTests
 {
     // n = 7: t = 5. Hospital 7 is lost after it shared; its masked vector reaches the hub too late,
