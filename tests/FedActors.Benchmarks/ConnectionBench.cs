@@ -141,13 +141,17 @@ internal static class ConnectionBench
             hub.ActorOf(Props.Create<Submitter>(services, new JobProtocol.StartJob(
                 plan, PlanHash.Of(plan), [.. ids], plan.Model.Layout.Start(plan.Seed)), ended));
             await ended.Task;
-            TimeSpan[] before = [Environment.CpuUsage.TotalTime, sites.TotalProcessorTime];
-            await Task.Delay(TimeSpan.FromSeconds(30));
-            sites.Refresh();
-            TimeSpan[] after = [Environment.CpuUsage.TotalTime, sites.TotalProcessorTime];
-            foreach (var (k, who, memory) in new[] { (0, "hub", Environment.WorkingSet), (1, "hospitals", sites.WorkingSet64) })
-                Console.WriteLine(FormattableString.Invariant(
-                    $"Idle {who}: {(after[k] - before[k]).TotalSeconds / 30:P1} of a core, {memory / 1e6:F0} MB"));
+            // In the first span, the runtime still compiles the code of the rounds.
+            for (var span = 1; span <= 3; span++)
+            {
+                TimeSpan[] before = [Environment.CpuUsage.TotalTime, sites.TotalProcessorTime];
+                await Task.Delay(TimeSpan.FromSeconds(30));
+                sites.Refresh();
+                TimeSpan[] after = [Environment.CpuUsage.TotalTime, sites.TotalProcessorTime];
+                foreach (var (k, who, memory) in new[] { (0, "hub", Environment.WorkingSet), (1, "hospitals", sites.WorkingSet64) })
+                    Console.WriteLine(FormattableString.Invariant(
+                        $"Idle {who}: {(after[k] - before[k]).TotalSeconds / 30:P1} of a core, {memory / 1e6:F0} MB"));
+            }
         }
         finally
         {
