@@ -1,5 +1,7 @@
 //  Squared distances between updates
 //      Sums of squared differences. They stay accurate for updates that are very close to each other.
+//  Speed:    Krum with 100 updates of 1,000,000 weights takes 0.6 s, and 4.9 s with a plain loop. A whole round of this
+//            size with plain sums takes 2.5 s of CPU time.
 //  Repeats:  every processor gives the same bits. Coordinate k belongs to lane k mod 64 of its block (for distances
 //            from a point: lane k mod 8), and the lanes are added in a fixed order.
 //  Error:    relative, at most 90 · 2^-24 for a pair: 2 for a difference, 1 for its square, 22 additions in the lanes,

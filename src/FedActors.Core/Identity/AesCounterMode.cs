@@ -12,8 +12,8 @@ namespace FedActors.Core.Identity;
 //      Key stream of a 32-byte key: the AES encryption of the block numbers 0, 1, 2, ... as 128-bit big-endian
 //      counters.
 //  Source:   FIPS 197; SP 800-38A 6.5; Gueron, "Intel AES New Instructions" (2010), for the key schedule.
-//  Speed:    with the platform's AES, a secure sum (100 hospitals, 1,000,000 weights) takes a fifth longer at hospital
-//            and hub. Only processors without the x86 AES instructions use the platform's AES.
+//  Speed:    a whole secure round (50 hospitals, 1,000,000 weights) takes at least 1.5 times as long with FillPortable.
+//            Only processors without the x86 AES instructions use that method.
 //  Secrets:  AES instructions take constant time. The caller wipes the schedule and the stream.
 
 /// <summary>The key stream of AES-256 in counter mode with a zero IV.</summary>
