@@ -90,7 +90,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger, IDisposable
         }
     }
 
-    /// <summary>A ledger in memory, for tests and benchmarks that resume nothing.</summary>
+    /// <summary>A ledger in memory, for tests and simulations that resume nothing.</summary>
     public static PrivacyLedgerFile InMemory(
         string scope, CompositionRule rule, DateTimeOffset now, PrivacyBudget limit = default) =>
         Begin(new MemoryStream(), () => { }, PrivacyLedger.Open(scope, rule, limit, now));
