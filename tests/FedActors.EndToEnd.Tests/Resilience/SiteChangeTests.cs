@@ -107,7 +107,8 @@ public sealed class SiteChangeTests
     [Test]
     public async Task A_hospital_that_slept_through_its_round_is_left_out_of_it_and_takes_part_in_the_next()
     {
-        const int Rounds = 40;
+        // A plain round can take 10 ms. The job must outlast the signals of a busy test process.
+        const int Rounds = 400;
         await using var federation = new ProcessFederation();
         federation.Write(
             $$"""
