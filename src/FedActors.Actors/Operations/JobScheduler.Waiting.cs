@@ -162,7 +162,7 @@ public sealed partial class JobScheduler
 
     private void OnLedgersRemembered(WitnessProtocol.LedgersRemembered told)
     {
-        // Each head costs the check of a signature. So only one answer of a possible length counts.
+        // Each head costs the check of a signature. So the scheduler takes one answer, and limits its length.
         if (!_mayTellLedgers.Remove(told.Hospital))
             return;
         var news = _witness.NewsIn(

@@ -29,7 +29,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
         public static Tick Instance { get; } = new();
     }
 
-    // A hospital needs five answers. It repeats one after each lost connection.
+    // A hospital sends five answers. It repeats one after each lost connection.
     private const int MostAnswers = 64;
 
     private readonly Dictionary<HospitalId, int> _forwarded = [];
@@ -104,7 +104,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
         _line.Heard(pulse);
     }
 
-    // Messages wait here until the other node takes them. So one hospital must not send any number of them.
+    // Messages wait here until the other node takes them. So each hospital may send only a limited number.
     private void Forward(IFromHospital message)
     {
         var chunks = _task.Spec.Ring.Bytes / RoundProtocol.ChunkBytes;

@@ -4,6 +4,7 @@ using Akka.Actor;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Core.Identity;
+using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Actors.Transport;
 
@@ -51,12 +52,12 @@ public sealed class RemoteHospitals(
     public bool IsAttached(HospitalId hospital) => AbsenceOf(hospital) is null;
 
     public string? AbsenceOf(HospitalId hospital) =>
-        Members.BinarySearch(hospital) < 0 ? "no member any more"
+        !HospitalSet.Holds(Members, hospital) ? "no member any more"
         : Suspended.Contains(hospital) ? "suspended"
         : !_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > patience ? "away"
         : null;
 
-    public bool IsGone(HospitalId hospital) => Members.BinarySearch(hospital) < 0 || Suspended.Contains(hospital)
+    public bool IsGone(HospitalId hospital) => !HospitalSet.Holds(Members, hospital) || Suspended.Contains(hospital)
         || clock.GetUtcNow() - (_heard.TryGetValue(hospital, out var last) ? last.At : _start) > patience;
 
     public bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender)
