@@ -48,7 +48,7 @@ internal static class InputSection
     {
         if (kind == ModelKind.Statistics && !job.Has("target"))
             return new TargetPlan();
-        var outcomes = kind == ModelKind.Statistics ? [] : ModelPlan.OutcomesOf(kind);
+        var outcomes = kind == ModelKind.Statistics ? [] : ModelTraits.Of(kind).Outcomes;
         // The hospitals have no statistics of a program's target, so the job says what it is.
         var target = new TargetPlan
         {

@@ -149,8 +149,9 @@ public sealed class JobFile
         if (plan.StartFrom is { } earlier && (earlier == name || !HospitalId.IsPlain(earlier)))
             job.Report(FaultNumber.ValueOutOfRange, $"'{earlier}' is not the name of another job.",
                 "start-from", "Give the name of the earlier job whose model is the starting point.");
-        // For mlp, the target's column decides the outcome, and so the default metric.
-        if (plan.Evaluation.Metric == Metric.Auto && plan.Model.Kind != ModelKind.Mlp)
+        // If a built-in model can learn several outcomes, the target's column decides the default metric later.
+        if (plan.Evaluation.Metric == Metric.Auto
+            && (plan.Model.Kind == ModelKind.External || ModelTraits.Of(plan.Model.Kind).Outcomes.Length == 1))
         {
             var metric = ModelRules.MetricsOf(plan.Model.Outcome)[0];
             plan = plan with { Evaluation = plan.Evaluation with { Metric = metric } };
@@ -207,12 +208,9 @@ public sealed class JobFile
         var server = SettingReader.Read<ServerPlan>(reader);
         var robust = SettingReader.Read<RobustPlan>(reader);
         reader.Done();
-        // The rate alone sets the length of an adaptive step, whatever the update's size. So the usual rate of 1 would
-        // be far too long.
-        var usualRate = plan.Algorithm is Algorithm.FedAdam or Algorithm.FedYogi or Algorithm.FedAdagrad ? 0.1 : 1;
         return plan with
         {
-            Server = server.Rate == 0 ? server with { Rate = usualRate } : server,
+            Server = server.Rate == 0 ? server with { Rate = plan.Algorithm.DefaultServerRate() } : server,
             Robust = plan.Algorithm.IsRobust() ? robust with { Rule = plan.Algorithm } : null,
         };
     }
@@ -224,7 +222,7 @@ public sealed class JobFile
         var plan = SettingReader.Read<ModelPlan>(
             reader, (model, setting) => setting.Of is 0 || setting.Of == model.Kind);
         var kind = plan.Kind;
-        plan = plan with { Features = [], Outcome = ModelPlan.OutcomesOf(kind)[0] };
+        plan = plan with { Features = [], Outcome = ModelTraits.Of(kind).Outcomes[0] };
         // Without the key hidden, a network has one hidden layer. hidden = [] makes a linear model.
         if (kind == ModelKind.Mlp && !reader.Has("hidden"))
             plan = plan with { Hidden = [16] };

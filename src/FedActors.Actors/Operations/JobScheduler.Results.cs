@@ -128,19 +128,12 @@ public sealed partial class JobScheduler
         };
         if (plan is { Model.Kind: ModelKind.Statistics, Privacy.Mode: not PrivacyMode.Off })
             result["leastNoise"] = JobPrivacy.LeastNoise(plan);
-        if (plan.Model.Kind == ModelKind.Mlp)
-        {
-            result["hidden"] = new JsonArray([.. plan.Model.Hidden.Select(size => JsonValue.Create(size))]);
-            result["activation"] = Names.Of(plan.Model.Activation);
-        }
+        ModelSettings.Write(plan.Model, result);
         if (plan.Model.Kind == ModelKind.External)
         {
-            result["trainer"] = plan.Model.Trainer;
             result["layout"] = new JsonArray([.. plan.Model.Tensors.Select(line => JsonValue.Create(line))]);
             result["numbers"] = Names.Of(plan.Model.Element);
         }
-        if (plan.Model.Network.Length > 0)
-            result["network"] = JsonNode.Parse(plan.Model.Network);
         if (plan.Evaluation.Threshold is { } threshold)
             result["threshold"] = threshold;
         if (plan.Evaluation.Horizon is { } horizon)

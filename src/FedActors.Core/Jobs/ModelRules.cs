@@ -21,23 +21,11 @@ public static class ModelRules
         _ => throw new ArgumentOutOfRangeException(nameof(outcome), outcome, "Unknown kind of outcome."),
     };
 
-    /// <summary>Whether second derivatives are worth sending.</summary>
-    public static bool HasHessian(ModelKind kind) =>
-        kind is ModelKind.LogisticRegression or ModelKind.LinearRegression or ModelKind.Cox;
-
-    /// <summary>
-    /// Whether the loss is a sum over patients. Only then can a trainer limit what one patient adds to a gradient.
-    /// Programs of hospitals train on groups of patients instead.
-    /// </summary>
-    public static bool CanClipPatients(ModelPlan model) => !model.IsUnknownProgram
-        && model.Kind is ModelKind.LogisticRegression or ModelKind.Softmax or ModelKind.LinearRegression
-            or ModelKind.Mlp or ModelKind.Statistics or ModelKind.External;
-
     /// <summary>The errors in the plan. Empty if there are none. The plan's outcome must be known.</summary>
     /// <param name="file">The file name that the errors show.</param>
     public static IEnumerable<Fault> Faults(JobPlan plan, string file)
     {
-        var outcomes = ModelPlan.OutcomesOf(plan.Model.Kind);
+        var outcomes = ModelTraits.Of(plan.Model.Kind).Outcomes;
         if (!outcomes.Contains(plan.Model.Outcome))
         {
             yield return new Fault(FaultNumber.OutcomeNotOfModel,

@@ -62,7 +62,7 @@ public static class PlanRules
 
     private static string? Contradiction(ModelPlan model)
     {
-        if (!ModelPlan.OutcomesOf(model.Kind).Contains(model.Outcome))
+        if (!ModelTraits.Of(model.Kind).Outcomes.Contains(model.Outcome))
             return "the model cannot learn its kind of target";
         // The lines of a statistics job are questions.
         if (model.Kind == ModelKind.Statistics || model.Meaning.IsEmpty)
@@ -91,7 +91,7 @@ public static class PlanRules
             yield return new Fault(FaultNumber.NotAllowedTogether,
                 $"{EnumText.Of(algorithm)} needs every layer in the sum, so no layer can stay at the hospitals.",
                 "training.local-layers", "Remove local-layers, or use fedavg.");
-        if (algorithm == Algorithm.Newton && !ModelRules.HasHessian(kind))
+        if (algorithm == Algorithm.Newton && !ModelTraits.Of(kind).HasHessian)
             yield return new Fault(FaultNumber.NotAllowedTogether,
                 $"newton needs second derivatives, which {EnumText.Of(kind)} does not support.",
                 "training.algorithm", "Use fedavg, or choose another model.");

@@ -208,7 +208,7 @@ public static class JobPrivacy
             foreach (var fault in OfGroups(plan))
                 yield return fault;
         }
-        else if (plan.Privacy.Mode != PrivacyMode.Hospital && !ModelRules.CanClipPatients(plan.Model))
+        else if (plan.Privacy.Mode != PrivacyMode.Hospital && !ModelTraits.Of(plan.Model.Kind).IsAdditive)
             yield return new Fault(FaultNumber.PrivacyNotTrained,
                 $"The loss of {plan.Model.Kind} is not a sum over patients, so the contribution of one patient cannot "
                     + "be clipped.",

@@ -162,7 +162,7 @@ internal sealed partial class Report
                 """);
         if (summary.Coefficients.IsEmpty)
             return Html.Of($"""
-                <p>The model uses {Plural(model.Model.Features.Length, "input")}. {(model.Model.Kind is ModelKind.Mlp or ModelKind.Softmax
+                <p>The model uses {Plural(model.Model.Features.Length, "input")}. {(!ModelTraits.Of(model.Model.Kind).HasHessian
                     ? "This kind of model has no single ratio for each of them."
                     : "Their ratios could not be computed, because inputs depend on each other or are too many.")} Its weights are in
                 model.json.</p>

@@ -19,13 +19,8 @@ public static class OnnxFile
         var inputs = graph.Join([.. model.Preparation.Inputs.SelectMany(input => input.Kind == ColumnKind.Number
             ? Number(graph, input)
             : Category(graph, input))]);
-        var scores = ModelCatalog.Create(model.Model) switch
-        {
-            MultilayerPerceptron => Layers(graph, model, inputs),
-            SecondOrderModel or SoftmaxRegression => Linear(graph, model, inputs),
-            _ => throw new NotSupportedException($"A model of kind {model.Model.Kind} has no ONNX graph."),
-        };
-        var answers = Answers(graph, model, scores);
+        var predictions = ModelCatalog.Create(model.Model).Export(graph, model.Parameters.AsSpan(), inputs);
+        var answers = InTargetUnits(graph, model, predictions);
         return graph.ToBytes(model.Job, Output, answers, model.Model.Layout.Outputs);
     }
 
@@ -76,48 +71,19 @@ public static class OnnxFile
             graph.Constant(unknown, 1, width));
     }
 
-    private static string Linear(OnnxGraph graph, TrainedModel model, string inputs)
-    {
-        var (features, outputs) = (model.Model.Features.Length, model.Model.Layout.Outputs);
-        var weights = new double[features * outputs];
-        for (var k = 0; k < outputs; k++)
-            for (var i = 0; i < features; i++)
-                weights[i * outputs + k] = model.Parameters[k * features + i];
-        var scores = graph.Add("MatMul", inputs, graph.Constant(weights, features, outputs));
-        return model.Parameters.Length == weights.Length
-            ? scores
-            : graph.Add("Add", scores, graph.Constant(model.Parameters.AsSpan()[weights.Length..], 1, outputs));
-    }
-
-    private static string Layers(OnnxGraph graph, TrainedModel model, string inputs)
-    {
-        var (tensors, values) = (model.Tensors.ToList(), inputs);
-        for (var k = 0; k < tensors.Count; k += 2)
-        {
-            var (weights, biases) = (tensors[k], tensors[k + 1]);
-            values = graph.Add("MatMul", values, graph.Constant(weights.Values.AsSpan(), [.. weights.Tensor.Shape]));
-            values = graph.Add("Add", values, graph.Constant(biases.Values.AsSpan(), 1, biases.Values.Length));
-            if (k + 2 < tensors.Count)
-                values = graph.Add($"{model.Model.Activation}", values);        // ONNX uses the same names
-        }
-        return values;
-    }
-
-    private static string Answers(OnnxGraph graph, TrainedModel model, string scores)
+    private static string InTargetUnits(OnnxGraph graph, TrainedModel model, string predictions)
     {
         var target = model.Preparation.Target;
         switch (model.Model.Outcome)
         {
-            case OutcomeKind.Binary:
-                return graph.Add("Sigmoid", scores);
-            case OutcomeKind.Class:
-                return graph.Add("Softmax", scores);
+            case OutcomeKind.Binary or OutcomeKind.Class:
+                return predictions;
             case OutcomeKind.Real:
                 return graph.Add(
-                    "Add", graph.Add("Mul", scores, graph.Constant(target.Scale!.Value)),
+                    "Add", graph.Add("Mul", predictions, graph.Constant(target.Scale!.Value)),
                     graph.Constant(target.Centre!.Value));
             case OutcomeKind.Survival:
-                var hazard = graph.Add("Exp", scores);
+                var hazard = graph.Add("Exp", predictions);
                 if (model.Baseline is not { } baseline)
                     return hazard;
                 var survival =

@@ -90,15 +90,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             })]),
             ["modelSha256"] = Sha256,
         };
-        if (isExternal)
-            file["trainer"] = Model.Trainer;
-        if (Model.Network.Length > 0)
-            file["network"] = JsonNode.Parse(Model.Network);
-        if (Model.Kind == ModelKind.Mlp)
-        {
-            file["hidden"] = new JsonArray([.. Model.Hidden.Select(size => JsonValue.Create(size))]);
-            file["activation"] = EnumText.Of(Model.Activation);
-        }
+        ModelSettings.Write(Model, file);
         if (Threshold is { } threshold)
             file["threshold"] = threshold;
         if (WantedHorizon is { } wanted)
@@ -134,14 +126,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
                     "To get its report, run 'fedactors stats JOB.conf --node ADDRESS' again. The hub keeps the sums."));
             if ((string?)json["schema"] != Schema)
                 throw new FormatException();
-            var model = new ModelPlan(EnumText.Parse<ModelKind>((string)json["kind"]!), [])
+            var model = ModelSettings.Read(EnumText.Parse<ModelKind>((string)json["kind"]!), json) with
             {
-                Hidden = [.. Numbers<int>(json["hidden"])],
-                Activation = json["activation"] is { } activation
-                    ? EnumText.Parse<Activation>((string)activation!)
-                    : default,
-                Trainer = (string?)json["trainer"] ?? "",
-                Network = json["network"]?.ToJsonString() ?? "",
                 // A hub's result has all lines in one list.
                 Meaning = json["meaning"] is { } lines
                     ? Lines(lines)

@@ -30,6 +30,10 @@ public sealed class CoxRegression(int features) : SecondOrderModel(features, has
     public override string Formula =>
         "risk until a time = 1 - exp(-H * exp(sum of weight * input)), with H = cumulativeHazard at that time";
 
+    /// <inheritdoc />
+    public override string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) =>
+        graph.Linear(inputs, parameters, Features, outputs: 1);
+
     private protected override void Answer(
         ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers)
     {

@@ -36,6 +36,9 @@ public interface ILink
     /// the label.</summary>
     static abstract Vector512<double> Answer(Vector512<double> scores);
 
+    /// <summary>Adds <see cref="Answer"/> to an ONNX graph.</summary>
+    static abstract string Export(OnnxGraph graph, string scores);
+
     /// <summary>The losses, and their first and second derivatives by the score: residuals and curvatures.</summary>
     static abstract (Vector512<double> Loss, Vector512<double> Residual, Vector512<double> Curvature) LossAndResidual(
         Vector512<double> scores, Vector512<double> labels);
@@ -54,6 +57,10 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
 
     /// <inheritdoc />
     public override string Formula => TLink.Formula;
+
+    /// <inheritdoc />
+    public override string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) =>
+        TLink.Export(graph, graph.Linear(inputs, parameters, Features, outputs: 1));
 
     private protected override void Answer(
         ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers)

@@ -39,6 +39,12 @@ public interface IModel
     /// <param name="answers"><see cref="ModelLayout.Outputs"/> for each row; overwritten.</param>
     /// <exception cref="ArgumentException">A length or the table's features do not fit the model.</exception>
     void Predict(ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers);
+
+    /// <summary>Adds the operations of <see cref="Predict"/> to an ONNX graph.</summary>
+    /// <param name="parameters">As long as the layout says.</param>
+    /// <param name="inputs">The graph's name for the prepared inputs, [patients, features].</param>
+    /// <returns>The graph's name for the predictions, [patients, outputs].</returns>
+    string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs);
 }
 
 /// <summary>A model that can also compute its second derivatives, for Newton's method.</summary>

@@ -25,6 +25,9 @@ public readonly struct SquaredErrorLink : ILink
         "number = centre + scale * (bias + sum of weight * input), with those of the target";
 
     /// <inheritdoc />
+    public static string Export(OnnxGraph graph, string scores) => scores;
+
+    /// <inheritdoc />
     public static double NoRow => 0;
 
     /// <inheritdoc />

@@ -23,6 +23,9 @@ public readonly struct LogisticLink : ILink
     public static string Formula => "probability = 1 / (1 + exp(-(bias + sum of weight * input)))";
 
     /// <inheritdoc />
+    public static string Export(OnnxGraph graph, string scores) => graph.Add("Sigmoid", scores);
+
+    /// <inheritdoc />
     /// <remarks>Beyond this score, the vector exponential is slow for all patients of the same
     /// vector.</remarks>
     public static double NoRow => -700;

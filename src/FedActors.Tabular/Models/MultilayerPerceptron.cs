@@ -82,6 +82,29 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
             };
 
     /// <inheritdoc />
+    public string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs)
+    {
+        var (tensors, values) = (Layout.Tensors, inputs);
+        for (var k = 0; k < tensors.Length; k += 2)
+        {
+            var (weights, biases) = (tensors[k], tensors[k + 1]);
+            values = graph.Add(
+                "MatMul", values, graph.Constant(parameters.Slice(weights.Offset, weights.Length), [.. weights.Shape]));
+            values = graph.Add(
+                "Add", values, graph.Constant(parameters.Slice(biases.Offset, biases.Length), 1, biases.Length));
+            if (k + 2 < tensors.Length)
+                values = graph.Add($"{_activation}", values);        // ONNX uses the same names
+        }
+        return Layout.Outcome switch
+        {
+            OutcomeKind.Binary => graph.Add("Sigmoid", values),
+            OutcomeKind.Class => graph.Add("Softmax", values),
+            OutcomeKind.Real => values,
+            _ => throw new InvalidOperationException($"Unknown kind of outcome: {Layout.Outcome}."),
+        };
+    }
+
+    /// <inheritdoc />
     public double Loss(ReadOnlySpan<double> parameters, PatientBatch batch)
     {
         Check(parameters, batch);

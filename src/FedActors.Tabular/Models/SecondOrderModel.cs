@@ -26,6 +26,9 @@ public abstract class SecondOrderModel : ISecondOrderModel
     /// <inheritdoc />
     public abstract string Formula { get; }
 
+    /// <inheritdoc />
+    public abstract string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs);
+
     /// <summary>The number of features.</summary>
     private protected int Features { get; }
 

@@ -42,6 +42,10 @@ public sealed class SoftmaxRegression : IPerPatientModel
     public string Formula => "probability of class k = exp(z_k) / sum of exp(z), with z = biases + weights * input";
 
     /// <inheritdoc />
+    public string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) =>
+        graph.Add("Softmax", graph.Linear(inputs, parameters, _features, _classes));
+
+    /// <inheritdoc />
     public double Loss(ReadOnlySpan<double> parameters, PatientBatch batch) => Pass(parameters, batch, default);
 
     /// <inheritdoc />

@@ -46,7 +46,7 @@ public sealed class JobFileTests
     {
         var model = new ModelPlan(kind, [.. Enumerable.Range(0, inputs).Select(k => $"x{k}")])
         {
-            Outcome = ModelPlan.OutcomesOf(kind)[0],
+            Outcome = ModelTraits.Of(kind).Outcomes[0],
         };
         var training = Read("name = small").Plan.Training;
         Assert.That(training.For(model).LearningRate, Is.EqualTo(rate));

@@ -189,7 +189,7 @@ public sealed class InProcessFederationTests
     public async Task A_job_of_any_kind_of_model_keeps_the_best_by_what_its_hospitals_count(
         [Values(ModelKind.Softmax, ModelKind.LinearRegression, ModelKind.Cox)] ModelKind kind)
     {
-        var outcome = ModelPlan.OutcomesOf(kind)[0];
+        var outcome = ModelTraits.Of(kind).Outcomes[0];
         var sites = Plans.Sites();
         for (var i = 0; i < sites.Length; i++)
             sites[i] = sites[i] with { Patients = OfKind(outcome, sites[i].Patients) };

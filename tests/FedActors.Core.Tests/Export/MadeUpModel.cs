@@ -39,7 +39,7 @@ internal static class MadeUpModel
         };
         var outcome = name.Contains("class") ? OutcomeKind.Class
             : name.Contains("real") ? OutcomeKind.Real
-            : ModelPlan.OutcomesOf(kind)[0];
+            : ModelTraits.Of(kind).Outcomes[0];
         var target = outcome switch
         {
             OutcomeKind.Survival => new TargetPlan { Time = "days", Event = "died", Kind = outcome },

@@ -34,7 +34,7 @@ public class TrainedModelTests
     {
         var formulas = Enum.GetValues<ModelKind>().Where(kind => kind != ModelKind.Statistics).Select(kind =>
         {
-            var outcome = ModelPlan.OutcomesOf(kind)[0];
+            var outcome = ModelTraits.Of(kind).Outcomes[0];
             var preparation = new Preparation(
                 [new InputPlan("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10 }],
                 new TargetPlan { Column = "stage", Kind = outcome, Classes = outcome == OutcomeKind.Class ? ["early", "late"] : [] });

@@ -112,6 +112,8 @@ public sealed class PrivacyAuditTests
     /// <param name="forgetful">The factor by which the model exceeds the clip; 1 for a correct model.</param>
     private sealed class CanaryModel(double forgetful) : IPerPatientModel
     {
+        public string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) => inputs;
+
         public string Formula => "";
 
         public ModelLayout Layout { get; } =

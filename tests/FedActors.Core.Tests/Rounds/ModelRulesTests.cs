@@ -16,7 +16,7 @@ public class ModelRulesTests
     public void Every_model_has_metrics_for_what_it_learns_and_no_others(
         [Values] ModelKind kind, [Values] Metric metric)
     {
-        foreach (var outcome in ModelPlan.OutcomesOf(kind))
+        foreach (var outcome in ModelTraits.Of(kind).Outcomes)
         {
             var plan = Plan with
             {

@@ -261,6 +261,8 @@ public class LocalTrainingTests
 
         public ModelLayout Layout => model.Layout;
 
+        public string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) => inputs;
+
         public string Formula => model.Formula;
 
         public double Loss(ReadOnlySpan<double> parameters, PatientBatch batch) => model.Loss(parameters, batch);

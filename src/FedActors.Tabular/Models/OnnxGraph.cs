@@ -5,10 +5,10 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace FedActors.Tabular.Export;
+namespace FedActors.Tabular.Models;
 
 /// <summary>Builds an ONNX file. All numbers are binary64.</summary>
-internal sealed class OnnxGraph
+public sealed class OnnxGraph
 {
     /// <summary>ONNX's numbers for types of elements.</summary>
     public const int Strings = 8, Doubles = 11;
@@ -26,6 +26,20 @@ internal sealed class OnnxGraph
     {
         _inputs.Add(Value(name, type, columns: 1));
         return name;
+    }
+
+    /// <summary>Adds the scores of a linear model.</summary>
+    /// <param name="parameters">Weights [outputs, features], then one bias for each output, or no biases.</param>
+    public string Linear(string inputs, ReadOnlySpan<double> parameters, int features, int outputs)
+    {
+        var weights = new double[features * outputs];
+        for (var k = 0; k < outputs; k++)
+            for (var i = 0; i < features; i++)
+                weights[i * outputs + k] = parameters[k * features + i];
+        var scores = Add("MatMul", inputs, Constant(weights, features, outputs));
+        return parameters.Length == weights.Length
+            ? scores
+            : Add("Add", scores, Constant(parameters[weights.Length..], 1, outputs));
     }
 
     /// <summary>Adds a tensor of numbers.</summary>
