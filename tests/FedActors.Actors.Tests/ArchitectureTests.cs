@@ -25,7 +25,7 @@ public sealed partial class ArchitectureTests
     };
 
     [Test]
-    public void Every_project_of_src_has_its_arrows_and_no_others()
+    public void Every_project_in_src_references_exactly_the_allowed_projects()
     {
         var found = Directory.GetFiles(Path.Combine(Root(), "src"), "*.csproj", SearchOption.AllDirectories)
             .ToDictionary(
@@ -98,7 +98,7 @@ public sealed partial class ArchitectureTests
     private static partial Regex Compared();
 
     [Test]
-    public void Core_stands_on_the_base_library_and_MathNet_alone()
+    public void Core_references_only_the_base_library_and_MathNet()
     {
         var strangers = References(typeof(Fault).Assembly)
             .Where(name => name != "MathNet.Numerics" && name != "System"
@@ -107,12 +107,12 @@ public sealed partial class ArchitectureTests
     }
 
     [Test]
-    public void A_node_never_meets_the_simulation() =>
+    public void The_node_depends_on_neither_the_simulation_nor_the_command_line() =>
         Assert.That(Closure(Assembly.Load("fedactors-node")),
             Has.None.EqualTo("FedActors.Simulation").And.None.EqualTo("fedactors"));
 
     [Test]
-    public void Actors_never_meet_the_simulation_a_node_or_the_command_line() =>
+    public void The_actors_project_depends_on_no_project_but_Core() =>
         Assert.That(
             Closure(typeof(Coordinator).Assembly)
                 .Where(name => name.StartsWith("fedactors", StringComparison.OrdinalIgnoreCase)),
@@ -146,7 +146,8 @@ public sealed partial class ArchitectureTests
 
     [TestCase(typeof(Good.Plain))]
     [TestCase(typeof(Good.Collections))]
-    public void A_message_that_can_is_left_alone(Type message) => Assert.That(FaultsOf(message), Is.Empty);
+    public void A_message_that_can_cross_a_network_has_no_faults(
+        Type message) => Assert.That(FaultsOf(message), Is.Empty);
 
     private static IEnumerable<string> FaultsOf(Type message)
     {

@@ -30,7 +30,7 @@ public sealed class HospitalAgentTests : ActorTest
     private readonly ModelCache _models = new();
 
     [Test]
-    public void An_offer_is_answered_with_the_first_piece_and_credit_with_the_rest()
+    public void A_hospital_sends_the_first_chunk_after_an_offer_and_the_rest_on_request()
     {
         var agent = Start();
         agent.Tell(Offer, TestActor);

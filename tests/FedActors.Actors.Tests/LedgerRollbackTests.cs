@@ -19,7 +19,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
 
     [TestCase("restored")]
     [TestCase("lost")]
-    public void Peers_notice_a_ledger_that_was_lost_or_restored_even_to_a_hub_that_knows_nothing_and_let_it_in_once_reconciled(string how)
+    public void Peers_report_a_lost_or_restored_ledger_to_a_new_hub_and_accept_it_once_reconciled(string how)
     {
         File.Copy(PathOf(Restored), PathOf(Restored) + ".backup");
         Assert.That(Committed("first").Included, Is.EqualTo(Cohort));
@@ -62,7 +62,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
     }
 
     [Test]
-    public void A_hub_remembers_through_plain_sums_too_and_hands_the_head_back()
+    public void A_hub_detects_a_restored_ledger_with_plain_sums_too()
     {
         File.Copy(PathOf(Restored), PathOf(Restored) + ".backup");
         Lines.Before = (hospital, message) =>

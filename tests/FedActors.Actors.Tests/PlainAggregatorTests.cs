@@ -39,7 +39,7 @@ public sealed class PlainAggregatorTests : VirtualTimeTest
     }
 
     [Test]
-    public void A_place_is_free_again_when_its_hospital_is_given_up()
+    public void Giving_up_on_a_hospital_frees_its_place_for_the_next_one()
     {
         var aggregator = Begin(new Crowded(TestActor));
         for (var i = 0; i < AtOnce; i++)

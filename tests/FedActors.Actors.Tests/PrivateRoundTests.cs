@@ -35,7 +35,7 @@ public sealed class PrivateRoundTests : ActorTest
     [TestCase(PrivacyMode.PatientLocal)]
     [TestCase(PrivacyMode.PatientDistributed)]
     [TestCase(PrivacyMode.Hospital)]
-    public void Nothing_that_leaves_tells_of_a_patient_but_what_was_released(PrivacyMode mode)
+    public void A_private_update_reveals_no_true_patient_count_loss_or_failure_count(PrivacyMode mode)
     {
         var plan = Plan(mode);
         foreach (var rows in (int[])[3, 12, 90])

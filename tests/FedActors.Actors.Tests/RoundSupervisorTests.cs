@@ -68,7 +68,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
     }
 
     [Test]
-    public void Those_who_decline_are_not_waited_for()
+    public void A_round_does_not_wait_for_hospitals_that_decline()
     {
         Open();
         _hospitals[Cohort[0]].FishForMessage<RoundProtocol.RoundOffered>(_ => true);
@@ -126,7 +126,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
     }
 
     [Test]
-    public void A_hospital_that_is_gone_holds_no_round_for_which_the_others_are_enough()
+    public void A_round_does_not_wait_for_a_lost_hospital_if_the_others_are_enough()
     {
         var hub = Hub() with { Hospitals = new Left(_directory, Cohort[2]) };
         var supervisor = _coordinator.ChildActorOf(RoundSupervisor.Props(Id, Plan.Cohort, hub));
@@ -158,7 +158,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
     }
 
     [Test]
-    public void An_update_of_the_wrong_length_puts_its_hospital_out_and_the_round_goes_on()
+    public void A_hospital_with_an_update_of_the_wrong_length_is_dropped_and_the_round_goes_on()
     {
         Open();
         Send(Cohort[0], bytes => bytes[..^4]);
@@ -226,7 +226,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
     [TestCase(typeof(RoundEvent.Opened), false)]
     [TestCase(typeof(RoundEvent.SurvivorSetFixed), true)]
     [TestCase(typeof(RoundEvent.SurvivorSetFixed), false)]
-    public void What_the_journal_could_not_write_is_never_acted_on(Type @event, bool rejected)
+    public void The_supervisor_never_acts_on_an_event_that_the_journal_could_not_write(Type @event, bool rejected)
     {
         if (rejected)
             Journal.RejectWrites(@event.IsInstanceOfType);
@@ -249,7 +249,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
     }
 
     [Test]
-    public void With_plain_sums_the_next_offer_is_receipt_enough_and_the_running_sum_goes()
+    public void Closing_a_plain_round_deletes_the_running_sum_and_notifies_no_hospital()
     {
         var supervisor = Watch(Open());
         foreach (var hospital in Cohort)

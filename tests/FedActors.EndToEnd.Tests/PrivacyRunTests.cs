@@ -19,7 +19,7 @@ public sealed class PrivacyRunTests
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
     [Test]
-    public void A_run_says_what_every_hospital_spent_and_is_refused_with_two_once_the_cap_is_reached_whatever_is_deleted()
+    public void A_run_reports_spent_budgets_and_is_refused_at_the_cap_even_if_its_output_is_deleted()
     {
         string[] command =
             ["simulate", Job, "--out", Out, "--rounds", "3", "--set", "job.privacy.mode=patient-local", "--set",
@@ -106,7 +106,7 @@ public sealed class PrivacyRunTests
     }
 
     [Test]
-    public void A_job_above_what_the_simulated_policy_allows_one_job_is_refused_with_two()
+    public void A_job_above_the_simulated_limit_per_job_is_refused_with_exit_code_2()
     {
         var (exit, _, error) = Fedactors.RunHere(
             "simulate", Job, "--out", Out, "--set", "job.privacy.mode=patient-local", "--set", "job.privacy.epsilon=9",
@@ -117,7 +117,7 @@ public sealed class PrivacyRunTests
 
     [TestCase("damaged", "FA-6024")]
     [TestCase("locked", "FA-6023")]
-    public void Ledgers_that_are_damaged_or_locked_refuse_with_two_and_keep_what_they_hold(string how, string code)
+    public void Damaged_or_locked_ledgers_cause_exit_code_2_and_stay_unchanged(string how, string code)
     {
         string[] command =
         [

@@ -19,7 +19,7 @@ public sealed class SimulateTests
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
     [Test]
-    public void The_main_job_writes_every_file_of_the_contract_and_ends_with_zero()
+    public void The_main_job_writes_every_result_file_and_exits_with_code_0()
     {
         var (exit, output, error) = Fedactors.Run("simulate", Job, "--out", Out());
 
@@ -39,7 +39,7 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void The_hospitals_count_what_the_hub_may_only_see_as_a_sum()
+    public void The_results_contain_the_summed_evaluation_of_the_hospitals()
     {
         Assert.That(Fedactors.RunHere("simulate", Job, "--out", Out(), "--rounds", "11").ExitCode, Is.Zero);
 
@@ -128,7 +128,7 @@ public sealed class SimulateTests
     [TestCase("job.training.algorithm=fedavg", 1, 2, 13, 27, 39)]
     [TestCase("job.training.algorithm=scaffold", 13)]
     [TestCase("job.training.local-layers=[bias]", 13)]
-    public void Killed_in_any_round_and_run_again_it_ends_with_the_model_of_an_undisturbed_run(
+    public void A_run_that_is_killed_in_any_round_resumes_to_the_model_of_an_undisturbed_run(
         string strategy, params int[] rounds)
     {
         // The job has many spare rounds, because it keeps running until this busy process has read its output. If a run
@@ -197,7 +197,7 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void Told_to_stop_twice_at_once_it_ends_without_a_trace_of_code()
+    public void Two_stop_signals_at_once_end_a_run_without_a_stack_trace()
     {
         using var run = Fedactors.Start("simulate", Job, "--rounds", "100000", "--out", Out());
         run.Said += line =>
@@ -214,7 +214,7 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void A_finished_run_says_so_and_ends_with_zero_and_fresh_starts_over()
+    public void A_finished_run_is_repeated_only_with_the_fresh_option()
     {
         string[] command = ["simulate", Job, "--rounds", "3", "--out", Out()];
         Fedactors.Run(command);
@@ -262,7 +262,7 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void With_json_one_document_stands_on_standard_output_and_nothing_else()
+    public void With_json_standard_output_holds_exactly_one_document()
     {
         var (exit, output, _) = Fedactors.RunHere("simulate", Job, "--rounds", "2", "--out", Out(), "--json");
 
@@ -295,7 +295,7 @@ public sealed class SimulateTests
     [TestCase("FA-2001", "nobody.csv", "simulate", Job, "--set", "job.data.query=SELECT * FROM 'nobody.csv'")]
     [TestCase("FA-2010", "SHA-256", "simulate", "samples/stroke/job.conf")]
     [TestCase("FA-2010", "SHA-256", "simulate", "samples/heart-disease/job.conf")]
-    public void Bad_input_ends_before_the_first_round_with_four_and_says_what_to_mend(
+    public void Bad_input_exits_with_code_4_before_the_first_round_and_says_what_to_fix(
         string code, string says, params string[] arguments)
     {
         var (exit, output, error) = Fedactors.RunHere([.. arguments, "--out", Out()]);
@@ -307,7 +307,7 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void A_folder_that_cannot_be_written_is_an_error_of_its_own()
+    public void An_unwritable_output_folder_has_its_own_fault_number()
     {
         var file = Path.Combine(_folder, "file");
         File.WriteAllText(file, "");
@@ -345,7 +345,7 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void A_full_disk_is_told_and_what_was_committed_goes_on_once_there_is_room()
+    public void A_run_reports_a_full_disk_and_resumes_once_there_is_room()
     {
         if (OperatingSystem.IsWindows() || !File.Exists("/bin/bash"))
             Assert.Ignore("A file-size limit stands for a full disk here, and needs bash.");

@@ -6,12 +6,12 @@ namespace FedActors.Images.Tests;
 public sealed class PictureTests
 {
     [Test]
-    public void Larger_pictures_are_drawn_between_their_pixels() =>
+    public void Enlarging_a_picture_interpolates_between_pixels() =>
         Assert.That(new Picture(2, 1, 1, [0, 1]).Resize(4, 1).Values, Is.EqualTo(new[] { 0, .25f, .75f, 1 }).Within(1e-6));
 
     /// <summary>Numbers of Pillow's BILINEAR filter: a new pixel counts all old ones that it covers.</summary>
     [Test]
-    public void Smaller_pictures_are_means() =>
+    public void Shrinking_a_picture_averages_pixels() =>
         Assert.That(new Picture(1, 6, 1, [0, 0, 0, 1, 1, 1]).Resize(1, 2).Values, Is.EqualTo(new[] { .125f, .875f }).Within(1e-6));
 
     [Test]

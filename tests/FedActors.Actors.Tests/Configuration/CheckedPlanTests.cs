@@ -52,7 +52,7 @@ public sealed class CheckedPlanTests
         Throws.TypeOf<FaultException>().With.Message.Contain("FA-1005").And.Message.Contain("job.model"));
 
     [Test]
-    public void Whatever_settings_pass_the_checks_a_round_can_be_opened_with_them()
+    public void All_settings_that_pass_the_checks_can_open_a_round()
     {
         var (random, opened) = (new Random(3), 0);
         for (var i = 0; i < 3000; i++)

@@ -12,7 +12,7 @@ public sealed class ConfigFileTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Test]
-    public void The_files_that_come_with_FedActors_are_what_they_seem()
+    public void The_shipped_node_files_and_job_files_are_valid()
     {
         var hocon = Path.Combine(ArchitectureTests.Root(), "hocon");
         foreach (var node in (string[])["coordinator", "member", "hospital", "hospital-member"])
@@ -23,7 +23,7 @@ public sealed class ConfigFileTests : IDisposable
     }
 
     [Test]
-    public void All_that_is_wrong_is_told_together()
+    public void All_faults_of_a_file_are_reported_together()
     {
         File.WriteAllText(_file,
             "node { role = hub, tls = off, identity { pasword = x }\nhub { patience = 30, management { listen = "

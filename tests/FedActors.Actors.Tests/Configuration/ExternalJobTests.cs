@@ -71,7 +71,7 @@ public sealed class ExternalJobTests : IDisposable
     }
 
     [Test]
-    public void A_simulation_of_what_a_hub_got_asks_for_the_file_with_the_start_weights()
+    public void Simulating_a_submitted_job_asks_for_the_file_with_the_start_weights()
     {
         File.WriteAllText(PathOf("hub.conf"), JobSubmission.Of(JobText(), PathOf("job.conf"), ProgramFiles.DigestOf).Text);
         var options = new SimulationOptions(PathOf("hub.conf"), null, PathOf("out"), [], Fresh: false);

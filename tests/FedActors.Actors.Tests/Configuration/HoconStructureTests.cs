@@ -66,7 +66,7 @@ public sealed class HoconStructureTests
     // text for hours, or run out of memory.
     [TestCase(20_000, 1)]
     [TestCase(1, 150_000)]
-    public void A_text_full_of_names_that_nobody_declared_is_refused_soon(int names, int length)
+    public void A_text_full_of_unknown_names_is_refused_with_at_most_100_faults(int names, int length)
     {
         string Listed(char first) => string.Join(
             ',', Enumerable.Range(0, names).Select(i => $"{first}{i}".PadRight(length, first)));
@@ -88,7 +88,7 @@ public sealed class HoconStructureTests
     [TestCase("job { data { name = berlin, { path = x } maximum = 1 } }")]
     [TestCase("job { data { path = a\r b } }")]
     [TestCase("job { data { sha256.= a } }")]
-    public void A_slip_over_which_the_parser_would_never_end_is_refused(string text) =>
+    public void A_typing_error_that_would_hang_the_parser_is_refused(string text) =>
         Assert.That(() => JobFile.Of(text, "job.conf", []),
             Throws.TypeOf<FaultException>().With.Message.Contain("FA-1002"));
 
@@ -115,7 +115,7 @@ public sealed class HoconStructureTests
     ];
 
     [Test]
-    public void No_text_that_is_let_through_nests_deeper_than_the_limit_or_throws_anything_but_faults()
+    public void Accepted_texts_keep_the_nesting_limit_and_throw_only_faults()
     {
         var random = new Random(1);
         var parsed = 0;

@@ -54,7 +54,7 @@ public sealed class JobFileTests
     }
 
     [Test]
-    public void A_perceptron_says_its_layers_and_the_others_what_they_learn()
+    public void A_job_sets_the_layers_of_a_perceptron_and_other_models_imply_their_outcome()
     {
         var mlp = Read("name = small, model { kind = mlp, hidden = [16, 8], activation = relu }").Plan.Model;
         Assert.That((mlp.Hidden, mlp.Activation), Is.EqualTo((new[] { 16, 8 }, Activation.Relu)));
@@ -65,7 +65,7 @@ public sealed class JobFileTests
     }
 
     [Test]
-    public void A_perceptron_without_layers_has_one_unless_none_is_asked_for()
+    public void A_perceptron_has_one_hidden_layer_by_default_and_none_with_an_empty_list()
     {
         Assert.That(Read("name = small, model.kind = mlp").Plan.Model.Hidden, Is.EqualTo((int[])[16]));
         Assert.That(Read("name = small, model { kind = mlp, hidden = [] }").Plan.Model.Hidden, Is.Empty);
@@ -122,7 +122,7 @@ public sealed class JobFileTests
 
     [TestCase("privacy.profiles.patient-lokal { }", "FA-1003", "Did you mean 'patient-local'?")]
     [TestCase("privacy.profiles.patient-local.trainig { }", "FA-1003", "Did you mean 'training'?")]
-    public void A_profile_of_no_mode_or_with_no_section_of_a_job_is_refused(string line, string code, string says) =>
+    public void A_profile_with_an_unknown_mode_or_section_is_refused(string line, string code, string says) =>
         Assert.That(Read($"name = small, {line}").Faults.Select(fault => fault.ToString()),
             Has.One.Contains(code).And.One.Contains(says));
 
@@ -145,7 +145,7 @@ public sealed class JobFileTests
     [TestCase("multi-krum", Algorithm.MultiKrum)]
     [TestCase("geometric-median", Algorithm.GeometricMedian)]
     [TestCase("norm-bound", Algorithm.NormBound)]
-    public void A_robust_rule_is_one_of_its_own_and_needs_plain_sums(string name, Algorithm rule)
+    public void A_robust_algorithm_with_plain_sums_gets_a_robust_plan_with_defaults(string name, Algorithm rule)
     {
         var (plan, faults) = Read($"name = small, training.algorithm = {name}, secure-aggregation.enabled = off");
 
@@ -157,7 +157,7 @@ public sealed class JobFileTests
     [TestCase("algorithm = scaffold")]
     [TestCase("algorithm = median")]
     [TestCase("local-layers = [bias]")]
-    public void Noise_is_not_promised_where_nothing_proves_it(string training) => Assert.That(
+    public void Differential_privacy_is_refused_for_training_that_does_not_support_it(string training) => Assert.That(
         Read($$"""
             name = small
             training { {{training}} }
@@ -269,7 +269,7 @@ public sealed class JobFileTests
     }
 
     [Test]
-    public void All_faults_of_a_file_are_told_together() =>
+    public void All_faults_of_a_file_are_reported_together() =>
         Assert.That(
             Read("training { rounds = 0, algorithm = magic }\ncohort.minimum = none").Faults.Select(fault =>
                 fault.Code),
@@ -306,7 +306,7 @@ public sealed class JobFileTests
     [TestCase("jobs.name", "'job'")]
     [TestCase("training.rounds", "'job.training'")]
     [TestCase("learning-rate", "'job.training.learning-rate'")]
-    public void A_key_beside_the_job_section_is_refused_with_its_place_within(string key, string meant)
+    public void A_key_outside_the_job_section_is_refused_with_the_correct_path(string key, string meant)
     {
         var fault = Read("name = small", new KeyValuePair<string, string>(key, "3")).Faults.Single();
         Assert.That(fault.Where, Is.EqualTo($"{_file}: {key.Split('.')[0]}"));

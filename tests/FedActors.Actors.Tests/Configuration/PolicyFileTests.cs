@@ -21,7 +21,7 @@ public sealed class PolicyFileTests
     public void RemoveFile() => File.Delete(_file);
 
     [Test]
-    public void A_policy_that_says_only_whose_it_is_allows_little()
+    public void A_minimal_policy_gets_strict_defaults()
     {
         var policy = Read(Least);
         Assert.That(policy with { Modes = [], Updates = null, AllowedEncoders = [] }, Is.EqualTo(new HospitalPolicy(
@@ -70,7 +70,7 @@ public sealed class PolicyFileTests
     }
 
     [Test]
-    public void A_fixed_order_is_read_at_the_lifetimes_delta() =>
+    public void A_fixed_Renyi_order_uses_the_lifetime_delta() =>
         Assert.That(Read($"{Least}, composition = renyi, renyi-order = 8").Rule,
             Is.EqualTo(new CompositionRule(8, 1e-5)));
 
@@ -95,7 +95,7 @@ public sealed class PolicyFileTests
     [TestCase(Least + ", privacy-required = off", "FA-1003", "policy.privacy-required")]
     [TestCase(Least + ", without-noise = off", "FA-1007", "policy.without-noise")]
     [TestCase(Least + ", algorithms = [fedavg; sgd]", "FA-1007", "policy.algorithms")]
-    public void A_policy_with_a_fault_is_no_policy(string body, string code, string path)
+    public void A_policy_with_a_fault_is_refused(string body, string code, string path)
     {
         var refused = Assert.Throws<FaultException>(() => Read(body))!;
         Assert.That(refused.Faults.Select(fault => fault.Code), Does.Contain(code), refused.Message);
@@ -104,12 +104,12 @@ public sealed class PolicyFileTests
     }
 
     [Test]
-    public void A_policy_that_is_not_there_is_no_policy() =>
+    public void A_missing_policy_file_is_refused() =>
         Assert.That(() => PolicyFile.Read("no/policy.conf"),
             Throws.TypeOf<FaultException>().With.Message.Contain("FA-6034"));
 
     [Test]
-    public void A_file_without_a_policy_section_is_no_policy()
+    public void A_file_without_a_policy_section_is_refused()
     {
         File.WriteAllText(_file, "polcy { scope = ward }");
         Assert.That(() => PolicyFile.Read(_file),

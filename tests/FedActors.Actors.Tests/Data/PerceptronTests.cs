@@ -16,7 +16,7 @@ namespace FedActors.Actors.Tests.Data;
 public class PerceptronTests
 {
     [Test]
-    public void On_stroke_the_federated_perceptron_is_the_pooled_one_and_a_network_alone_is_far_behind()
+    public void On_stroke_the_federated_perceptron_matches_the_pooled_one_and_beats_training_alone()
     {
         var (data, job) = Stroke(1);
         var baselines = Baselines.Of(data, job);
@@ -41,7 +41,7 @@ public class PerceptronTests
     }
 
     [TestCaseSource(nameof(OtherData))]
-    public void On_other_targets_and_splits_it_is_no_worse_than_pooled_and_far_better_than_alone(
+    public void On_other_targets_and_splits_federated_training_matches_pooled_and_beats_training_alone(
         Func<FederatedData> load)
     {
         var data = load();
@@ -67,7 +67,7 @@ public class PerceptronTests
     /// three standard deviations of our results for twenty seeds.
     /// </summary>
     [Test]
-    public void On_heart_disease_the_reference_of_one_seed_could_be_one_of_ours()
+    public void On_heart_disease_the_reference_figures_lie_within_the_spread_of_our_seeds()
     {
         // The reference lists predictions for the first ten test patients in the files.
         var data = SampleData.HeartDisease(query => query.Replace("center AS hospital,", "center AS hospital, line,"));
@@ -105,7 +105,7 @@ public class PerceptronTests
     /// </summary>
     [TestCase(100, .8652)]
     [TestCase(200, .8436)]
-    public void On_heart_disease_the_pooled_perceptron_is_what_numpy_makes_of_the_same_steps(
+    public void On_heart_disease_the_pooled_perceptron_matches_the_NumPy_reference(
         int rounds, double expected)
     {
         var data = SampleData.HeartDisease();

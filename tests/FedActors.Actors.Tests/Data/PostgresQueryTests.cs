@@ -110,7 +110,8 @@ public sealed class PostgresQueryTests
     [TestCase("SELECT strict_parse('Ann' || 400 + 71)", "error P0001")]
     [TestCase("WITH gone AS (DELETE FROM person RETURNING *) SELECT * FROM gone", "read-only transaction")]
     [TestCase("SELECT 'Ann 471'::int AS x", "error 22P02")]
-    public void A_query_that_the_server_refuses_is_told_with_its_message_and_without_values(string query, string says)
+    public void A_query_that_the_server_refuses_is_reported_with_its_message_and_without_values(
+        string query, string says)
     {
         var fault = Assert.Throws<FaultException>(() =>
             Read(query.Replace("'Ann 471'", "('Ann ' || 400 + 71)")))!.Faults.Single();
@@ -160,7 +161,7 @@ public sealed class PostgresQueryTests
         Throws.TypeOf<FaultException>().With.Message.Contain("took longer"));
 
     [Test]
-    public void A_server_that_cannot_be_reached_is_told_without_the_password()
+    public void A_server_that_cannot_be_reached_is_reported_without_the_password()
     {
         var source = SourceOf(Query) with { Connection = _server.ConnectionString("nowhere") };
         var refused = Assert.Throws<FaultException>(() => PatientQuery.Read(source, PatientRoles.IsName))!;

@@ -146,7 +146,7 @@ public class StrokeTests
     }
 
     [Test]
-    public void Hospitals_are_named_by_their_number_and_stand_in_its_order()
+    public void Hospitals_are_named_and_sorted_by_their_number()
     {
         var names = SampleData.StrokeHospitals(1).Hospitals.Select(h => h.Hospital.ToString()).ToArray();
         Assert.That(names, Is.Ordered.Ascending.And.All.Matches("^h[0-9]{3}$"));

@@ -66,7 +66,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task The_doctor_asks_the_hubs_time_of_a_hospital_among_its_nodes_too()
+    public async Task The_doctor_compares_clocks_for_a_hospital_in_the_hubs_cluster_too()
     {
         _federation.WriteJob();
         await StartHub("hospitals = [berlin]");
@@ -166,7 +166,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     /// must not deserialize messages that the member may not send.
     /// </summary>
     [Test]
-    public async Task A_hospital_among_the_hubs_nodes_steers_none_of_its_actors_and_speaks_for_no_other()
+    public async Task A_hospital_in_the_cluster_cannot_control_the_hubs_actors_or_impersonate_another_hospital()
     {
         var job = _federation.WriteJob();
         var hub = await StartHub("hospitals = [berlin]");

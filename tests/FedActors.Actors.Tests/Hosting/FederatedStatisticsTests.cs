@@ -106,7 +106,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     [TestCase("Job small.statistics begins")]
     [TestCase("Job small.statistics is done")]
     [TestCase("Job small begins")]
-    public async Task A_hub_that_stops_on_the_way_ends_with_the_same_model_and_counts_once(string moment)
+    public async Task A_restarted_hub_ends_with_the_same_model_and_computes_the_statistics_once(string moment)
     {
         var job = WriteJob(Open);
         var hub = await _federation.StartHub("job = small.conf");

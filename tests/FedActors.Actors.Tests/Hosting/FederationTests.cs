@@ -354,7 +354,7 @@ public sealed class FederationTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_kit_that_is_copied_slowly_counts_when_its_last_file_is_there()
+    public async Task A_slowly_copied_kit_takes_effect_when_its_last_file_arrives()
     {
         var (office, berlin) = (_federation.Office, (await _federation.StartHospital("berlin")).Systems[0]);
         office.Federation.Sign(office.PathOf("berlin", "berlin.csr"), isRotation: true, TimeSpan.FromDays(30));

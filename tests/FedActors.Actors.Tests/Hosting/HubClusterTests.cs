@@ -96,7 +96,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     /// </summary>
     [Test]
     [Category("Slow")]
-    public async Task A_leader_that_is_cut_off_puts_itself_out_and_the_model_is_the_same()
+    public async Task A_leader_that_is_cut_off_stops_itself_and_the_model_is_the_same()
     {
         using var server = Postgres.Start();
         // The leader must find both other nodes unreachable within stable-after. Otherwise it would remove them one at
@@ -124,7 +124,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     /// </summary>
     [Test]
     [Category("Slow")]
-    public async Task A_slow_link_costs_no_node_its_place()
+    public async Task A_slow_link_removes_no_node_from_the_cluster()
     {
         using var server = Postgres.Start();
         await using var hub = await Begin(server, "stable-after = 1s, roles = [coordinator, aggregator]");

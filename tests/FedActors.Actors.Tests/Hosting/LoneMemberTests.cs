@@ -17,7 +17,7 @@ public sealed class LoneMemberTests() : VirtualTimeTest("""
     """)
 {
     [Test]
-    public async Task A_node_that_is_not_up_in_time_ends_and_not_before()
+    public async Task A_node_that_has_not_joined_stops_at_the_deadline_and_not_before()
     {
         var deadline = Sys.ActorOf(JoinDeadline.Props(TimeSpan.FromSeconds(7)));
         await Received(deadline);
@@ -41,7 +41,7 @@ public sealed class LoneMemberTests() : VirtualTimeTest("""
     }
 
     [Test]
-    public void A_node_that_is_out_of_reach_is_shown_so_and_as_no_leader()
+    public void An_unreachable_node_is_shown_as_unreachable_and_not_as_the_leader()
     {
         var member = Up();
         string[] Shown(params Member[] unreachable) =>

@@ -203,7 +203,7 @@ public sealed class NodeFileTests
     }
 
     [Test]
-    public void A_good_node_file_is_read_and_its_paths_are_whole()
+    public void A_valid_node_file_is_read_with_absolute_paths()
     {
         var plan = NodeFile.Read(Federation.NodeFile("berlin", Good));
 
@@ -228,11 +228,11 @@ public sealed class NodeFileTests
     [TestCase("member", NodeRole.Hub)]
     [TestCase("hospital", NodeRole.Hospital)]
     [TestCase("hospital-member", NodeRole.Hospital)]
-    public void The_node_files_to_begin_with_are_good_ones(string name, NodeRole role) =>
+    public void The_example_node_files_are_valid(string name, NodeRole role) =>
         Assert.That(NodeFile.Read(Path.Combine(SampleData.Repository, "hocon", $"{name}.conf")).Role, Is.EqualTo(role));
 
     [Test]
-    public void Nodes_of_a_hub_meet_at_a_port_where_they_expect_nobody_else()
+    public void The_example_hub_has_separate_ports_for_hospitals_operators_and_the_cluster()
     {
         var hub = NodeFile.Read(Path.Combine(SampleData.Repository, "hocon", "member.conf")).Hub!;
         var (hospitals, operators) = (hub.Address!.Port, hub.Address.Port + 1);
@@ -242,7 +242,7 @@ public sealed class NodeFileTests
     }
 
     [Test]
-    public void A_file_that_is_not_there_is_told() =>
+    public void A_missing_node_file_is_refused() =>
         Assert.That(() => NodeFile.Read(Federation.PathOf("nowhere.conf")), Refused(FaultNumber.NodeFileMissing));
 
     [Test]
@@ -333,7 +333,7 @@ public sealed class NodeFileTests
     }
 
     [Test]
-    public void A_hub_that_would_let_in_a_hospital_of_no_kit_does_not_start()
+    public void A_hub_whose_cluster_lists_an_unknown_hospital_does_not_start()
     {
         var file = Federation.NodeFile("hub",
             "hub { cluster { nodes = [\"127.0.0.1:1\"], self = \"127.0.0.1:1\", hospitals = [berlin, rome] } }");
@@ -343,7 +343,7 @@ public sealed class NodeFileTests
     }
 
     [Test]
-    public void A_hub_whose_nodes_would_meet_where_the_kit_lets_hospitals_call_does_not_start()
+    public void A_hub_that_uses_the_hospitals_port_for_its_cluster_does_not_start()
     {
         var address = $"127.0.0.1:{Federation.Port}";
         var file = Federation.NodeFile(
@@ -354,7 +354,7 @@ public sealed class NodeFileTests
     }
 
     [Test]
-    public void A_job_is_no_node_file_and_a_node_file_no_job()
+    public void A_node_file_is_refused_as_a_job_file()
     {
         var file = Federation.NodeFile("berlin", Good);
 

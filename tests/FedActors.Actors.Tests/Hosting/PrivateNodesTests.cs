@@ -40,7 +40,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_policy_that_forbids_and_a_ledger_that_is_lost_are_dropouts_with_their_numbers_in_the_rounds_record()
+    public async Task A_refusing_policy_and_a_lost_ledger_are_recorded_as_dropouts_with_their_fault_numbers()
     {
         var hub = await StartHub("privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
         await StartHospital("berlin", "");

@@ -237,7 +237,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Case_29_who_is_connected_when_the_certificate_ends_stays_so_and_is_not_let_in_again()
+    public async Task Case_29_an_expired_certificate_keeps_its_connection_but_opens_no_new_one()
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
         _federation.WriteJob();

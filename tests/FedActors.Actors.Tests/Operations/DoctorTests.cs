@@ -106,7 +106,7 @@ public sealed class DoctorTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_key_that_others_can_read_is_told_and_so_is_a_kit_that_was_changed()
+    public async Task The_doctor_reports_a_key_that_others_can_read_and_a_changed_kit()
     {
         var (file, office) = (Hub(), _federation.Office);
         File.SetUnixFileMode(office.KeyOf("hub"),
@@ -120,7 +120,8 @@ public sealed class DoctorTests : IAsyncDisposable
     [TestCase(-1, "key and certificate", "fail FA-7015")]
     [TestCase(70, "certificate expiry", "warn FA-7030")]
     [TestCase(91, "key and certificate", "fail FA-7015")]
-    public async Task A_clock_that_is_off_and_a_certificate_that_ends_are_told(int days, string check, string expected)
+    public async Task The_doctor_reports_a_wrong_clock_and_an_expiring_certificate(
+        int days, string check, string expected)
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow().AddDays(days));
 
@@ -128,7 +129,7 @@ public sealed class DoctorTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_clock_that_nobody_keeps_in_step_is_a_warning()
+    public async Task An_unsynchronised_clock_gets_a_warning()
     {
         var (file, mark) = (Hub(), _federation.Office.PathOf("mark"));
         Assert.That(Code(await Examine(file, mark), "clock"), Is.EqualTo("warn FA-7099"));
@@ -152,7 +153,7 @@ public sealed class DoctorTests : IAsyncDisposable
     }
 
     [Test]
-    public void How_long_an_answer_took_is_no_difference_between_clocks()
+    public void The_delay_of_an_answer_does_not_count_as_a_clock_difference()
     {
         var asked = DateTimeOffset.UnixEpoch;
         TimeSpan Ahead(int said) => Doctor.Ahead(asked, asked.AddSeconds(said), asked.AddSeconds(10));
@@ -162,7 +163,7 @@ public sealed class DoctorTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_journal_that_is_no_database_is_told()
+    public async Task A_journal_file_that_is_not_a_database_is_reported()
     {
         var file = Hub();
         Directory.CreateDirectory(_federation.Office.PathOf("hub", "state"));
@@ -202,7 +203,7 @@ public sealed class DoctorTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_hospitals_policy_and_ledger_are_told_and_so_is_who_holds_the_ledger()
+    public async Task The_doctor_checks_the_policy_the_ledger_and_the_ledgers_lock()
     {
         var office = _federation.Office;
         var file = _federation.WriteHospital("berlin", section: "privacy { policy = policy.conf, ledger = l.ledger }");

@@ -173,7 +173,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_job_that_rests_goes_on_to_the_same_model_also_after_a_restart_of_the_hub()
+    public async Task A_paused_job_resumes_to_the_same_model_even_after_a_restart_of_the_hub()
     {
         var file = _federation.WriteJob(keys: "training { rounds = 40 }");
         var hub = await StartHub();
@@ -289,7 +289,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task The_endpoint_answers_in_JSON_follows_in_events_and_takes_nothing_a_page_could_have_sent()
+    public async Task The_endpoint_answers_in_JSON_streams_events_and_refuses_requests_from_web_pages()
     {
         var port = SmallFederation.FreePort();
         var file = _federation.WriteJob();
@@ -334,7 +334,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_port_in_use_is_told()
+    public async Task A_port_in_use_is_reported()
     {
         using var holder = new TcpListener(IPAddress.Loopback, 0);
         holder.Start();

@@ -45,7 +45,7 @@ public sealed class RoundReportTests
         Is.EqualTo("Job first is between two rounds."));
 
     [Test]
-    public void Progress_says_the_round_since_when_and_how_long_one_takes()
+    public void Progress_shows_the_round_its_elapsed_time_and_the_time_per_round()
     {
         var job = Job("first", JobStage.Running) with
         {
@@ -96,7 +96,7 @@ public sealed class RoundReportTests
     }
 
     [Test]
-    public void A_hospital_that_was_not_asked_since_it_is_away_is_told_as_away()
+    public void A_round_report_says_that_a_disconnected_hospital_is_away()
     {
         var record = new FederationEvent.AttemptFailed(Now, new RoundId("first", 1, 1), FaultNumber.TooFewHospitals,
             "too few", [new Dropout(Paris, RoundPhase.Training, DropReason.Silent, "")]);

@@ -83,7 +83,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     }
 
     [Test]
-    public async Task A_job_that_needs_a_revoked_hospital_ends_with_the_way_on()
+    public async Task A_job_that_needs_a_revoked_hospital_fails_and_says_how_to_continue()
     {
         Tell("small", "secure-aggregation.enabled = off, cohort.require = [rome]");
         ExpectMsg<JobScheduler.Accepted>();

@@ -46,7 +46,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
     }
 
     [Test]
-    public void Rounds_watch_tells_a_line_for_each_round_and_ends_when_the_job_has()
+    public void Rounds_watch_prints_a_line_for_each_round_and_ends_with_the_job()
     {
         var handler = Connect(Hub(JobStage.Done));
 
@@ -58,7 +58,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
     }
 
     [Test]
-    public void A_value_has_a_switch_and_what_is_missing_or_refused_is_an_error_with_its_number()
+    public void Commands_take_options_and_report_missing_or_refused_values_with_a_fault_number()
     {
         var handler = Connect(Hub(JobStage.Done));
 

@@ -218,7 +218,7 @@ public sealed class KitTests : IDisposable
     }
 
     [Test]
-    public void A_kit_in_use_takes_up_who_joined_and_who_left()
+    public void A_kit_in_use_reloads_added_and_revoked_members()
     {
         var hub = Kit.Open(_office.KitOf("hub"));
         var paris = Kit.Open(_office.KitOf("paris"));
@@ -235,7 +235,7 @@ public sealed class KitTests : IDisposable
     }
 
     [Test]
-    public void A_certificate_that_was_only_replaced_counts_until_it_ends_and_one_for_a_former_key_does_not()
+    public void A_replaced_certificate_stays_valid_unless_its_key_was_replaced_too()
     {
         var hub = Kit.Open(_office.KitOf("hub"));
         var (berlin, paris) = (Kit.Open(_office.KitOf("berlin")), Kit.Open(_office.KitOf("paris")));
@@ -286,7 +286,7 @@ public sealed class KitTests : IDisposable
     [TestCase("away")]
     [TestCase("older")]
     [TestCase("another federation")]
-    public void A_kit_in_use_keeps_its_last_list_where_what_lies_there_now_is_no_newer_one(string what)
+    public void A_kit_in_use_keeps_its_members_unless_the_folder_holds_a_valid_newer_kit(string what)
     {
         var folder = _office.KitOf("hub");
         var (hub, older) = (Kit.Open(folder), _office.PathOf("older"));
@@ -315,7 +315,7 @@ public sealed class KitTests : IDisposable
     }
 
     [Test]
-    public void A_name_is_given_once_and_a_request_must_be_whole()
+    public void A_duplicate_site_name_and_a_damaged_request_are_refused()
     {
         Assert.That(() =>
             _office.Federation.Sign(_office.PathOf("berlin", "berlin.csr"), isRotation: false, TimeSpan.FromDays(1)),

@@ -84,7 +84,7 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task A_hospital_whose_training_fails_is_in_the_sum_with_its_weight_and_only_the_sum_counts_it(
+    public async Task A_hospital_whose_training_fails_keeps_its_weight_and_is_counted_as_a_failure_in_the_sum(
         [Values] bool secure, [Values(Algorithm.FedAvg, Algorithm.Scaffold, Algorithm.Median)] Algorithm algorithm)
     {
         if (secure && algorithm == Algorithm.Median)
@@ -112,7 +112,7 @@ public sealed class InProcessFederationTests
         new(Every: 2, Metric.LogLoss, ByHospitals: true, MinimumPatients: 13);
 
     [Test]
-    public async Task The_hospitals_evaluate_what_each_round_begins_with_and_all_of_them_count()
+    public async Task All_hospitals_evaluate_the_model_with_which_a_round_begins()
     {
         var sites = Plans.Sites();
         var records = await Run(Plans.Small(rounds: 4, secure: true) with { Evaluation = ByHospitals }, sites);
@@ -141,14 +141,14 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task With_plain_sums_no_hospital_counts()
+    public async Task With_plain_sums_hospitals_do_not_evaluate()
     {
         var records = await Run(Plans.Small(rounds: 1) with { Evaluation = ByHospitals }, Plans.Sites());
         Assert.That(records.Single().ByHospitals, Is.Null);
     }
 
     [Test]
-    public async Task A_job_that_keeps_the_best_and_stops_early_ends_the_same_when_it_was_stopped_between(
+    public async Task Early_stopping_keeps_the_best_model_even_if_the_job_was_interrupted(
         [Values] bool stopped)
     {
         // Such steps overshoot: the loss rises from the first round on, and the initial model stays the best.
@@ -172,7 +172,7 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task A_job_whose_every_round_brings_a_better_model_keeps_that_of_the_last_round_it_asks_for()
+    public async Task A_job_that_improves_in_every_round_keeps_the_model_of_its_last_requested_round()
     {
         var plan = Plans.Small(rounds: 4, secure: true) with
         {
@@ -186,7 +186,7 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task A_job_of_any_kind_of_model_keeps_the_best_by_what_its_hospitals_count(
+    public async Task The_hospitals_evaluation_selects_the_best_model_for_every_kind_of_model(
         [Values(ModelKind.Softmax, ModelKind.LinearRegression, ModelKind.Cox)] ModelKind kind)
     {
         var outcome = ModelPlan.OutcomesOf(kind)[0];
@@ -252,7 +252,7 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task A_hospital_whose_patients_have_another_shape_is_left_out_with_its_name_and_the_key_that_says_so()
+    public async Task A_hospital_with_other_inputs_is_dropped_and_the_reason_names_the_setting()
     {
         var sites = Plans.Sites();
         sites[3] = sites[3] with { Patients = Plans.Patients(12, features: 5, seed: 1) };
@@ -265,7 +265,7 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public void Where_patients_of_another_shape_leave_too_few_the_job_ends_with_hospital_round_and_key()
+    public void If_mismatched_inputs_leave_too_few_hospitals_the_fault_names_hospital_round_and_setting()
     {
         var sites = Plans.Sites();
         sites[3] = sites[3] with { Patients = Plans.Patients(12, features: 5, seed: 1) };
@@ -291,7 +291,7 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task A_column_that_never_changes_anywhere_is_told_with_round_and_key_and_the_last_good_model_stays()
+    public async Task A_column_that_is_constant_everywhere_fails_the_job_and_the_last_good_model_stays()
     {
         var sites = Plans.Sites();
         var small = Plans.Small(rounds: 2, algorithm: Algorithm.Newton);
@@ -354,7 +354,7 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task A_robust_rule_through_the_actors_is_the_rule_over_the_hospitals_updates(
+    public async Task A_robust_rule_gives_the_same_model_through_the_actors_as_when_called_directly(
         [Values(Algorithm.Median, Algorithm.TrimmedMean, Algorithm.Krum, Algorithm.MultiKrum, Algorithm.GeometricMedian,
             Algorithm.NormBound)]
         Algorithm rule)
@@ -418,7 +418,7 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task Another_job_is_refused_by_a_journal_that_holds_one()
+    public async Task A_journal_that_holds_one_job_refuses_another_job()
     {
         await Run(Plans.Small(), Plans.Sites());
 

@@ -24,7 +24,7 @@ public sealed class PrivateFederationTests
 
     [TestCase(1)]
     [TestCase(2)]
-    public async Task Shared_noise_of_hardly_any_size_leaves_the_very_gradient_steps_of_the_clipped_sum(
+    public async Task Tiny_shared_noise_gives_nearly_the_gradient_steps_of_the_clipped_sum(
         int rowsOfAPatient)
     {
         var plan = Plan(PrivacyMode.PatientDistributed, rounds: 3) with

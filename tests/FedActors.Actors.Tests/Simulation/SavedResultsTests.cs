@@ -60,7 +60,7 @@ public sealed class SavedResultsTests
     [TestCase(Sentinel, Scaled
         + "\ndata.keep-placeholders = on\nsecure-aggregation { range = 100000, ring-bits = 64 }")]
     [TestCase(Baseline, "training.learning-rate = 1000000")]
-    public async Task Training_that_ran_away_is_told_at_any_range(string data, string keys)
+    public async Task Diverging_training_is_reported_at_any_range(string data, string keys)
     {
         var outcome = await Run(data, keys);
 

@@ -26,7 +26,7 @@ public sealed class PrivacyLedgerFileTests
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
     [Test]
-    public void What_was_accepted_is_on_the_disk()
+    public void Accepted_charges_are_on_the_disk()
     {
         LedgerHead head;
         using (var ledger = PrivacyLedgerFile.Create(Path, "ward", Basic, isFlushed: true, Now, Limit))
@@ -59,7 +59,7 @@ public sealed class PrivacyLedgerFileTests
     }
 
     [Test]
-    public void A_ledger_that_is_there_is_never_made_anew()
+    public void An_existing_ledger_is_never_overwritten()
     {
         PrivacyLedgerFile.Create(Path, "ward", Basic, true, Now, Limit).Dispose();
         Assert.Throws<IOException>(() => PrivacyLedgerFile.Create(Path, "ward", Basic, true, Now, Limit));
@@ -137,7 +137,7 @@ public sealed class PrivacyLedgerFileTests
     }
 
     [Test]
-    public void A_ledger_has_one_writer_under_all_its_names_and_is_mended_where_it_lies()
+    public void Locking_and_repairing_a_ledger_follow_symbolic_links()
     {
         var link = Path + ".link";
         File.CreateSymbolicLink(link, Path);
@@ -206,7 +206,7 @@ public sealed class PrivacyLedgerFileTests
     }
 
     [Test]
-    public void Wherever_the_process_is_killed_at_least_what_was_released_is_charged()
+    public void After_a_kill_at_any_byte_every_release_is_charged()
     {
         var start = Fresh();
         (string Job, int Round)[] script = [("a", 1), ("a", 2), ("b", 1), ("a", 3), ("b", 2), ("a", 1), ("c", 1)];
@@ -284,7 +284,7 @@ public sealed class PrivacyLedgerFileTests
     }
 
     [Test]
-    public void A_full_disk_is_refused_before_anything_is_released_and_forgotten_once_there_is_room()
+    public void Charges_are_refused_while_the_disk_is_full_and_accepted_once_there_is_room()
     {
         var disk = new FaultyDisk(Fresh());
         using var ledger = PrivacyLedgerFile.Open(disk, disk.FlushToDisk, "ward", out _)!;
@@ -304,7 +304,7 @@ public sealed class PrivacyLedgerFileTests
 
     [TestCase(true, false)]
     [TestCase(false, true)]
-    public void Where_nobody_knows_what_is_on_the_disk_everything_is_refused_until_it_is_read_again(
+    public void After_a_failed_flush_or_truncation_the_open_ledger_refuses_all_charges(
         bool flushFails, bool cutFails)
     {
         var disk = new FaultyDisk(Fresh());
@@ -367,7 +367,7 @@ public sealed class PrivacyLedgerFileTests
     }
 
     [Test]
-    public void A_head_that_the_hospital_did_not_sign_or_that_stands_in_its_own_chain_stops_nothing()
+    public void A_forged_head_or_an_earlier_head_of_the_same_chain_does_not_stop_the_ledger()
     {
         using var key = SiteKey.Create(SecureRandomSource.Instance);
         using var other = SiteKey.Create(SecureRandomSource.Instance);
@@ -389,7 +389,7 @@ public sealed class PrivacyLedgerFileTests
     }
 
     [Test]
-    public void A_folder_that_cannot_be_flushed_is_told() =>
+    public void A_folder_that_cannot_be_flushed_is_reported() =>
         Assert.That(() => FolderFlush.Of("/nowhere/at/all/ward.ledger"),
             Throws.InstanceOf<IOException>().With.Message.Contains("/nowhere/at/all"));
 

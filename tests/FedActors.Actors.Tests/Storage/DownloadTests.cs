@@ -87,7 +87,7 @@ public sealed class DownloadTests : IDisposable
     }
 
     [Test]
-    public async Task A_slow_line_keeps_the_bytes_of_a_piece_that_it_did_not_finish()
+    public async Task A_slow_download_keeps_the_bytes_of_an_unfinished_piece()
     {
         var (line, file, reads) = (new System.IO.Pipelines.Pipe(), Start(), 0);
         await line.Writer.WriteAsync(Bytes.AsMemory(0, 20_000));

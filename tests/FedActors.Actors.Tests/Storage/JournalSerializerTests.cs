@@ -241,7 +241,7 @@ public sealed class JournalSerializerTests : ActorTest
     }
 
     [Test]
-    public void An_event_of_which_any_byte_was_changed_is_refused_or_says_the_same([Range(0, 37)] int index)
+    public void An_event_with_a_changed_byte_is_refused_or_reads_back_unchanged([Range(0, 37)] int index)
     {
         var (@event, manifest) = Golden[index];
         var written = Serializer.ToBinary(@event);
@@ -297,7 +297,7 @@ public sealed class JournalSerializerTests : ActorTest
     }
 
     [Test]
-    public void The_journal_is_the_serializer_that_is_bound_to_events() =>
+    public void Events_are_bound_to_the_journal_serializer() =>
         Assert.That(Sys.Serialization.FindSerializerFor(Golden[0].Event), Is.InstanceOf<JournalSerializer>());
 
     [Test]

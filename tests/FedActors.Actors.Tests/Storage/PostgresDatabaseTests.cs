@@ -33,7 +33,7 @@ public sealed class PostgresDatabaseTests : ActorTest
     private PostgresPlan Plan => _server.Plan(_database);
 
     [Test]
-    public void A_wrong_password_is_told_as_such()
+    public void A_wrong_password_is_reported_as_a_refused_login()
     {
         using var folder = new Folder();
 
@@ -56,12 +56,12 @@ public sealed class PostgresDatabaseTests : ActorTest
     }
 
     [Test]
-    public void A_server_that_asks_for_a_password_and_gets_none_is_told_as_such() => Assert.That(
+    public void A_missing_password_is_reported_as_a_refused_login() => Assert.That(
         () => PostgresDatabase.Open(Plan with { PasswordFile = "" }),
         Refused(FaultNumber.DatabaseLoginRefused, "user", ExitCode.BadInput));
 
     [Test]
-    public void A_user_that_does_not_exist_is_told_as_such() => Assert.That(
+    public void An_unknown_user_is_reported_as_a_refused_login() => Assert.That(
         () => PostgresDatabase.Open(Plan with { User = "nobody" }),
         Refused(FaultNumber.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
 
@@ -71,7 +71,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         Refused(FaultNumber.DatabaseMissing, "database", ExitCode.BadInput));
 
     [Test]
-    public void A_port_where_nobody_listens_is_told_as_such()
+    public void A_closed_port_is_reported_as_an_unreachable_database()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -83,7 +83,7 @@ public sealed class PostgresDatabaseTests : ActorTest
     }
 
     [Test]
-    public void A_port_that_takes_the_call_and_says_nothing_is_told_as_such()
+    public void A_port_that_never_answers_is_reported_as_an_unreachable_database()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -93,7 +93,7 @@ public sealed class PostgresDatabaseTests : ActorTest
     }
 
     [Test]
-    public void A_host_that_does_not_exist_is_told_as_such() => Assert.That(
+    public void An_unknown_host_is_reported_as_an_unreachable_database() => Assert.That(
         () => PostgresDatabase.Open(Plan with { Host = "db.invalid" }),
         Refused(FaultNumber.DatabaseUnreachable, "host", ExitCode.CannotConnect));
 
@@ -103,7 +103,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         Refused(FaultNumber.DatabaseTlsFailed, "tls", ExitCode.CannotConnect));
 
     [Test]
-    public void A_user_who_may_not_make_tables_is_told_as_such()
+    public void A_user_who_may_not_create_tables_is_reported_as_lacking_rights()
     {
         _server.Execute(_database, $"CREATE ROLE \"{_database}\" LOGIN PASSWORD '{Postgres.Password}'");
 
@@ -166,7 +166,7 @@ public sealed class PostgresDatabaseTests : ActorTest
     }
 
     [Test]
-    public void Nodes_that_open_a_new_database_at_the_same_moment_all_have_it()
+    public void Several_nodes_can_open_a_new_database_at_the_same_moment()
     {
         const int Nodes = 6;
         for (var attempt = 0; attempt < 5; attempt++)
@@ -185,7 +185,7 @@ public sealed class PostgresDatabaseTests : ActorTest
     }
 
     [Test]
-    public void Blobs_are_kept_found_and_taken_away()
+    public void Blobs_can_be_stored_read_and_removed()
     {
         var store = Sys.ActorOf(BlobStore.Props(PostgresDatabase.Open(Plan)));
         var (one, two) = (Bytes(1), Bytes(2));
@@ -218,7 +218,7 @@ public sealed class PostgresDatabaseTests : ActorTest
     }
 
     [Test]
-    public void A_leader_that_was_replaced_writes_nothing_more_and_takes_nothing_away()
+    public void A_replaced_leader_can_neither_write_nor_delete()
     {
         var database = PostgresDatabase.Open(Plan);
         _server.Execute(_database, "CREATE TABLE journal (n int)");
@@ -238,7 +238,7 @@ public sealed class PostgresDatabaseTests : ActorTest
     }
 
     [Test]
-    public void A_leader_on_a_copy_that_was_put_back_is_not_behind_those_that_came_after_the_copy()
+    public void The_leaders_epoch_does_not_go_back_after_the_database_is_restored()
     {
         var database = PostgresDatabase.Open(Plan);
         _server.Execute(_database, "CREATE TABLE journal (n int)");

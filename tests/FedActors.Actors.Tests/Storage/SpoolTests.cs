@@ -16,7 +16,7 @@ public sealed class SpoolTests
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
     [Test]
-    public void Pieces_are_the_bytes_that_were_written_from_any_place_on(
+    public void Written_bytes_can_be_read_in_pieces_from_any_offset(
         [Values] bool inMemory, [Values(0, 3, 9, 12)] int offset)
     {
         var spool = Spool(inMemory);
@@ -31,7 +31,7 @@ public sealed class SpoolTests
     }
 
     [Test]
-    public void What_was_removed_or_never_written_has_no_pieces([Values] bool inMemory)
+    public void A_removed_or_unknown_entry_has_no_pieces([Values] bool inMemory)
     {
         var spool = Spool(inMemory);
         spool.Write(Name, [1, 2, 3]);

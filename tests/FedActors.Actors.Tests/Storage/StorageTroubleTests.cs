@@ -14,7 +14,7 @@ public sealed class StorageTroubleTests : ActorTest
     private static readonly SqliteException Full = new("database or disk is full", 13);
 
     [Test]
-    public void A_full_disk_and_a_server_that_is_away_are_told_apart_with_what_to_do()
+    public void A_full_disk_and_an_unreachable_server_get_different_faults_and_remedies()
     {
         Assert.That(StorageTrouble.FaultOf(Full).ToString(),
             Does.Contain("disk").And.Contain("full").And.Contain("Free"));
@@ -27,7 +27,7 @@ public sealed class StorageTroubleTests : ActorTest
     }
 
     [Test]
-    public void The_first_cause_is_told_until_a_write_succeeds()
+    public void The_first_cause_is_reported_until_a_write_succeeds()
     {
         var trouble = StorageTrouble.Of(Sys);
         trouble.Begin(Full);
@@ -39,7 +39,7 @@ public sealed class StorageTroubleTests : ActorTest
     }
 
     [Test]
-    public void An_actor_whose_write_fails_leaves_the_reason_where_operators_are_answered()
+    public void An_actor_whose_write_fails_records_the_reason_for_operators()
     {
         var hub = new HubServices(
             new LocalHospitals(), Sys.ActorOf(BlobStore.Props(StateDatabase.InMemory)), new ModelCache(),
@@ -79,7 +79,7 @@ public sealed class SlowJournalTests() : VirtualTimeTest(StateDatabase.Patient
     }
 
     [Test]
-    public void Every_journal_of_a_node_is_as_patient()
+    public void Journals_in_memory_and_on_disk_have_the_same_long_timeouts()
     {
         var folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
         StateDatabase[] databases = [StateDatabase.InMemory, StateDatabase.Open(Path.Combine(folder, "state.db"))];

@@ -21,7 +21,7 @@ public sealed class UpdateBuffersTests
     }
 
     [Test]
-    public void A_short_one_is_wiped_and_not_kept()
+    public void A_short_buffer_is_wiped_and_not_reused()
     {
         var first = UpdateBuffers.Rent(131);
         Array.Fill(first, (byte)7);

@@ -20,7 +20,7 @@ public sealed class ActorTestTests : ActorTest
     }
 
     [Test]
-    public async Task What_was_written_is_recovered_by_the_next_incarnation()
+    public async Task A_restarted_actor_recovers_the_written_events()
     {
         var first = Sys.ActorOf(Props.Create<Notebook>(TestActor));
         first.Tell("a");
@@ -35,7 +35,7 @@ public sealed class ActorTestTests : ActorTest
     }
 
     [Test]
-    public void A_failed_write_stops_the_actor_and_stores_nothing_and_then_the_journal_is_well()
+    public void A_failed_write_stops_the_actor_and_stores_nothing_and_later_writes_succeed()
     {
         Journal.FailWrite(2);
         var first = Watch(Sys.ActorOf(Props.Create<Notebook>(TestActor)));
@@ -91,7 +91,7 @@ public sealed class ActorTestTests : ActorTest
     }
 
     [Test]
-    public async Task Assertions_catch_what_is_thrown_and_fail_on_nothing_thrown()
+    public async Task Assertions_return_the_thrown_exception_and_fail_if_nothing_is_thrown()
     {
         var assertions = NUnitAssertions.Instance;
         Assert.That(assertions.AssertThrows(() => throw new InvalidOperationException("x")).Message, Is.EqualTo("x"));

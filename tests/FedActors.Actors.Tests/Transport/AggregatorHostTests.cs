@@ -62,7 +62,7 @@ public sealed class AggregatorHostTests : ActorTest
     }
 
     [Test]
-    public void A_session_of_another_start_is_not_known()
+    public void A_restarted_host_ignores_a_session_from_before_the_restart()
     {
         var attach = Attach(Call(), _hub.Key);
         _host = Sys.ActorOf(AggregatorHost.Props(_hub));
@@ -98,7 +98,7 @@ public sealed class AggregatorHostTests : ActorTest
     }
 
     [Test]
-    public void Another_name_than_the_lines_own_gets_no_answer()
+    public void A_greeting_under_the_wrong_name_gets_no_answer()
     {
         _caller.Send(_host, new SessionProtocol.Hello(new HospitalId("berlin"), Nonce));
 

@@ -25,7 +25,7 @@ public sealed class OutboxTests
     }
 
     [Test]
-    public void The_hub_says_the_last_question_of_each_open_conversation_again_even_if_it_was_heard()
+    public void The_hub_resends_the_last_message_of_each_open_conversation_even_if_acknowledged()
     {
         _hub.Add(1, Say(1));
         _hub.Add(2, Say(2));
@@ -37,7 +37,7 @@ public sealed class OutboxTests
     }
 
     [Test]
-    public void A_conversation_that_is_over_leaves_only_what_was_not_heard()
+    public void A_closed_conversation_keeps_only_unacknowledged_messages()
     {
         _hub.Add(1, Say(1));
         _hub.Add(1, Say(2));
@@ -51,7 +51,7 @@ public sealed class OutboxTests
     }
 
     [Test]
-    public void Of_a_round_that_is_over_only_the_offer_is_not_repeated()
+    public void Closing_a_round_drops_its_offer_and_keeps_its_other_messages()
     {
         _hub.Add(1, new RoundProtocol.RoundOffered(new("small", 1, 1), Plans.Small(), Digest.Of("plan"u8), Digest.Of("model"u8), []));
         _hub.Add(1, Say(2));

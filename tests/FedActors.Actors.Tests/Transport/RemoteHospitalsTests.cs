@@ -16,7 +16,7 @@ public sealed class RemoteHospitalsTests
     private readonly FakeTimeProvider _clock = new();
 
     [Test]
-    public void A_hospital_that_loses_its_connection_is_away_at_once_and_gone_after_the_hubs_patience()
+    public void A_disconnected_hospital_is_away_at_once_and_gone_after_the_timeout()
     {
         var hospitals = new RemoteHospitals(Members, Patience, _clock);
         hospitals.Hear(Berlin);
@@ -58,7 +58,7 @@ public sealed class RemoteHospitalsTests
 
     [TestCase(7, "Replace the kit of berlin")]
     [TestCase(9, "Replace the kit of the hub")]
-    public void The_site_with_the_older_kit_is_named_and_a_kit_that_names_the_same_members_is_as_good(
+    public void The_site_with_the_older_kit_is_named_unless_both_kits_have_the_same_members(
         int version, string fix)
     {
         var hub = ThrowawayConsortium.Of(Members).Hub;

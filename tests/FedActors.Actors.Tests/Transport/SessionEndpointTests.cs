@@ -53,7 +53,7 @@ public sealed class SessionEndpointTests
     }
 
     [Test]
-    public void A_piece_that_was_lost_breaks_the_session_and_nothing_behind_it_counts()
+    public void A_lost_piece_breaks_the_session_and_later_pieces_are_not_accepted()
     {
         _hospital.Seal(1, "kind", [1]);
 
@@ -83,7 +83,7 @@ public sealed class SessionEndpointTests
     }
 
     [Test]
-    public void Another_hospital_of_the_same_federation_cannot_speak_on_the_line()
+    public void A_piece_signed_by_another_hospital_of_the_federation_is_refused()
     {
         var forged = new SessionEndpoint(Session, Berlin, isHospital: true, Keys[1], Keys[2].Public, Cap).Seal(1, "kind", [1])
             .Single();

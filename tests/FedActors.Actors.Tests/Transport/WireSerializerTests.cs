@@ -113,7 +113,7 @@ public sealed class WireSerializerTests : ActorTest
     }
 
     [Test]
-    public void Akka_takes_each_message_to_its_serializer_and_nothing_else()
+    public void Akka_uses_the_wire_serializer_for_every_message_and_refuses_other_types()
     {
         var system = ActorSystem.Create(Sys.Name + "-wire", Reference.Config);
         try
@@ -137,7 +137,7 @@ public sealed class WireSerializerTests : ActorTest
     }
 
     [Test]
-    public void Bytes_that_are_no_message_are_refused_whatever_they_are() =>
+    public void Random_bytes_cause_no_exception_other_than_a_serialization_exception() =>
         Gen.Select(Gen.Int[0, Messages.Length - 1]
             .Select(index => WireSerializer.Manifests.Keys.Order().ElementAt(index)), Gen.Byte.Array[0, 200])
                 .Sample((manifest, bytes) =>

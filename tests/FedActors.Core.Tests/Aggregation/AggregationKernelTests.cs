@@ -57,7 +57,7 @@ public class AggregationKernelTests
     }
 
     [Test]
-    public void Distances_lose_no_more_than_their_bound_however_near_two_updates_lie()
+    public void Distances_stay_within_their_error_bound_for_nearly_equal_updates()
     {
         // Attackers who agree may send nearly the same update, and updates may lie far from the origin.
         var updates = MadeUp(13, 4000);
@@ -73,7 +73,7 @@ public class AggregationKernelTests
     }
 
     [Test]
-    public void Updates_too_long_for_binary32_are_infinitely_far_and_never_not_a_number()
+    public void Distances_that_overflow_binary32_are_infinite_and_never_NaN()
     {
         var updates = MadeUp(5, 600);
         updates[1] = [.. updates[1].Select(x => 1e30f * x)];

@@ -142,7 +142,7 @@ public sealed class FixedPointCodeTests
 
     [TestCase(32)]
     [TestCase(64)]
-    public void Counts_add_beside_the_values_without_weight_and_one_that_could_wrap_is_refused(int bits)
+    public void Counts_are_summed_without_weights_and_a_count_that_could_overflow_is_refused(int bits)
     {
         var code = new FixedPointCode(bits, 2, 100, 8, 1, counts: 2);
         var sum = new ModularSum(bits, code.Bytes);
@@ -179,7 +179,7 @@ public sealed class FixedPointCodeTests
     }
 
     [Test]
-    public void A_sum_of_another_length_as_an_older_journal_holds_it_is_not_decoded()
+    public void A_sum_of_the_wrong_length_is_not_decoded()
     {
         var code = new FixedPointCode(32, 3, 100, 8, 2);
         Assert.That(code.Decode(new byte[code.Bytes - 4], 2), Is.Null);
@@ -205,7 +205,7 @@ public sealed class FixedPointCodeTests
 
     [TestCase(32)]
     [TestCase(64)]
-    public void Whole_numbers_with_their_noise_add_up_and_are_read_as_shares_of_the_scale(int bits)
+    public void Whole_numbers_add_up_and_are_decoded_with_the_scale_and_the_total_weight(int bits)
     {
         var code = new FixedPointCode(bits, 3, weightCap: 100, range: 1, values: 3, mostScaleBits: 12);
         var sum = new ModularSum(bits, code.Bytes);

@@ -18,7 +18,7 @@ public class GlobalModelTests
     }
 
     [Test]
-    public void Parameters_and_state_come_back_from_their_bytes_under_the_same_name()
+    public void Parameters_and_state_read_back_from_their_bytes_with_the_same_hash()
     {
         var model = GlobalModel.Of(Parameters.AsSpan(), [7, -8]);
         var read = GlobalModel.FromBytes(model.ToBytes().AsSpan(), length: 3);
@@ -29,7 +29,7 @@ public class GlobalModelTests
     }
 
     [Test]
-    public void A_state_is_part_of_the_name() =>
+    public void The_state_is_part_of_the_models_hash() =>
         Assert.That(GlobalModel.Of(Parameters.AsSpan(), [7]).Hash, Is.Not.EqualTo(GlobalModel.Of(Parameters.AsSpan(), [8]).Hash));
 
     [Test]

@@ -29,7 +29,7 @@ public class RobustRuleTests
     }
 
     [Test]
-    public void One_of_eight_that_sends_a_hundredfold_or_the_opposite_cannot_move_the_result_out_of_the_honest(
+    public void One_attacker_among_eight_cannot_move_the_result_far_from_the_honest_updates(
         [ValueSource(nameof(Rules))] Algorithm rule, [Values(100f, -1f, -100f)] float factor)
     {
         // Honest hospitals agree on a direction and differ around it by less than they move.
@@ -94,7 +94,7 @@ public class RobustRuleTests
     }
 
     [Test]
-    public void A_norm_bound_shortens_what_is_longer_and_leaves_the_rest()
+    public void A_norm_bound_shortens_only_updates_that_exceed_it()
     {
         var result = Aggregate(Algorithm.NormBound, [[3, 4], [0.3f, 0.4f]], bound: 1);
         Assert.That(result, Is.EqualTo(new[] { (0.6 + 0.3) / 2, (0.8 + 0.4) / 2 }).Within(1e-7));

@@ -28,7 +28,7 @@ public class SortingNetworkTests
 
     [TestCase(100, 49, 2, 888)]
     [TestCase(100, 10, 80, 860)]
-    public void A_network_is_as_small_as_its_card_says(int wires, int first, int count, int comparators) =>
+    public void A_network_has_the_expected_number_of_comparators(int wires, int first, int count, int comparators) =>
         Assert.That(SortingNetwork.For(wires, first, count).Comparators, Has.Length.EqualTo(2 * comparators));
 
     [Test]

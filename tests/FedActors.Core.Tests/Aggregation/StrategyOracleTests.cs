@@ -82,7 +82,7 @@ public class StrategyOracleTests
     }
 
     [Test]
-    public void Scaffold_without_sending_a_control_is_the_papers_that_sends_it([Values] bool everyoneEveryRound)
+    public void Scaffold_matches_the_paper_without_sending_control_variates([Values] bool everyoneEveryRound)
     {
         int[] Present(int round) => everyoneEveryRound || round % 2 == 0 ? [0, 1, 2] : [round % 3, (round + 1) % 3];
         var patients = Hospitals.Sum(hospital => hospital.Rows);
@@ -129,7 +129,7 @@ public class StrategyOracleTests
     }
 
     [Test]
-    public void A_layer_that_stays_at_home_is_each_hospitals_own_and_no_part_of_the_sum()
+    public void A_local_layer_stays_at_each_hospital_and_is_not_part_of_the_sum()
     {
         var plan = Plan(Algorithm.FedAvg) with { LocalLayers = ["bias"] };
         Assert.That(plan.UpdateLength(Model.Layout), Is.EqualTo(Features));
@@ -154,7 +154,7 @@ public class StrategyOracleTests
     }
 
     [Test]
-    public void A_local_layer_works_beside_a_strategy_that_remembers()
+    public void A_local_layer_works_with_a_strategy_that_keeps_state()
     {
         var plan = Plan(Algorithm.FedAdam) with { LocalLayers = ["weights"] };
         var strategy = AggregationStrategies.Create(plan, Model.Layout);
@@ -167,7 +167,7 @@ public class StrategyOracleTests
     }
 
     [Test]
-    public void A_state_that_left_the_finite_numbers_ends_training_with_the_last_good_model_kept()
+    public void A_state_that_is_not_finite_ends_training_and_the_last_good_model_stays()
     {
         var model = GlobalModel.Of([0], [double.MaxValue]);
         var sum = new DecodedSum([double.MaxValue, 0.1], 10, 2, 0);

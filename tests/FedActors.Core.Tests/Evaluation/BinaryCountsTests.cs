@@ -17,7 +17,7 @@ public class BinaryCountsTests
             (patients.Select(patient => patient.Score).ToArray(), patients.Select(patient => patient.Label).ToArray()));
 
     [Test]
-    public void The_calibration_error_is_that_of_the_definition_within_what_is_rounded() => Patients.Sample(patients =>
+    public void The_calibration_error_matches_its_definition_up_to_rounding() => Patients.Sample(patients =>
     {
         // Each group spans one unit of log odds. The first and last groups are open-ended.
         var expected = patients.Scores.Zip(patients.Labels, (score, label) => (score, label))
@@ -29,7 +29,7 @@ public class BinaryCountsTests
     });
 
     [Test]
-    public void The_stated_error_of_the_AUROC_is_reached_where_one_bin_holds_all()
+    public void The_stated_error_of_the_AUROC_is_reached_if_all_scores_share_one_bin()
     {
         var figures = Figures([0.501, 0.502], [0, 1]);
         Assert.That((figures.Auroc, figures.AurocError), Is.EqualTo((0.5, 0.5)));
@@ -37,7 +37,7 @@ public class BinaryCountsTests
     }
 
     [Test]
-    public void Certain_scores_have_bins_and_a_finite_loss()
+    public void Scores_of_exactly_0_and_1_have_bins_and_a_finite_loss()
     {
         var figures = Figures([0, 1, 1, 0], [0, 1, 0, 1]);
         Assert.That(figures.Auroc, Is.EqualTo(0.5));

@@ -54,7 +54,7 @@ public class BinaryEvaluationTests
     });
 
     [Test]
-    public void A_wrong_certainty_costs_much_but_not_everything()
+    public void A_certain_but_wrong_prediction_has_a_large_finite_loss()
     {
         var wrong = BinaryEvaluation.Of([0, 1], [1, 0]);
         Assert.That(wrong.LogLoss, Is.EqualTo(-Math.Log(1e-15)).Within(1e-9));
@@ -62,7 +62,7 @@ public class BinaryEvaluationTests
     }
 
     [Test]
-    public void What_is_no_probability_is_refused(
+    public void A_score_that_is_not_a_probability_is_refused(
         [Values(-0.1, 1.1, double.NaN, double.PositiveInfinity)] double score) =>
         Assert.That(() => BinaryEvaluation.Of([score], [1]), Throws.ArgumentException);
 

@@ -9,7 +9,7 @@ public class ClassCountsTests
     private const int Classes = 3;
 
     [Test]
-    public void The_calibration_error_is_that_of_the_most_probable_class_within_what_is_rounded() =>
+    public void The_calibration_error_uses_the_most_probable_class_and_is_exact_up_to_rounding() =>
         Gen.Select(Gen.Double[0.01, 60].Array[Classes], Gen.Int[0, Classes - 1]).Array[1, 60].Sample(patients =>
         {
             double[][] answers =

@@ -23,7 +23,7 @@ public sealed class CurveTests
     });
 
     [Test]
-    public void A_threshold_of_the_curve_gives_what_the_curve_says() => Judged.Sample((scores, labels) =>
+    public void A_threshold_reproduces_its_sensitivity_and_specificity() => Judged.Sample((scores, labels) =>
     {
         var point = RocCurve.Of(scores, labels).At(specificity: 0.8);
         var metrics = BinaryEvaluation.Of(scores, labels, point.Threshold);

@@ -90,7 +90,7 @@ public class FederatedEvaluationTests
     }
 
     [Test]
-    public void Every_hospital_counts_so_that_none_stands_alone_whatever_the_plan_says(
+    public void Hospitals_with_fewer_patients_than_the_minimum_are_evaluated_too(
         [ValueSource(nameof(Models))] string name)
     {
         var model = MadeUpOutcomes.Model(name, features: 1);
@@ -104,7 +104,7 @@ public class FederatedEvaluationTests
 
     [TestCase(4, false)]
     [TestCase(5, true)]
-    public void Figures_of_fewer_patients_in_all_than_the_minimum_are_not_told(int patients, bool isTold)
+    public void Metrics_are_withheld_if_the_total_of_patients_is_below_the_minimum(int patients, bool isTold)
     {
         var model = MadeUpOutcomes.Model(Models[0], features: 1);
         PatientTable[] hospitals =
@@ -117,7 +117,7 @@ public class FederatedEvaluationTests
     }
 
     [Test]
-    public void The_worst_that_all_hospitals_can_count_stays_in_the_ring(
+    public void The_largest_possible_counts_do_not_overflow_the_ring(
         [Values(OutcomeKind.Binary, OutcomeKind.Real, OutcomeKind.Class, OutcomeKind.Survival)] OutcomeKind outcome,
         [Values(3, 49, 1000)] int hospitals, [Values(32, 64)] int bits, [Values(50, 2048)] int cap)
     {
@@ -156,7 +156,7 @@ public class FederatedEvaluationTests
     [TestCase(1, 35)]
     [TestCase(1000, 35)]
     [TestCase(1e300, 35)]
-    public void Hazards_that_lie_far_apart_give_counts_that_the_code_takes(double weight, double mostLoss)
+    public void Extreme_hazards_give_counts_that_can_be_encoded(double weight, double mostLoss)
     {
         var plan = Plan(OutcomeKind.Survival, minimum: 1);
         var code = CodeOf(plan);
@@ -225,7 +225,7 @@ public class FederatedEvaluationTests
         Is.EqualTo(new[] { 1, 6, 11 }));
 
     [Test]
-    public void With_plain_sums_nothing_is_counted_and_no_coordinate_is_there_for_it()
+    public void With_plain_sums_updates_contain_no_evaluation_counts()
     {
         var plan = Plan();
         var plain = plan with { SecureAggregation = plan.SecureAggregation with { Enabled = false } };
@@ -262,7 +262,7 @@ public class FederatedEvaluationTests
     }
 
     [Test]
-    public void What_changes_a_sum_changes_the_plans_hash_and_the_choice_among_models_does_not()
+    public void Evaluation_settings_change_the_plans_hash_but_model_selection_settings_do_not()
     {
         var plan = Plan();
         Digest With(Func<EvaluationPlan, EvaluationPlan> change) =>

@@ -80,7 +80,7 @@ public sealed class RatioEstimateTests
     }
 
     [Test]
-    public void Repeating_the_records_of_every_patient_makes_nothing_surer()
+    public void Repeating_the_records_of_every_patient_does_not_narrow_the_interval()
     {
         var rows = Enumerable.Range(0, 60).ToArray();
         var scores = Array.ConvertAll(rows, row => Math.Sin(row) + row / 60.0);

@@ -5,7 +5,7 @@ namespace FedActors.Core.Tests.Evaluation;
 public class RealCountsTests
 {
     [Test]
-    public void Errors_are_told_in_the_units_of_the_column([Values(10.0, -10.0)] double unit)
+    public void Errors_are_reported_in_the_units_of_the_column([Values(10.0, -10.0)] double unit)
     {
         var figures = Figures([1, 2, 3], [1.5, 1.5, 3.5], unit, bits: 20);
         Assert.That(figures.Rmse, Is.EqualTo(10 * 0.5).Within(figures.RmseError!.Value));

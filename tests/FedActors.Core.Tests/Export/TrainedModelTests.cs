@@ -56,7 +56,7 @@ public class TrainedModelTests
     }
 
     [Test]
-    public void A_risk_is_the_one_until_the_baselines_horizon()
+    public void A_survival_model_predicts_the_risk_up_to_the_baselines_horizon()
     {
         var target = new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival };
         var plan = (Preparation.Of(Logistic) with { Target = target }).In(new ModelPlan(ModelKind.Cox, []));

@@ -27,7 +27,7 @@ public sealed partial class FaultNumberTests
     }
 
     [Test]
-    public void Every_number_has_a_room_and_a_printed_form_of_its_own()
+    public void Every_fault_number_has_a_unique_code_in_a_known_range()
     {
         var numbers = Enum.GetValues<FaultNumber>();
         Assert.That(numbers.Select(number => number.Code()),

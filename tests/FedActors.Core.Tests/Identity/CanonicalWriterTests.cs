@@ -6,7 +6,7 @@ namespace FedActors.Core.Tests.Identity;
 public class CanonicalWriterTests
 {
     [Test]
-    public void A_structure_has_these_bytes()
+    public void A_structure_is_written_as_the_expected_bytes()
     {
         using var writer = new CanonicalWriter("FA/test/v1");
         writer.Int32(7).Int64(1L << 40).Double(1.5).Text("ü").Hospital(new HospitalId("berlin")).Bytes([0xAA, 0xBB]);

@@ -51,7 +51,7 @@ public class MaskStreamTests
     }
 
     [Test]
-    public void The_first_words_are_these()
+    public void The_stream_begins_with_the_expected_words()
     {
         var words = Stream(Key, 64);
         Assert.That(
@@ -138,7 +138,7 @@ public class MaskStreamTests
     }
 
     [Test]
-    public void Lengths_that_are_no_words_and_keys_that_are_no_keys_are_refused()
+    public void Invalid_lengths_word_sizes_and_keys_are_refused()
     {
         Assert.That(() => MaskStream.Apply(new byte[6], 32, Key, [false]), Throws.ArgumentException);
         Assert.That(() => MaskStream.Apply(new byte[12], 64, Key, [false]), Throws.ArgumentException);

@@ -20,7 +20,7 @@ public class P256PointTests
     }
 
     [Test]
-    public void A_point_off_the_curve_is_refused_and_so_would_the_platform()
+    public void Both_the_parser_and_the_platform_refuse_a_point_off_the_curve()
     {
         var point = Valid();
         point[63] ^= 1;

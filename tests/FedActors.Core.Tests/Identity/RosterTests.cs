@@ -21,7 +21,7 @@ public class RosterTests
     }
 
     [Test]
-    public void One_key_is_one_vote()
+    public void A_roster_with_a_duplicate_key_or_without_hospitals_is_refused()
     {
         Assert.That(() => Roster(Keys[0], ("a", Keys[1]), ("b", Keys[1])), Throws.ArgumentException, "two hospitals");
         Assert.That(() => Roster(Keys[0], ("a", Keys[0]), ("b", Keys[1])), Throws.ArgumentException,

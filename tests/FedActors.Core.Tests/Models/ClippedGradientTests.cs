@@ -84,7 +84,7 @@ public class ClippedGradientTests
     }
 
     [Test]
-    public void Nobody_adds_nothing_and_what_is_not_finite_adds_nothing(
+    public void An_empty_batch_and_gradients_that_are_not_finite_sum_to_zero(
         [ValueSource(typeof(MadeUpOutcomes), nameof(MadeUpOutcomes.PerPatient))] string name)
     {
         var (model, patients, parameters) = Made(name, 20, 9, 6, UnitsOf(20, [1, 3]));
@@ -108,7 +108,7 @@ public class ClippedGradientTests
     }
 
     [Test]
-    public void A_patient_the_table_lacks_makes_no_batch()
+    public void A_batch_with_an_unknown_patient_or_too_small_a_buffer_is_refused()
     {
         var patients = MadeUpPatients.Of(4, 2);
         Assert.That(() => PatientBatch.OfUnits(patients, [4], new int[4]).Count,

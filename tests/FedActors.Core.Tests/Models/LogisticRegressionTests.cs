@@ -67,7 +67,8 @@ public class LogisticRegressionTests
     }
 
     [Test]
-    public void Probabilities_are_logistic_and_stay_probabilities_far_out([ValueSource(nameof(Widths))] int features)
+    public void Probabilities_are_logistic_and_stay_between_0_and_1_for_extreme_scores(
+        [ValueSource(nameof(Widths))] int features)
     {
         var patients = MadeUpPatients.Of(70, features);
         var model = new LogisticRegression(features);
@@ -85,7 +86,7 @@ public class LogisticRegressionTests
     }
 
     [Test]
-    public void A_loss_far_out_is_the_score_itself()
+    public void The_loss_of_an_extremely_wrong_score_equals_the_score()
     {
         var patients = new PatientTable(["x"], [1, 1], [0, 1]);
         var loss = new LogisticRegression(1).Loss([1000, 0], PatientBatch.All(patients));
@@ -93,7 +94,7 @@ public class LogisticRegressionTests
     }
 
     [Test]
-    public void What_does_not_fit_is_refused()
+    public void Arguments_of_the_wrong_size_are_refused()
     {
         var (model, patients) = (new LogisticRegression(3), MadeUpPatients.Of(5, 3));
         Assert.That(() => new LogisticRegression(0), Throws.InstanceOf<ArgumentException>());
@@ -112,7 +113,7 @@ public class LogisticRegressionTests
     }
 
     [Test]
-    public void Views_cover_the_vector_and_leave_the_bias_free()
+    public void Tensors_cover_all_parameters_and_the_bias_is_not_regularized()
     {
         var views = new LogisticRegression(5).Layout.Tensors;
         Assert.That(views.Select(view => (view.Name, view.Offset, view.Length, view.IsRegularized)),

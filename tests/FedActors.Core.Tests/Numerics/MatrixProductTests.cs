@@ -46,7 +46,7 @@ public unsafe class MatrixProductTests
     }
 
     [Test]
-    public void Beta_of_zero_does_not_read_what_was_there()
+    public void A_beta_of_zero_ignores_the_old_contents_of_the_result()
     {
         var poisoned = Enumerable.Repeat(float.NaN, 20).ToArray();
         Assert.That(Product((4, 5, 2), Made(8, 1), Made(10, 2), poisoned, false, 0, SimdForms.Best), Has.None.NaN);

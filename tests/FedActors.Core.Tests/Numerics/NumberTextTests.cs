@@ -14,7 +14,7 @@ public sealed class NumberTextTests
         Assert.That(NumberText.Of(value), Is.EqualTo(text));
 
     [Test]
-    public void What_is_written_in_full_reads_back_and_what_is_rounded_up_is_never_below() =>
+    public void A_number_in_full_reads_back_and_rounding_up_never_lowers_it() =>
         Gen.Double[1e-300, 1e300].Sample(value =>
         {
             Assert.That(double.Parse(NumberText.Of(value)), Is.EqualTo(value));

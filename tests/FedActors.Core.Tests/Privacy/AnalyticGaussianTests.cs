@@ -45,7 +45,7 @@ public sealed class AnalyticGaussianTests
     }
 
     [Test]
-    public void Where_delta_covers_the_whole_distance_epsilon_is_zero() =>
+    public void Epsilon_is_zero_if_delta_is_large_enough() =>
         Assert.That(AnalyticGaussian.Epsilon(0.01, 0.1), Is.Zero);
 
     [TestCase(0, 1e-6, FaultNumber.EpsilonOutOfRange)]
@@ -53,7 +53,7 @@ public sealed class AnalyticGaussianTests
     [TestCase(double.NaN, 1e-6, FaultNumber.EpsilonOutOfRange)]
     [TestCase(1, 0, FaultNumber.DeltaOutOfRange)]
     [TestCase(1, 1, FaultNumber.DeltaOutOfRange)]
-    public void A_target_that_bounds_nothing_is_refused(double epsilon, double delta, FaultNumber number)
+    public void An_epsilon_or_delta_out_of_range_is_refused(double epsilon, double delta, FaultNumber number)
     {
         var refused = Assert.Throws<FaultException>(() => AnalyticGaussian.Sigma(epsilon, delta))!;
         Assert.That((refused.Faults.Single().Number, refused.ExitCode), Is.EqualTo((number, ExitCode.BadInput)));

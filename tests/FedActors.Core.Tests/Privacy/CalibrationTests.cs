@@ -79,7 +79,7 @@ public sealed class CalibrationTests
             Is.EqualTo(PrivacyRange.LeastNoiseMultiplier));
 
     [Test]
-    public void Every_bad_argument_is_told() =>
+    public void Every_bad_argument_is_reported() =>
         Assert.That(
             Assert.Throws<FaultException>(() =>
                 Calibration.Noise(RdpAccountant.Standard, 0, 1, 2, 0))!.Faults.Select(fault => fault.Number),

@@ -78,7 +78,7 @@ public sealed class DiscreteGaussianTests
     [TestCase(90.5)]
     [TestCase(64.0 * (1 << 14))]
     [TestCase(2e9)]
-    public void The_table_gives_every_value_the_whole_part_of_its_share(double sigma)
+    public void The_table_gives_every_value_its_share_of_words_rounded_down(double sigma)
     {
         var table = DiscreteGaussian.OfSigma(Rational.Of(sigma)).Table;
         var words = new int[256];
@@ -115,7 +115,7 @@ public sealed class DiscreteGaussianTests
     }
 
     [Test]
-    public void A_draw_is_its_word_of_the_table_the_bits_below_and_the_sign(
+    public void A_draw_combines_a_table_value_low_bits_and_a_sign(
         [Values(0, 4, 15, 16, 21, 31)] int scaleBits, [Values] bool accelerated)
     {
         Assume.That(GaussianBlock.IsAccelerated || !accelerated);

@@ -26,7 +26,7 @@ public unsafe class ExactSumsTests
         Gen.Select(Gen.Int[1, 300], Gen.Int[1, 20], Gen.Double[-9, 9], Gen.Int[-2, 300], Gen.ULong);
 
     [Test]
-    public void A_sum_is_exactly_that_of_the_patients_one_by_one_in_every_form_and_none_is_longer_than_the_clip() =>
+    public void Every_SIMD_form_gives_the_exact_sum_of_the_clipped_patients() =>
         Gen.Select(Gen.Int[1, ExactSums.MostRows], Gen.Double[-3, 3], Awkward.Array[40], Awkward.Array[40], Gen.ULong)
         .Sample(
             (rows, logClip, inputs, deltas, seed) =>
@@ -51,7 +51,7 @@ public unsafe class ExactSumsTests
             }, iter: 500, threads: 1);
 
     [Test]
-    public void Each_shortened_number_is_its_product_with_the_last_bit_set_or_nothing_where_none_is_normal() =>
+    public void Scaling_sets_the_last_bit_of_a_normal_product_and_zeroes_other_products() =>
         Gen.Select(Awkward.Array[48], Gen.Double[-60, 0]).Sample((numbers, power) =>
         {
             var (factor, odd) = ((float)Math.Pow(2, power), numbers.ToArray());
@@ -67,7 +67,7 @@ public unsafe class ExactSumsTests
         }, threads: 1);
 
     [Test]
-    public void A_number_that_is_not_odd_is_rounded_by_what_others_added()
+    public void Without_its_last_bit_set_a_numbers_rounding_depends_on_other_patients()
     {
         // This shows why the last bit is set. Half a unit rounds to the even neighbour, and another patient's value
         // decides which neighbour is even.

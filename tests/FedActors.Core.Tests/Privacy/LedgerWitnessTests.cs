@@ -28,7 +28,7 @@ public sealed class LedgerWitnessTests
     }
 
     [Test]
-    public void Only_a_head_ahead_of_what_is_known_and_signed_by_its_hospital_is_news()
+    public void A_witness_takes_only_newer_heads_that_their_hospital_signed()
     {
         var forged = Head(3) with { Head = Head(9).Head };
         Assert.That(forged.IsSignedBy(Key.Public), Is.False);
@@ -61,7 +61,7 @@ public sealed class LedgerWitnessTests
             LedgerWitness.Empty.Remember(Head(3), Head(1, "cardiology")).Of(Berlin), Has.Count.EqualTo(2));
 
     [Test]
-    public void Every_ledger_is_watched_by_all_others_and_in_a_large_federation_by_as_many_as_each_watches(
+    public void Every_ledger_has_the_same_number_of_witnesses_up_to_the_maximum(
         [Values(1, 2, 33, 34, 1000)] int hospitals)
     {
         ImmutableArray<HospitalId> roster =
@@ -78,7 +78,7 @@ public sealed class LedgerWitnessTests
     }
 
     [Test]
-    public void An_older_head_a_forked_one_and_none_at_all_are_spoken_against_and_a_newer_one_is_not()
+    public void A_witness_objects_to_an_older_forked_or_missing_head_but_not_to_a_newer_one()
     {
         var witness = LedgerWitness.Empty.Remember(Head(7));
         foreach (var behind in new[] { Head(3), Fork(7), null })

@@ -8,7 +8,7 @@ public sealed class MembershipBoundTests
     [TestCase(7.26, 0.018)]
     [TestCase(3.90, 0.028)]
     [TestCase(2.75, 0.042)]
-    public void At_one_false_alarm_in_a_hundred_it_is_what_the_reference_finds(double noise, double found) =>
+    public void The_bound_matches_the_reference_at_a_false_alarm_rate_of_one_percent(double noise, double found) =>
         Assert.That(
             MembershipBound.Found(PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(0.05, noise, 1000)), 0.01),
             Is.EqualTo(found).Within(0.0006));
@@ -27,7 +27,7 @@ public sealed class MembershipBoundTests
     }
 
     [Test]
-    public void Where_nothing_is_released_blind_guessing_is_all_there_is() =>
+    public void Without_a_release_the_bound_equals_blind_guessing() =>
         Assert.That(MembershipBound.Found(PldAccountant.Empty, 0.01), Is.EqualTo(0.01).Within(1e-15));
 
     [TestCase(0)]

@@ -32,7 +32,7 @@ public sealed class NoisyGridTests
     }
 
     [Test]
-    public void One_unit_more_never_moves_the_whole_number_sum_further_than_the_noise_is_measured_by() =>
+    public void One_more_unit_moves_the_integer_sum_by_at_most_the_sensitivity() =>
         Gen.Select(Gen.Int[1, 12], Gen.Int[0, 60], Gen.Double[0.01, 100], Gen.Int[0, 20], Gen.ULong)
             .Sample((dimension, others, clip, bits, seed) =>
         {
@@ -48,7 +48,7 @@ public sealed class NoisyGridTests
         });
 
     [Test]
-    public void Sums_that_meet_the_end_of_the_range_come_no_further_apart_by_it()
+    public void Clamping_to_the_range_keeps_two_sums_within_the_sensitivity()
     {
         var grid = new NoisyGrid(3, clip: 1, noiseMultiplier: 20, shares: 1, bits: 10, mostUnits: 4);
         Assert.That(Distance(Whole(grid, [4.9, -6, 1], 4), Whole(grid, [4.2, -5.5, 1.4], 4)),
@@ -66,7 +66,7 @@ public sealed class NoisyGridTests
 
     [TestCase(1)]
     [TestCase(7)]
-    public void The_shares_of_the_noise_add_up_to_at_least_what_is_promised(int shares)
+    public void The_shares_of_the_noise_add_up_to_the_promised_variance(int shares)
     {
         const int Draws = 100, Wide = 1000;                                     // a release begins with fresh tables
         var grid = new NoisyGrid(Wide, clip: 2, noiseMultiplier: 1.5, shares, bits: 12, mostUnits: 100);
@@ -85,7 +85,7 @@ public sealed class NoisyGridTests
     }
 
     [Test]
-    public void An_empty_sum_releases_noise_alone_around_nothing_and_another_one_each_time()
+    public void An_empty_sum_releases_fresh_noise_each_time()
     {
         var grid = new NoisyGrid(40, 1, 2, 1, 16, 10);
         var first = Released(grid, new double[40], SecureRandomSource.Instance);
@@ -128,7 +128,7 @@ public sealed class NoisyGridTests
     }
 
     [Test]
-    public void The_real_values_of_a_release_are_clips_over_the_grids_units()
+    public void Grid_units_convert_to_real_values_as_fractions_of_the_clip()
     {
         var grid = new NoisyGrid(2, clip: 0.5, noiseMultiplier: 3, shares: 1, bits: 4, mostUnits: 10);
         var values = new double[2];
@@ -144,7 +144,7 @@ public sealed class NoisyGridTests
     }
 
     [Test]
-    public void The_event_of_shared_noise_costs_what_one_draw_of_it_costs_at_every_rate()
+    public void Shared_noise_costs_as_much_as_a_single_draw_at_every_sampling_rate()
     {
         foreach (var (rate, noise) in new[] { (1.0, 12.0), (0.2, 1.4), (0.01, 0.9) })
         {

@@ -8,7 +8,7 @@ namespace FedActors.Core.Tests.Privacy;
 public sealed class NormClippingTests
 {
     [Test]
-    public void A_factor_of_eight_lanes_is_that_of_each()
+    public void The_vectorised_factor_equals_the_scalar_factor_in_every_lane()
     {
         double[] norms =
             [0, 0.5, 1, 1 - 1e-15, 3, 1e308, double.PositiveInfinity, double.NaN, -1, 5e-324, 1 + 1e-15, 2, 4, 7, 9,
@@ -33,7 +33,7 @@ public sealed class NormClippingTests
             });
 
     [Test]
-    public void What_is_shorter_than_the_clip_stays_as_it_is()
+    public void A_contribution_shorter_than_the_clip_is_unchanged()
     {
         double[] values = [0.3, -0.4, 1e-200, 5e-324];
         var clipped = values.ToArray();
@@ -69,7 +69,7 @@ public sealed class NormClippingTests
     }
 
     [Test]
-    public void A_clip_far_below_a_contribution_leaves_nothing_or_less_than_the_clip()
+    public void A_huge_contribution_is_shortened_to_at_most_a_tiny_clip()
     {
         double[] values = [1e300, 1e300];
 
@@ -81,7 +81,7 @@ public sealed class NormClippingTests
     [TestCase(-1)]
     [TestCase(double.NaN)]
     [TestCase(double.PositiveInfinity)]
-    public void A_clip_that_bounds_nothing_is_refused(double clip) =>
+    public void An_invalid_clip_is_refused(double clip) =>
         Assert.Throws<ArgumentOutOfRangeException>(() => NormClipping.Clip([1.0], clip));
 
     [TestCase(double.NaN, 0)]

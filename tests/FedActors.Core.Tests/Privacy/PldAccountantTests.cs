@@ -22,7 +22,7 @@ public sealed class PldAccountantTests
     }
 
     [Test]
-    public void A_single_sampled_release_is_never_below_its_curve_in_closed_form_and_hardly_above()
+    public void The_delta_of_one_sampled_release_is_a_tight_upper_bound_of_the_closed_form()
     {
         (double, double, double)[] releases =
             [(0.3, 1.0, 0.7), (1e-3, 0.5, 2.0), (0.9, 3.0, 0.2), (1e-6, 0.3, 5.0), (0.05, 20.0, 0.001)];
@@ -108,7 +108,7 @@ public sealed class PldAccountantTests
     }
 
     [Test]
-    public void Events_whose_noise_is_all_but_equal_compose_like_events_whose_noise_is()
+    public void Events_with_nearly_equal_noise_compose_like_events_with_equal_noise()
     {
         // Another way through the transform: two segments instead of one.
         var one = PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(0.01, 1, 200)).Spent(1e-6).Epsilon;
@@ -129,7 +129,7 @@ public sealed class PldAccountantTests
     }
 
     [Test]
-    public void A_rate_all_but_one_is_never_below_what_less_sampling_and_hardly_above_what_none_spends()
+    public void A_sampling_rate_near_1_spends_nearly_as_much_as_no_sampling()
     {
         var none = AnalyticGaussian.Epsilon(Math.Sqrt(100) / 5, 1e-6);
         var all = PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(1 - 1e-9, 5, 100)).Spent(1e-6).Epsilon;
@@ -157,7 +157,7 @@ public sealed class PldAccountantTests
     [TestCase(1e-5, 0.8, 5000, 1e-10, 0.024007799741516147)]
     [TestCase(1e-5, 0.8, 5000, 1e-12, 0.06053758147109802)]
     [TestCase(1e-3, 1.3, 100_000, 1e-3, 0.69300212)]
-    public void Where_rare_losses_out_of_a_tiny_rate_decide_the_grid_is_fine_enough_for_the_common_ones(
+    public void Epsilon_matches_the_reference_at_tiny_sampling_rates(
         double rate, double noise, long steps, double delta, double other) =>
         Assert.That(
             PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(rate, noise, steps)).Spent(delta).Epsilon,
@@ -184,7 +184,7 @@ public sealed class PldAccountantTests
     }
 
     [Test]
-    public void More_steps_or_a_larger_rate_spend_more_and_more_noise_less() =>
+    public void Epsilon_grows_with_more_steps_a_larger_rate_or_less_noise() =>
         Gen.Select(Gen.Double[-9, -0.1], Gen.Double[0.5, 10], Gen.Long[1, 3000], Gen.Double[-25, -5]).Sample(
             (logRate, noise, steps, logDelta) =>
             {
@@ -210,7 +210,7 @@ public sealed class PldAccountantTests
     [TestCase(1e-5, 0.5, 3e-16, 3.174528523207898)]
     [TestCase(1e-5, 1, 3e-16, 0.008370629442200012)]
     [TestCase(1e-4, 0.8, 1e-12, 0.1539785301037623)]
-    public void A_single_step_at_a_tiny_delta_is_met_and_never_undercut(
+    public void The_epsilon_of_one_step_at_a_tiny_delta_matches_the_exact_value(
         double rate, double noise, double delta, double exact) =>
         Assert.That(
             PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(rate, noise, 1)).Spent(delta).Epsilon,
@@ -223,7 +223,7 @@ public sealed class PldAccountantTests
     [TestCase(1e-4, 0.7, 1e-12, 0.5113546627148774)]
     [TestCase(1e-3, 1.0, 1e-14, 0.7423819104478278)]
     [TestCase(0.05, 2.0, 1e-10, 0.6408013038431774)]
-    public void Two_steps_are_met_however_rare_the_losses_that_decide(
+    public void The_epsilon_of_two_steps_is_a_tight_upper_bound_even_for_rare_losses(
         double rate, double noise, double delta, double exact) =>
         Assert.That(
             PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(rate, noise, 2)).Spent(delta).Epsilon,

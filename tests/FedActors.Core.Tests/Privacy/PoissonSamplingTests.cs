@@ -61,7 +61,7 @@ public sealed class PoissonSamplingTests
     [TestCase(0.0064)]
     [TestCase(1e-12)]
     [TestCase(1 - 1.0 / (1L << 53))]
-    public void Every_gap_has_the_whole_part_of_its_share_of_all_words(double rate)
+    public void The_table_gives_every_gap_its_share_of_words_rounded_down(double rate)
     {
         var table = new PoissonSampling(rate).Table!;
         var words = new int[256];
@@ -99,7 +99,7 @@ public sealed class PoissonSamplingTests
     }
 
     [Test]
-    public void Nobody_can_be_drawn_from_nobody() =>
+    public void A_draw_from_zero_units_is_empty() =>
         Assert.That(new PoissonSampling(0.5).Draw(new SeededSource(Seed), 0, []), Is.Zero);
 
     [TestCase(0)]

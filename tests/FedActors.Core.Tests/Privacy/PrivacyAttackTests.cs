@@ -27,7 +27,7 @@ public sealed class PrivacyAttackTests
     /// logistic model, r (x, 1) remains. Dividing by the last coordinate reveals the patient's features.
     /// </summary>
     [Test]
-    public void A_patient_is_read_off_an_update_without_privacy()
+    public void Without_privacy_a_patient_can_be_reconstructed_from_an_update()
     {
         var model = new LogisticRegression(Features);
         var training = PrivatePlans.Of(Features, l2: 0, learningRate: 1, steps: 1).Training;
@@ -50,7 +50,7 @@ public sealed class PrivacyAttackTests
     /// picks the candidate whose gradient fits them best. No other rule is right more often.
     /// </summary>
     [Test]
-    public void Under_the_shipped_default_a_patient_is_picked_among_candidates_no_oftener_than_the_bound_allows()
+    public void With_the_default_noise_an_attacker_identifies_a_patient_no_more_often_than_the_bound()
     {
         var noise = Calibration.Noise(RdpAccountant.Integer, Epsilon, Delta, rate: 1, Rounds * Steps).NoiseMultiplier;
         // Without the victim, each candidate is picked with probability 1 / Candidates. That is the false alarm rate.
@@ -66,7 +66,7 @@ public sealed class PrivacyAttackTests
     /// Training patients have lower losses. The attacker ranks patients by loss, and AUROC measures the success.
     /// </summary>
     [Test]
-    public void Members_are_told_from_strangers_by_their_loss_without_privacy_and_not_beyond_the_bound_with_it()
+    public void Membership_inference_succeeds_without_privacy_and_stays_within_the_bound_with_privacy()
     {
         const int Patients = 500, Wide = 300, Sets = 6;
         const double Loose = 1;

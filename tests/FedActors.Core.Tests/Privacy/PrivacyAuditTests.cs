@@ -37,7 +37,8 @@ public sealed class PrivacyAuditTests
     }
 
     [Test]
-    public void One_run_of_the_right_code_betrays_no_more_than_it_promises([Values(1UL, 2UL, 3UL, 4UL, 5UL)] ulong seed)
+    public void The_audit_of_a_correct_run_stays_within_the_promised_epsilon(
+        [Values(1UL, 2UL, 3UL, 4UL, 5UL)] ulong seed)
     {
         var noise = AnalyticGaussian.Sigma(1, Delta);
         Assert.That(EpsilonAtLeast(noise, noise, seed), Is.LessThanOrEqualTo(1), $"seed {seed}");
@@ -58,7 +59,7 @@ public sealed class PrivacyAuditTests
     }
 
     [Test]
-    public void Shared_noise_betrays_no_more_than_it_promises_when_the_colluders_take_theirs_out(
+    public void Shared_noise_keeps_the_promised_epsilon_without_the_colluders_shares(
         [Values(1UL, 2UL, 3UL)] ulong seed)
     {
         const int Honest = 4;

@@ -12,7 +12,7 @@ public sealed class PrivacyFilterTests
         PrivacyTerms.Of(new DpEvent.SampledGaussian(0.05, noise, steps), 1, delta);
 
     [Test]
-    public void Terms_cost_what_the_integer_accountant_says_of_all_releases()
+    public void The_cost_of_the_terms_is_the_integer_accountants_epsilon_for_all_releases()
     {
         var all = RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(0.05, 2, 100)).Spent(1e-6);
         Assert.That(PrivacyTerms.Of(new DpEvent.SampledGaussian(0.05, 2, 4), 25, 1e-6).Cost,
@@ -81,7 +81,7 @@ public sealed class PrivacyFilterTests
     }
 
     [Test]
-    public void A_loss_of_unknown_origin_counts_beside_a_fixed_order_in_full()
+    public void A_privacy_loss_of_unknown_origin_is_added_in_full_under_a_fixed_order()
     {
         var jobs = AtOrder(12, 1e-7).Add(Job(8, 20));
         var spent = jobs.Add(new PrivacyBudget(0.5, 2e-7)).Spent;
@@ -90,7 +90,7 @@ public sealed class PrivacyFilterTests
     }
 
     [Test]
-    public void What_a_lost_copy_spent_beyond_the_shared_jobs_covers_its_own_jobs_whatever_else_was_granted() =>
+    public void Charging_the_extra_spending_of_a_lost_copy_covers_its_jobs_despite_other_grants() =>
         Gen.Select(Gen.Int[2, 4096], Gen.Double[-9, -0.5], Gen.Double[-1, 6].Array[3]).Sample((order, logDelta, noises) =>
         {
             var jobs = noises.Select(logNoise => Job(Math.Pow(10, logNoise))).ToArray();

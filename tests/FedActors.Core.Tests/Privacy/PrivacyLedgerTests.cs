@@ -127,7 +127,7 @@ public sealed class PrivacyLedgerTests
 
     [TestCase(null)]
     [TestCase(12)]
-    public void A_head_that_the_records_do_not_lead_to_stops_everything_until_an_operator_charges_the_difference(
+    public void A_head_outside_the_chain_stops_the_ledger_until_an_operator_charges_the_difference(
         int? order)
     {
         var backup = New(order).Charged("a", 1);
@@ -165,7 +165,7 @@ public sealed class PrivacyLedgerTests
     }
 
     [Test]
-    public void Two_ledgers_that_went_on_from_one_backup_are_both_charged_where_nobody_knows_where_they_parted()
+    public void Both_forks_of_a_ledger_are_charged_in_full_if_the_fork_point_is_unknown()
     {
         var common = New().Charged("a", 1);
         var (mine, other) = (common.Charged("b", 1), common.Charged("c", 1));
@@ -185,7 +185,7 @@ public sealed class PrivacyLedgerTests
     }
 
     [Test]
-    public void Its_own_earlier_head_is_no_contradiction()
+    public void A_ledgers_own_head_is_not_a_contradiction()
     {
         var ledger = New().Charged("a", 1);
         Assert.That(ledger.Witness(ledger.Head, ledger.Head.Hash, Now).Events(), Is.Empty);

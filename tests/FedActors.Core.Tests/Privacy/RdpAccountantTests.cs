@@ -184,7 +184,7 @@ public sealed class RdpAccountantTests
             iter: 1000);
 
     [Test]
-    public void More_steps_or_a_larger_rate_never_spend_less_and_more_noise_or_a_larger_delta_never_more() =>
+    public void Epsilon_never_falls_with_more_steps_a_larger_rate_less_noise_or_a_smaller_delta() =>
         Gen.Select(Gen.Double[-13, 0], Gen.Double[0.3, 100], Gen.Long[1, 1_000_000], Gen.Double[-28, -3],
             Gen.Double[1, 2]).Sample(
             (logRate, noise, steps, logDelta, more) =>
@@ -203,7 +203,7 @@ public sealed class RdpAccountantTests
             iter: 100);
 
     [Test]
-    public void The_order_of_the_jobs_does_not_matter_and_nothing_spends_nothing()
+    public void The_order_of_the_jobs_does_not_matter_and_an_empty_accountant_has_spent_nothing()
     {
         var (a, b) = (new DpEvent.SampledGaussian(0.01, 1.3, 20), new DpEvent.SampledGaussian(1, 8, 3));
 
@@ -229,7 +229,7 @@ public sealed class RdpAccountantTests
     [TestCase(0.1, double.PositiveInfinity, 1)]
     [TestCase(0.1, 1, 0)]
     [TestCase(0, 0, -5)]
-    public void What_is_out_of_range_is_refused_with_every_fault_and_the_exit_code_of_bad_input(
+    public void Arguments_out_of_range_are_refused_with_every_fault_and_the_exit_code_for_bad_input(
         double rate, double noise, long steps)
     {
         foreach (var accountant in (IPrivacyAccountant[])[RdpAccountant.Standard, PldAccountant.Empty])
@@ -249,7 +249,7 @@ public sealed class RdpAccountantTests
     [TestCase(1)]
     [TestCase(-1e-6)]
     [TestCase(double.NaN)]
-    public void A_delta_that_is_no_probability_of_failure_is_refused(double delta)
+    public void A_delta_out_of_range_is_refused(double delta)
     {
         foreach (var accountant in (IPrivacyAccountant[])[RdpAccountant.Standard, PldAccountant.Empty])
             Assert.That(

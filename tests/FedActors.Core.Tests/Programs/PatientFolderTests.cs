@@ -41,7 +41,7 @@ public sealed class PatientFolderTests
     }
 
     [Test]
-    public void Only_a_persons_screen_names_a_missing_file([Values] bool isScreen)
+    public void A_fault_names_a_missing_file_only_if_it_may_quote_patient_data([Values] bool isScreen)
     {
         _disk.Write("images/a.png", "A");
         var source = _disk.Query("") with { MayQuote = isScreen };
@@ -130,7 +130,7 @@ public sealed class PatientFolderTests
     private static ModelPlan Script => new(ModelKind.External, []) { Trainer = "script" };
 
     [Test]
-    public void No_name_leaves_the_folder([Values("../a.png", "/etc/passwd")] string name)
+    public void A_file_name_that_points_outside_the_folder_is_refused([Values("../a.png", "/etc/passwd")] string name)
     {
         var records = MadeUpColumns.RecordsOf(1, MadeUpColumns.Words("file", name));
         var fault = Assert.Throws<FaultException>(() => _ = new PatientFolder(records, records, _disk.Query("")))!.Faults[0];

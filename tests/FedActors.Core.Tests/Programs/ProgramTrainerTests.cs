@@ -52,7 +52,7 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
-    public async Task A_trainer_that_rests_keeps_no_patient_and_can_train_again(CancellationToken stop)
+    public async Task An_idle_trainer_deletes_its_copy_of_the_patients_and_can_train_again(CancellationToken stop)
     {
         await using var trainer = await TrainerOf("trains");
         string[] Files() => Directory.GetFiles(Path.Combine(_disk.Folder, "trainer"), "*", SearchOption.AllDirectories);
@@ -121,7 +121,7 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
-    public async Task Its_predictions_evaluate_the_model_that_it_received(CancellationToken stop)
+    public async Task A_program_predicts_with_the_model_that_it_received(CancellationToken stop)
     {
         await using var trainer = await TrainerOf("predicts");
         var (model, update) = (BytesOf(1, 2, 3, 4), new byte[4 * sizeof(double)]);
@@ -253,7 +253,7 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
-    public async Task Its_children_end_with_it(CancellationToken stop)
+    public async Task Child_processes_end_with_their_program(CancellationToken stop)
     {
         var unlikely = $"{Random.Shared.Next(1_000_000, 9_000_000)}.5";
         await using (var trainer = await TrainerOf([Python, "trainer.py", "has children", unlikely]))

@@ -33,7 +33,7 @@ public sealed class AuditChainTests
     }
 
     [TestCaseSource(nameof(Changes))]
-    public void A_round_that_was_changed_in_the_journal_does_not_follow(
+    public void Replaying_a_journal_with_a_changed_round_throws(
         Func<FederationEvent.RoundCommitted, FederationEvent> change)
     {
         var changed = Journal.SetItem(2, change((FederationEvent.RoundCommitted)Journal[2]));
@@ -43,7 +43,7 @@ public sealed class AuditChainTests
     }
 
     [Test]
-    public void A_journal_written_anew_has_other_links_from_the_change_on()
+    public void A_rewritten_journal_has_different_links_from_the_first_change_on()
     {
         var (links, others) = (Links(Journal), Links(Write(second: "other")));
 

@@ -31,7 +31,8 @@ public sealed class GroupTrainingTests
 
     [TestCase(PrivacyMode.PatientLocal)]
     [TestCase(PrivacyMode.PatientDistributed)]
-    public async Task The_model_moves_by_twice_the_clip_over_the_groups_if_one_result_turns_around(PrivacyMode mode)
+    public async Task Negating_one_groups_result_moves_the_model_by_twice_the_clip_divided_by_the_group_count(
+        PrivacyMode mode)
     {
         const int Groups = 8;
         var plan = PlanOf(mode, Groups);

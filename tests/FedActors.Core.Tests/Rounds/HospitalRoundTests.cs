@@ -73,7 +73,7 @@ public sealed class HospitalRoundTests
 
     [TestCase(double.NaN)]
     [TestCase(double.PositiveInfinity)]
-    public async Task A_trainer_that_returns_nonsense_costs_its_hospital_the_same(double nonsense)
+    public async Task An_invalid_training_result_becomes_an_update_of_zeros_with_the_usual_weight(double nonsense)
     {
         var (outcome, sum) = await RunAsync(Plan, new Trainer((_, into) =>
         {
@@ -97,7 +97,7 @@ public sealed class HospitalRoundTests
     }
 
     [Test]
-    public async Task Layers_of_the_hospitals_own_replace_the_models_and_stay()
+    public async Task Local_layers_replace_those_of_the_global_model_and_stay_at_the_hospital()
     {
         var plan = Plan with { Training = Plan.Training with { LocalLayers = ["bias"] } };
         double[] own = [9];

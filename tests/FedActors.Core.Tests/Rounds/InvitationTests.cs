@@ -39,7 +39,7 @@ public sealed class InvitationTests
     }
 
     [Test]
-    public void A_hospital_that_is_there_and_is_not_asked_is_named_with_the_way_in()
+    public void A_connected_hospital_that_is_left_out_is_named_with_the_reason_and_the_remedy()
     {
         var strict = Ready(Ask(away: "", ("a", WithoutNoise.SameHospitals, "abcd"),
             ("b", WithoutNoise.SameHospitals, "abcd"), ("c", WithoutNoise.SameHospitals, "abcd"),
@@ -116,7 +116,7 @@ public sealed class InvitationTests
     }
 
     [Test]
-    public void A_cohort_is_drawn_from_seed_and_round_alone_while_all_are_there_and_holds_whoever_is_required()
+    public void Without_absences_a_cohort_depends_only_on_seed_and_round_and_includes_required_hospitals()
     {
         var plan = Plan with { Cohort = Plan.Cohort with { Fraction = 0.5, Require = [new HospitalId("e")] } };
 
@@ -140,7 +140,7 @@ public sealed class InvitationTests
     }
 
     [Test]
-    public void All_who_are_asked_may_sign_the_sum_and_no_larger_remembered_set_is_complete()
+    public void All_invited_hospitals_may_sign_the_sum_and_no_larger_remembered_set_is_available()
     {
         string[] sets = ["", "abc", "abcd", "cdef", "abcdef", "abcx"];
         var answer = Gen.Select(Gen.Int[0, 3], Gen.Int[0, sets.Length - 1]);

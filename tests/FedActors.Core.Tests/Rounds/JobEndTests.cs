@@ -19,7 +19,7 @@ public sealed class JobEndTests
     private static readonly int Needed = RoundCode.ThresholdsOf(Plan, Hospitals).MinSurvivors;
 
     [Test]
-    public void A_job_ends_when_those_who_refuse_leave_too_few_and_goes_on_while_others_suffice(
+    public void A_job_ends_only_if_refusals_leave_too_few_hospitals(
         [Values(DropReason.PrivacyRefused, DropReason.Refused)] DropReason reason)
     {
         var enough = Failed(Hospitals - Needed, reason);
@@ -32,7 +32,7 @@ public sealed class JobEndTests
     }
 
     [Test]
-    public void Training_that_diverged_at_too_many_is_not_tried_again_and_named_with_hospitals_round_and_key()
+    public void Divergence_at_too_many_hospitals_ends_the_job_and_names_hospitals_round_and_setting()
     {
         var enough = Failed(Hospitals - Needed, DropReason.Diverged);
         var all = Failed(Hospitals, DropReason.Diverged);
@@ -64,7 +64,7 @@ public sealed class JobEndTests
     }
 
     [Test]
-    public void Silence_is_met_by_as_many_attempts_as_the_job_allows()
+    public void A_round_with_silent_hospitals_is_retried_as_often_as_the_job_allows()
     {
         var silent = Failed(Hospitals, DropReason.Silent);
 

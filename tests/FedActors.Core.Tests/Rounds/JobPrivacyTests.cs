@@ -37,7 +37,7 @@ public sealed class JobPrivacyTests
             { Privacy = Plan.Privacy with { Mode = PrivacyMode.PatientDistributed } }), Is.EqualTo(1));
 
     [Test]
-    public void More_rounds_under_noise_are_another_plan_and_without_noise_the_same()
+    public void The_number_of_rounds_changes_the_plans_hash_only_with_noise()
     {
         var longer = Plan.Training with { Rounds = 40 };
         Assert.That(PlanHash.Of(Plan with { Training = longer }), Is.Not.EqualTo(PlanHash.Of(Plan)));
@@ -64,7 +64,7 @@ public sealed class JobPrivacyTests
     ];
 
     [TestCaseSource(nameof(Changes))]
-    public void Each_part_of_the_promise_is_part_of_the_plans_name(PrivacyPlan changed) =>
+    public void Each_privacy_setting_is_part_of_the_plans_hash(PrivacyPlan changed) =>
         Assert.That(PlanHash.Of(Plan with { Privacy = changed }), Is.Not.EqualTo(PlanHash.Of(Plan)));
 
     private static IEnumerable<TestCaseData> Misfits() =>
@@ -120,7 +120,7 @@ public sealed class JobPrivacyTests
 
     [TestCaseSource(nameof(MisfitsOfGroups))]
     [TestCaseSource(nameof(Misfits))]
-    public void A_promise_that_does_not_go_with_the_rest_of_the_job_is_refused(
+    public void Privacy_settings_that_conflict_with_the_rest_of_the_job_are_refused(
         JobPlan plan, FaultNumber number, string key) =>
         Assert.That(
             JobPrivacy.Faults(plan, cohort: 10, "job.conf"),
@@ -155,7 +155,7 @@ public sealed class JobPrivacyTests
     }
 
     [Test]
-    public void A_whole_hospital_is_told_when_its_noise_leaves_nothing_to_learn()
+    public void Hospital_level_privacy_warns_if_the_noise_prevents_learning()
     {
         var plan = Shared with { Privacy = Shared.Privacy with { Mode = PrivacyMode.Hospital, Epsilon = 0.2 } };
         Assert.That(JobPrivacy.Warnings(plan, 10).Single(), Does.Contain("hardly learn"));
@@ -172,7 +172,7 @@ public sealed class JobPrivacyTests
     }
 
     [Test]
-    public void What_a_program_declares_costs_as_much_as_noise_of_the_node_and_says_what_it_is()
+    public void Declared_noise_costs_as_much_as_enforced_noise_and_gets_a_warning()
     {
         var terms = JobPrivacy.Terms(Declared, cohort: 10);
         Assert.That(JobPrivacy.Faults(Declared, 10, "job.conf"), Is.Empty);

@@ -8,7 +8,7 @@ namespace FedActors.Core.Tests.Rounds;
 public class ModelSelectionTests
 {
     [Test]
-    public void The_best_is_the_earliest_of_the_best_and_a_round_tells_of_the_model_before_it()
+    public void The_earliest_best_model_wins_and_each_round_evaluates_the_previous_model()
     {
         var rounds = Rounds(0.5, null, 0.8, null, 0.8, null, 0.7);
         Assert.That(ModelSelection.Best(rounds, Metric.Auroc), Is.EqualTo(2));
@@ -37,7 +37,7 @@ public class ModelSelectionTests
     }
 
     [Test]
-    public void It_stops_after_as_many_evaluations_without_a_better_model_as_its_patience()
+    public void A_job_stops_when_the_evaluations_without_improvement_reach_its_patience()
     {
         var two = Plan() with { Patience = 2 };
         Assert.That(ModelSelection.IsExhausted(Rounds(0.5, 0.9, 0.8), two), Is.False);
@@ -49,7 +49,7 @@ public class ModelSelectionTests
     }
 
     [Test]
-    public void The_newest_model_is_needed_and_whichever_another_metric_would_choose()
+    public void The_newest_model_and_the_best_model_of_each_metric_are_kept()
     {
         Assert.That(ModelSelection.Needed([], Job()), Is.EqualTo(new[] { 0 }));
         Assert.That(ModelSelection.Needed(Rounds(0.5, 0.9, 0.8), Job()), Is.EquivalentTo(new[] { 0, 1, 3 }),

@@ -16,7 +16,7 @@ public class OwnStateTests
     }
 
     [Test]
-    public void What_was_trained_for_a_round_that_does_not_count_is_forgotten()
+    public void State_trained_in_an_unconfirmed_round_is_discarded()
     {
         var settled = AfterTwo.Trained(5, [3, 4]).Settle(2);
         Assert.That(settled.Kept, Is.EqualTo(new double[] { 1, 2 }));
@@ -24,11 +24,11 @@ public class OwnStateTests
     }
 
     [Test]
-    public void A_hospital_that_counts_in_no_round_has_nothing_to_go_on_from() =>
+    public void A_hospital_without_a_confirmed_round_has_an_empty_state() =>
         Assert.That(OwnState.Empty.Trained(1, [3, 4]).Settle(0), Is.EqualTo(OwnState.Empty));
 
     [Test]
-    public void A_round_that_this_hospital_does_not_know_of_begins_anew_and_shows() =>
+    public void Confirming_an_unknown_round_resets_the_state_to_round_zero() =>
         Assert.That(AfterTwo.Trained(3, [3, 4]).Settle(4).Round, Is.Zero);
 
     [Test]

@@ -68,7 +68,7 @@ public sealed class ParticipationStateTests
     [TestCase(3, 4, false)]
     [TestCase(3, 1, true)]
     [TestCase(4, 4, true)]
-    public void A_secure_sum_of_fewer_than_hide_one_another_is_declined_with_its_page(
+    public void A_secure_sum_with_too_few_hospitals_is_declined_with_its_fault_number(
         int invited, int minimum, bool isTrained)
     {
         var plan = Plan with
@@ -96,7 +96,7 @@ public sealed class ParticipationStateTests
                 .And.Property("Detail").StartsWith("FA-5027"));
 
     [Test]
-    public void A_strategy_that_remembers_is_declined_where_there_is_no_place_for_it()
+    public void A_strategy_with_state_is_declined_if_the_hospital_cannot_store_state()
     {
         var plan = Plan with { Training = Plan.Training with { Algorithm = Algorithm.Scaffold } };
         var offer = Offer(1) with { Plan = plan, PlanHash = PlanHash.Of(plan) };
@@ -107,7 +107,7 @@ public sealed class ParticipationStateTests
     }
 
     [Test]
-    public void A_model_that_does_not_fit_the_patients_is_declined_with_its_page_and_the_key_to_look_at()
+    public void A_model_that_does_not_fit_the_patients_is_declined_with_fault_number_and_setting()
     {
         var misfit = new Fault(FaultNumber.HospitalUnfit, "There is no column 'x'.", "job.inputs", "Add it.");
         var decline = (OfferAnswer.Decline)ParticipationState.Of(Berlin)
@@ -120,7 +120,8 @@ public sealed class ParticipationStateTests
     [TestCase("pid", "visit", "patients are identified by 'visit'")]
     [TestCase("pid", null, "each row is a patient")]
     [TestCase(null, "visit", null)]
-    public void A_promise_to_patients_that_the_data_do_not_know_is_declined(string? asked, string? own, string? reason)
+    public void A_private_job_is_declined_if_its_patient_id_does_not_match_the_hospitals(
+        string? asked, string? own, string? reason)
     {
         var plan = Plan with
         {
@@ -171,7 +172,7 @@ public sealed class ParticipationStateTests
     }
 
     [Test]
-    public void A_model_that_cannot_be_had_is_declined() =>
+    public void An_offer_whose_model_is_unavailable_is_declined() =>
         Assert.That(ParticipationState.Of(Berlin).Answer(Offer(1), Facts with { Model = null }),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.ModelUnavailable));
 
@@ -193,7 +194,7 @@ public sealed class ParticipationStateTests
     [TestCase(1000, 1000, true)]
     [TestCase(1001, 1000, false)]
     [TestCase(1001, int.MaxValue, false)]
-    public void The_attempts_at_a_round_have_an_end(int attempt, int planned, bool isTrained)
+    public void An_offer_beyond_the_limit_of_attempts_is_declined(int attempt, int planned, bool isTrained)
     {
         var plan = Plan with { Cohort = Plan.Cohort with { Attempts = planned } };
         var offer = Offer(1, attempt) with { Plan = plan, PlanHash = PlanHash.Of(plan) };
@@ -218,26 +219,26 @@ public sealed class ParticipationStateTests
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-6040"));
 
     [Test]
-    public void An_offer_that_does_not_invite_it_gets_no_answer() =>
+    public void A_hospital_ignores_an_offer_that_does_not_invite_it() =>
         Assert.That(ParticipationState.Of(new HospitalId("rome")).Answer(Offer(1), Facts),
             Is.InstanceOf<OfferAnswer.NotInvited>());
 
     [TestCase(1, 1)]
     [TestCase(2, 1)]
-    public void An_offer_behind_the_round_it_is_in_is_known_as_such(int round, int attempt) =>
+    public void An_offer_for_an_earlier_round_or_attempt_is_recognised_as_stale(int round, int attempt) =>
         Assert.That(InRound(2, 2).Answer(Offer(round, attempt), Facts), Is.InstanceOf<OfferAnswer.Behind>());
 
     [TestCase(2, 1, true)]
     [TestCase(2, 2, false)]
     [TestCase(3, 1, false)]
-    public void After_a_restart_its_journal_tells_what_it_left_behind(int round, int attempt, bool isBehind) =>
+    public void A_restarted_hospital_recognises_stale_offers_from_its_journal(int round, int attempt, bool isBehind) =>
         Assert.That(
             ParticipationState.Of(Berlin).Answer(Offer(round, attempt), Facts with { Masked = (2, 2) }),
             isBehind ? Is.InstanceOf<OfferAnswer.Behind>() : Is.InstanceOf<OfferAnswer.Train>());
 
     [TestCase(2, 3)]
     [TestCase(3, 1)]
-    public void An_offer_ahead_of_the_round_it_is_in_replaces_it(int round, int attempt) =>
+    public void An_offer_for_a_later_round_or_attempt_is_trained(int round, int attempt) =>
         Assert.That(InRound(2, 2).Answer(Offer(round, attempt), Facts), Is.InstanceOf<OfferAnswer.Train>());
 
     [Test]

@@ -18,7 +18,7 @@ public class PlanCheckTests
     public void A_plan_that_can_be_carried_out_has_no_fault() => Assert.That(Faults(Plan), Is.Empty);
 
     [Test]
-    public void A_job_that_goes_by_what_hospitals_count_is_refused_where_they_count_nothing(
+    public void Keeping_the_best_model_or_stopping_early_is_refused_if_hospitals_do_not_evaluate(
         [Values(KeptModel.Last, KeptModel.Best)] KeptModel keep, [Values(0, 3)] int patience)
     {
         var selects = Plan with { Evaluation = Plan.Evaluation with { Keep = keep, Patience = patience } };
@@ -41,7 +41,7 @@ public class PlanCheckTests
     }
 
     [Test]
-    public void So_many_hospitals_that_a_ring_cannot_hold_their_counts_are_refused_before_the_first_round()
+    public void A_plan_whose_evaluation_counts_would_overflow_the_ring_is_refused()
     {
         var fine = Plan with { SecureAggregation = Plan.SecureAggregation with { Range = 0.5 } };
         Assert.That(Faults(fine, hospitals: 8000), Has.One.Matches<Fault>(

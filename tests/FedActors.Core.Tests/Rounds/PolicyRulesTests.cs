@@ -160,7 +160,7 @@ public sealed class PolicyRulesTests
     }
 
     [Test]
-    public void A_job_whose_price_nobody_worked_out_is_refused() =>
+    public void A_job_with_an_unknown_privacy_cost_is_refused() =>
         Assert.That(PolicyRules.Check(Policy, Plan, PlanHash.Of(Plan), terms: null)
             .Where(verdict => verdict.Refusal is not null).Select(verdict => verdict.Rule),
             Does.Contain("epsilon-per-job").And.Contain("minimum-noise-multiplier"));
@@ -178,7 +178,7 @@ public sealed class PolicyRulesTests
             Is.EqualTo("minimum-cohort"));
 
     [Test]
-    public void Every_rule_is_told_whatever_the_others_say() =>
+    public void Every_rule_gets_a_verdict_even_if_other_rules_refuse() =>
         Assert.That(
             PolicyRules.Check(Policy with { Modes = [] },
                 Plan with { Patients = 1, Privacy = Shared with { MinimumSurvivors = 2 } }, default, null),

@@ -52,7 +52,7 @@ public sealed class PrivacyForecastTests
     }
 
     [Test]
-    public void A_sum_that_too_few_are_left_for_tells_what_noise_would_allow_it()
+    public void The_forecast_says_how_much_more_noise_would_allow_more_dropouts()
     {
         var shared = Plan with
         {
@@ -71,7 +71,7 @@ public sealed class PrivacyForecastTests
     }
 
     [Test]
-    public void Epsilon_grows_over_the_rounds_up_to_what_is_enforced_and_shown_is_no_more()
+    public void Epsilon_grows_to_the_enforced_value_and_the_shown_value_does_not_exceed_it()
     {
         var forecast = PrivacyForecast.Of(Plan, null);
         Assert.That(forecast.Course.Select(point => point.Rounds), Is.EqualTo(new[] { 1, 5, 10, 20, 22 }));

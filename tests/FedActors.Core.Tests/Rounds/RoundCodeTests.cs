@@ -11,7 +11,7 @@ public sealed class RoundCodeTests
 
     /// <summary>An aggregator on another node knows the session, and not the plan.</summary>
     [Test]
-    public void A_sessions_spec_says_the_code_that_its_updates_are_written_in(
+    public void A_sessions_spec_determines_the_encoding_of_its_updates(
         [Values(PrivacyMode.Off, PrivacyMode.PatientDistributed, PrivacyMode.Hospital)] PrivacyMode mode,
         [Values(32, 64)] int ringBits, [Values(1, 2)] int round)
     {

@@ -74,7 +74,7 @@ public sealed class RoundStateTests
     }
 
     [Test]
-    public void Once_the_survivor_set_is_fixed_no_other_can_be_and_no_one_drops_out_of_it()
+    public void A_fixed_survivor_set_cannot_change()
     {
         var state = Fixed();
 
@@ -85,7 +85,7 @@ public sealed class RoundStateTests
     }
 
     [Test]
-    public void A_survivor_that_does_not_help_to_open_the_sum_is_missing_only_where_it_stays_closed()
+    public void A_survivor_that_is_silent_during_unmasking_is_reported_only_if_the_round_aborts()
     {
         var state = Fixed().Drop(Cohort[0], DropReason.Silent, "No answer during Unmasking.");
 
@@ -115,7 +115,7 @@ public sealed class RoundStateTests
     }
 
     [Test]
-    public void Of_many_reasons_five_are_told_and_the_event_holds_all()
+    public void An_abort_message_lists_five_reasons_and_the_event_holds_all_of_them()
     {
         ImmutableArray<HospitalId> many = [.. Enumerable.Range(10, 49).Select(number => new HospitalId($"h{number}"))];
         var state = New();
@@ -176,7 +176,7 @@ public sealed class RoundStateTests
     }
 
     [Test]
-    public void Between_two_events_a_phase_is_reached_from_the_one_before_and_from_no_other()
+    public void A_phase_can_be_reached_only_from_the_phase_before_it()
     {
         Assert.That(Opened().Reach(RoundPhase.AdvertiseKeys).Phase, Is.EqualTo(RoundPhase.AdvertiseKeys));
         Assert.That(Opened().Reach(RoundPhase.Unmask).Phase, Is.EqualTo(RoundPhase.Training));

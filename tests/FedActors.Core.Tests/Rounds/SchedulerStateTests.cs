@@ -27,7 +27,7 @@ public sealed class SchedulerStateTests
     [TestCase(JobStage.Failed, true, 1)]
     [TestCase(JobStage.Aborted, false, 1)]
     [TestCase(JobStage.Aborted, true, 0)]
-    public void The_same_file_again_goes_on_with_what_failed_and_with_what_was_aborted_unless_it_is_the_hubs_own(
+    public void Resubmitting_resumes_a_failed_or_aborted_job_but_a_hub_start_resumes_no_aborted_job(
         JobStage stage, bool isAtStart, int events)
     {
         var scheduler = With(Submit("a"), state => state.DecideEnd("a", stage, "why", Now));
@@ -81,7 +81,7 @@ public sealed class SchedulerStateTests
     }
 
     [Test]
-    public void A_job_that_rests_keeps_its_turn_and_goes_on_when_it_is_resumed()
+    public void A_paused_job_keeps_its_turn_and_continues_when_it_is_resumed()
     {
         var scheduler = With(Submit("a"), Submit("b"), state => state.DecidePause("a", "why", Now));
 
@@ -94,7 +94,7 @@ public sealed class SchedulerStateTests
     }
 
     [Test]
-    public void A_job_that_rests_can_be_ended_and_one_that_is_to_end_cannot_rest()
+    public void A_paused_job_can_be_aborted_and_an_aborted_job_cannot_be_paused()
     {
         var scheduler = With(Submit("a"), state => state.DecidePause("a", "why", Now),
             state => state.DecideAbort("a", "enough", Now));
@@ -109,7 +109,7 @@ public sealed class SchedulerStateTests
     }
 
     [Test]
-    public void A_hospital_is_left_out_once_and_taken_in_once()
+    public void Suspending_or_resuming_a_hospital_twice_writes_only_one_event()
     {
         var berlin = new HospitalId("berlin");
         var scheduler = With(_ => SchedulerState.Empty.DecideSuspend(berlin, "why", Now));
@@ -122,7 +122,7 @@ public sealed class SchedulerStateTests
     }
 
     [Test]
-    public void A_journal_in_an_impossible_order_is_no_scheduler()
+    public void Events_in_an_impossible_order_throw()
     {
         Assert.Throws<InvalidOperationException>(() =>
             SchedulerState.Empty.Apply(new SchedulerEvent.JobEnded(Now, "a", JobStage.Done, "")));

@@ -37,7 +37,7 @@ public sealed class TrainingCheckTests
     private static IEnumerable<string> NamesOfHealthy => Healthy.Keys;
 
     [TestCaseSource(nameof(NamesOfRanAway))]
-    public void Training_that_ran_away_names_what_to_check_in_order_and_never_a_larger_range(string name)
+    public void The_advice_for_diverging_training_lists_checks_in_order_and_omits_the_range(string name)
     {
         var fault = Of(Rounds(RanAway[name], shortened: 1))!;
 
@@ -49,7 +49,7 @@ public sealed class TrainingCheckTests
     public void Healthy_training_has_no_warning(string name) => Assert.That(Of(Rounds(Healthy[name])), Is.Null);
 
     [Test]
-    public void Training_that_fails_at_a_hospital_is_told_from_the_first_round_on() =>
+    public void Training_that_fails_at_a_hospital_is_reported_from_the_first_round_on() =>
         Assert.That(Of([new Course(0.69, 0, Failed: 1)])!.Number, Is.EqualTo(FaultNumber.TrainingRanAway));
 
     [Test]

@@ -61,7 +61,7 @@ public sealed class UploadCollectionTests
     }
 
     [Test]
-    public void Bytes_that_are_not_those_announced_put_the_hospital_out()
+    public void A_hospital_whose_bytes_do_not_match_the_announced_hash_is_dropped()
     {
         var collection = New();
         var pieces = Pieces(Berlin, Random(1)).ToArray();
@@ -96,7 +96,7 @@ public sealed class UploadCollectionTests
         Is.InstanceOf<UploadStep.Refused>());
 
     [Test]
-    public void A_piece_that_leaves_the_process_announces_its_hash_and_keeps_one_it_has()
+    public void Announcing_a_piece_adds_its_hash_only_if_the_hash_is_missing()
     {
         var piece = Pieces(Berlin, Random(1)[..400]).Single();
         Assert.That((piece with { Content = default }).Announced(), Is.EqualTo(piece));

@@ -9,7 +9,7 @@ public class BinaryField128Tests
         Gen.ULong, Gen.ULong, (high, low) => new UInt128(high, low));
 
     [Test]
-    public void Products_equal_the_schoolbook() =>
+    public void Products_match_schoolbook_multiplication() =>
         Gen.Select(Element, Element).Sample((a, b) => BinaryField128.Multiply(a, b) == Schoolbook(a, b));
 
     [Test]
@@ -36,7 +36,7 @@ public class BinaryField128Tests
         }, iter: 300);
 
     [Test]
-    public void The_edges_fold_back_by_the_polynomial()
+    public void Overflowing_products_are_reduced_by_the_field_polynomial()
     {
         var top = UInt128.One << 127;
         Assert.That(BinaryField128.Multiply(top, 2), Is.EqualTo((UInt128)0x87), "x^128 = x^7 + x^2 + x + 1");

@@ -66,7 +66,7 @@ public class DropoutTests
 
     [TestCase(0, true)]
     [TestCase(1, false)]
-    public void Case_23_down_to_a_threshold_of_answers_and_one_below(int below, bool opens)
+    public void Case_23_a_quorum_of_answers_opens_the_sum_and_one_fewer_aborts(int below, bool opens)
     {
         using var consortium = new Consortium(10);                              // t = 7
         using var play = new Conversation(consortium);
@@ -83,7 +83,7 @@ public class DropoutTests
     }
 
     [Test]
-    public void Whoever_left_before_it_released_its_shares_is_named_as_well_as_the_silent()
+    public void An_abort_during_unmasking_names_both_withdrawn_and_silent_hospitals()
     {
         using var consortium = new Consortium(10);
         using var play = new Conversation(consortium).RunTo(AggregationPhase.Unmasking);

@@ -59,7 +59,7 @@ public class KeyAgreementTests
     }
 
     [Test]
-    public void The_key_of_a_pair_is_the_same_whoever_asks_and_another_for_any_other_view()
+    public void A_pairs_key_is_the_same_for_both_sides_and_differs_for_any_other_context()
     {
         var context = new MaskContext(32, 100, Digest.Of("u1"u8), Digest.Of("u2"u8), Digest.Of("model"u8));
         var keys = new List<byte[]>
@@ -109,7 +109,7 @@ public class KeyAgreementTests
     }
 
     [Test]
-    public void Bytes_that_are_no_private_key_give_none()
+    public void An_invalid_scalar_gives_no_private_key()
     {
         Assert.That(EphemeralKey.FromScalar(new byte[32]), Is.Null);
         Assert.That(EphemeralKey.FromScalar(Enumerable.Repeat((byte)0xFF, 32).ToArray()), Is.Null);

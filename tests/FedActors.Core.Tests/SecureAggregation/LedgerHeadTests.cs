@@ -31,7 +31,7 @@ public sealed class LedgerHeadTests
     private HospitalId Restored => _consortium.Ids[2];
 
     [Test]
-    public void Peers_remember_the_heads_they_masked_with_and_mask_nothing_with_an_older_one()
+    public void Peers_remember_ledger_heads_and_refuse_to_mask_with_an_older_head()
     {
         var journals = PlayOnce(head: 60);
         Begin(attempt: 2, journals);
@@ -69,7 +69,7 @@ public sealed class LedgerHeadTests
     }
 
     [Test]
-    public void A_ledger_that_is_gone_is_noticed_as_one_that_is_old()
+    public void A_missing_ledger_is_detected_like_an_outdated_ledger()
     {
         var journals = PlayOnce(head: 60);
         Begin(attempt: 2, journals);
@@ -103,7 +103,7 @@ public sealed class LedgerHeadTests
     }
 
     [Test]
-    public void A_head_of_another_hospital_or_under_another_key_gets_no_one_in()
+    public void A_hospital_that_shows_a_foreign_or_forged_head_is_dropped()
     {
         var forged =
             SignedLedgerHead.By(_consortium.CoordinatorKey, Restored, "ward", new LedgerHead(99, default, default));
@@ -118,7 +118,7 @@ public sealed class LedgerHeadTests
     }
 
     [Test]
-    public void A_hub_that_takes_a_head_out_or_puts_an_older_one_in_is_found_out_by_all()
+    public void Hospitals_detect_a_hub_that_removes_a_head_or_substitutes_an_older_one()
     {
         foreach (var other in new[] { null, HeadOf(Restored, 3) })
         {

@@ -102,7 +102,7 @@ public class MaliciousCoordinatorTests
     public void Case_6_one_survivor_too_few() => ExpectSurvivors(Ids[..3], AbortCode.TooFew);
 
     [Test]
-    public void Case_7_a_quorum_less_one_and_one_signature_twice()
+    public void Case_7_a_repeated_signature_does_not_complete_a_quorum()
     {
         _play.Dispose();
         _play = new Conversation(_consortium, policy: new MaskingPolicy(WithoutNoise: WithoutNoise.AnyHospitals));

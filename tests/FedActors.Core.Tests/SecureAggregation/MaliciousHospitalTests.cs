@@ -210,7 +210,7 @@ public class MaliciousHospitalTests
     }
 
     [Test]
-    public void Case_18_another_vector_for_one_session_is_refused_the_same_is_agreed_to()
+    public void Case_18_a_repeated_vector_is_accepted_and_a_different_vector_is_refused()
     {
         _play.RunTo(AggregationPhase.Masking);
         _play.Exchange((id, _) => id == Ids[6]);
@@ -421,7 +421,7 @@ public class MaliciousHospitalTests
     }
 
     [Test]
-    public void A_withdrawal_for_no_known_reason_is_taken_for_one()
+    public void A_withdrawal_with_an_unknown_code_still_counts_as_a_withdrawal()
     {
         _play.RunTo(AggregationPhase.Sharing);
         _play.Answer(_play.As(new Withdrawal(_play.Hub.Session, Ids[2], (AbortCode)(-7), Ids[2], default)));

@@ -35,7 +35,7 @@ public class MaskGraphTests
     [TestCase(0, 100, 0, 100)]
     [TestCase(8, 70, 30, 70 + 30 * 8)]
     [TestCase(8, 5, 2, 5 + 2 * 5)]
-    public void Opening_takes_off_a_mask_of_each_survivor_and_of_each_pair_that_lost_one(
+    public void Opening_removes_one_mask_per_survivor_and_one_per_pair_with_a_dropout(
         int degree, int survivors, int lost, long masks) =>
         Assert.That(new GraphSpec(degree, 6, 10).MasksToTakeOff(survivors, lost), Is.EqualTo(masks));
 

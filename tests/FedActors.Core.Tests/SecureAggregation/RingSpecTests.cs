@@ -16,11 +16,12 @@ public class RingSpecTests
     [TestCase(1000, 10, false)]
     [TestCase(1000, 11, false)]
     [TestCase(1000, 12, true)]
-    public void The_overflow_inequality_decides(int n, int fractionBits, bool overflows) =>
+    public void Overflow_depends_on_the_number_of_hospitals_and_the_fraction_bits(
+        int n, int fractionBits, bool overflows) =>
         Assert.That((Ring with { FractionBits = fractionBits }).Overflows(n), Is.EqualTo(overflows));
 
     [Test]
-    public void The_edge_is_exact()
+    public void The_overflow_check_is_exact_at_the_limit()
     {
         // 2 * (2^30 - 2 + 1) = 2^31 - 2 fits; with 2^30 - 1 it is 2^31, which does not.
         var ring = new RingSpec(32, 2, 1, 0, Math.Pow(2, 30) - 2, 1, 0);
@@ -42,6 +43,6 @@ public class RingSpecTests
     [TestCase(32, 10, 9, 16, 0.0, 1024)]
     [TestCase(32, 10, 9, 16, 1.0, 0)]
     [TestCase(32, int.MaxValue, 9, 16, 1.0, 1024)]
-    public void Nonsense_is_named(int bits, int coordinates, int one, int fraction, double range, long cap) =>
+    public void An_invalid_ring_has_a_fault(int bits, int coordinates, int one, int fraction, double range, long cap) =>
         Assert.That(new RingSpec(bits, coordinates, one, fraction, range, cap, 0).Fault(3), Is.Not.Null);
 }

@@ -35,7 +35,7 @@ public class SecretsTests
     }
 
     [Test]
-    public void No_message_or_event_can_carry_a_secret_an_object_or_something_open()
+    public void No_message_or_event_can_carry_a_secret_an_object_or_an_unsealed_type()
     {
         var roots = typeof(SignedMessage).DeclaringType!.GetNestedTypes().Concat(typeof(MaskingEvent).GetNestedTypes())
             .Concat(typeof(AggregationEvent).GetNestedTypes()).Where(type => !type.IsAbstract).ToArray();

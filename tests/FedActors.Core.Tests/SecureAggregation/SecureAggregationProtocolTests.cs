@@ -55,7 +55,7 @@ public class SecureAggregationProtocolTests
         }.Select(message => message.Statement()), Is.Unique);
 
     [Test]
-    public void A_signature_is_of_one_key_and_one_message()
+    public void A_signature_verifies_only_for_its_own_key_and_message()
     {
         using var consortium = new Consortium(3);
         var message = new MaskedWanted(Digest.Of("sid"u8)).SignedBy(consortium.CoordinatorKey);

@@ -95,7 +95,7 @@ public class ShamirSecretSharingTests
 
     [TestCase(0)]
     [TestCase(6)]
-    public void A_threshold_nobody_can_meet_or_everybody_meets_is_refused(int threshold) =>
+    public void A_threshold_out_of_range_is_refused(int threshold) =>
         Assert.That(() => Split(new byte[Size], threshold, 5, new TestRandom(1)),
             Throws.InstanceOf<ArgumentException>());
 

@@ -14,7 +14,8 @@ public class ThresholdsTests
     [TestCase(100, 33, 67, 67, 33)]
     [TestCase(256, 85, 171, 171, 85)]
     [TestCase(1000, 333, 667, 667, 333)]
-    public void The_table_holds(int n, int corrupt, int quorum, int survivors, int dropouts)
+    public void The_thresholds_match_the_expected_values_for_each_cohort_size(
+        int n, int corrupt, int quorum, int survivors, int dropouts)
     {
         var thresholds = Thresholds.For(n);
         Assert.That(thresholds, Is.EqualTo(new Thresholds(n, corrupt, quorum, survivors)));
@@ -45,7 +46,7 @@ public class ThresholdsTests
     }
 
     [Test]
-    public void Any_weaker_number_is_weaker()
+    public void Thresholds_with_any_weaker_or_impossible_number_are_not_accepted()
     {
         var own = Thresholds.For(10);
         Assert.That((own with { Corrupt = 2 }).AtLeast(own), Is.False);

@@ -14,7 +14,7 @@ public class TranscriptTests
     // n = 7: t = 5. Hospital 7 is lost after it shared; its masked vector reaches the hub too late,
     // and a dishonest hub keeps it.
     [Test]
-    public void Whichever_hospitals_collude_fewer_than_the_threshold_find_no_update(
+    public void Fewer_colluders_than_the_threshold_recover_no_update(
         [Range(0, 4)] int count, [Values(32, 64)] int bits)
     {
         using var consortium = new Consortium(7);
@@ -26,7 +26,7 @@ public class TranscriptTests
     }
 
     [Test]
-    public void Whichever_hospitals_collude_as_many_as_the_threshold_do_find_one()
+    public void Colluders_that_reach_the_threshold_recover_an_update()
     {
         using var consortium = new Consortium(7);
         using var conversation = Run(consortium, 32);
@@ -37,7 +37,7 @@ public class TranscriptTests
     }
 
     [Test]
-    public void The_hub_alone_sees_vectors_that_are_no_update_and_a_sum_that_is_the_sum()
+    public void The_hub_alone_recovers_no_update()
     {
         using var consortium = new Consortium(5);
         using var conversation = new Conversation(consortium).Run();

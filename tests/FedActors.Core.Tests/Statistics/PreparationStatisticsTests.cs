@@ -131,7 +131,7 @@ public class PreparationStatisticsTests
     }
 
     [Test]
-    public void What_the_job_says_wins()
+    public void Input_settings_in_the_job_override_the_statistics()
     {
         var wanted = new InputPlan("x") { Kind = ColumnKind.Number, Centre = 3, Transform = Transform.Log };
         var input = Complete([wanted], RecordsOf(1, Math.E, Math.E * Math.E)).Inputs.Single();
@@ -164,7 +164,7 @@ public class PreparationStatisticsTests
     }
 
     [Test]
-    public void Several_records_of_a_patient_are_no_other_words()
+    public void Repeated_records_of_a_patient_create_no_category_for_other_words()
     {
         var patients = WordsOf(("F", 20), ("M", 20));
         int[] rows = [.. patients.Rows.SelectMany(row => Enumerable.Repeat(row, 5))];
@@ -383,7 +383,7 @@ public class PreparationStatisticsTests
 
     // A hub of an earlier version made such statistics.
     [Test]
-    public void Statistics_that_count_only_the_records_of_patients_with_several_are_refused()
+    public void Statistics_that_count_only_records_are_refused_if_a_patient_has_several()
     {
         var (single, job) = (RecordsOf(1, 2, 3, 4), Plan with { Model = new Preparation([new InputPlan("x")], Ill).In(Plan.Model) });
         var first = StatisticsJob.Of(job, "description", job.Model.Meaning, 0);
@@ -429,7 +429,8 @@ public class PreparationStatisticsTests
 
     [TestCase(1, false)]
     [TestCase(88.4, true)]
-    public async Task A_statistics_job_names_another_unit_to_its_hospital_and_to_its_reader(double factor, bool isNamed)
+    public async Task A_statistics_job_reports_a_differing_unit_at_the_hospital_and_in_its_result(
+        double factor, bool isNamed)
     {
         Records[] hospitals = [.. new[] { factor, 1, 1, 1 }.Select(unit =>
             RecordsOf([.. Enumerable.Range(0, 40).Select(i => unit * (0.6 + i / 40.0))]))];

@@ -25,7 +25,8 @@ public sealed class SmallCountsTests
     [TestCase(0.3, 0.29, 0.31, 0.3, 0.29, TestName = "Large groups are shown")]
     [TestCase(0.3, 0.05, 0.55, 0.3, double.NaN, TestName = "A small part of one group hides both groups")]
     [TestCase(0.96, 0.96, 0.96, double.NaN, double.NaN, TestName = "A share tells of the others, too")]
-    public void A_share_that_tells_of_few_patients_is_hidden(double all, double no, double yes, double shown, double shownNo)
+    public void A_share_that_reveals_a_small_count_is_hidden(
+        double all, double no, double yes, double shown, double shownNo)
     {
         var column = Shown(new ColumnDescription("x", "", 200, 0, all, 0.5, [], [no, yes], [])
         {

@@ -70,7 +70,7 @@ public class CohortTests
     });
 
     [Test]
-    public void A_patient_of_two_hospitals_counts_once_and_mixed_records_are_told()
+    public void A_patient_of_two_hospitals_counts_once_and_mixed_records_are_reported()
     {
         Visit[] visits =
         [
@@ -87,7 +87,7 @@ public class CohortTests
     }
 
     [Test]
-    public void Hospitals_that_seem_to_share_most_patients_are_told_how_to_name_them_apart()
+    public void Hospitals_that_seem_to_share_most_patients_get_advice_on_making_ids_unique()
     {
         var visits = Enumerable.Range(0, 40).Select(i => new Visit($"{i / 2}", i % 2 == 0 ? "berlin" : "paris", i, "F")).ToArray();
         Assert.That(CohortOf(visits, hasId: true, hasHeldOut: false).Notes.Single(), Does.Contain("hospital || '-' || patient AS patient"));

@@ -230,7 +230,7 @@ public class ColumnChecksTests
     [TestCase("12A,12B,7C,3D,4F,9G", null)]
     [TestCase("1,2,3,4,5,6,7", null)]
     [TestCase("mild,moderate,severe,dead,other", null)]
-    public void Numbers_with_a_unit_are_told_with_a_way_to_use_them(string words, string? says) =>
+    public void Numbers_with_a_unit_get_advice_on_how_to_use_them(string words, string? says) =>
         Assert.That(Units.Advice(MadeUpColumns.Words("x", words.Split(','))), says is null ? Is.Null : Does.Contain(says));
 
     [TestCase("{0} kg", "{0}1 lb", "different units: kg, lb")]
@@ -250,7 +250,7 @@ public class ColumnChecksTests
         Assert.That(Units.Advice(MadeUpColumns.Words("stage", "1A", "1B", "2A", "2B", "3A", "3B")), Is.Null);
 
     [Test]
-    public void Words_that_differ_only_in_upper_and_lower_case_are_told()
+    public void Words_that_differ_only_in_upper_and_lower_case_are_reported()
     {
         Assert.That(ColumnChecks.CaseAdvice("sex", ["F", "M", "m"]), Does.StartWith("'M' and 'm'").And.Contain("lower(\"sex\")"));
         Assert.That(ColumnChecks.CaseAdvice("sex", ["F", "M"]), Is.Null);
@@ -317,7 +317,7 @@ public class ColumnChecksTests
     [TestCase("24.12.2023,2024-02-01,01.03.2024", "['%d.%m.%Y', '%Y-%m-%d']")]
     [TestCase("12/24/2023,02/01/2024", "'%m/%d/%Y'")]
     [TestCase("12/24/2023,24/12/2023", "hospital by hospital")]
-    public void Dates_as_text_are_told_with_a_way_to_convert_them(string dates, string says) =>
+    public void Dates_as_text_get_advice_on_how_to_convert_them(string dates, string says) =>
         Assert.That(ColumnProfile.Of(MadeUpColumns.Words("born", dates.Split(',')), dates.Split(',').Length, null).Remark, Does.Contain(says));
 
     [Test]
@@ -325,7 +325,7 @@ public class ColumnChecksTests
         Assert.That(ColumnProfile.Of(MadeUpColumns.Words("born", "2061-09-18", "1990-01-01"), 2, "DATE").Remark, Does.Contain("INTERVAL 100 YEARS"));
 
     [Test]
-    public void The_words_from_which_the_target_was_made_repeat_it()
+    public void A_text_column_that_repeats_the_target_is_reported()
     {
         var diagnosis = MadeUpColumns.Words("x",
             Ill.Select((ill, i) => ill == 1 ? "malignant" : i % 2 == 0 ? "benign" : null));
@@ -337,7 +337,7 @@ public class ColumnChecksTests
     }
 
     [Test]
-    public void Different_ages_of_a_few_patients_are_no_numbers_of_persons() =>
+    public void Distinct_ages_of_a_few_patients_are_not_mistaken_for_ids() =>
         Assert.That(SuspicionOf(new Column("x", [.. Enumerable.Range(0, Rows).Select(i => 20.0 + 31 * i % 67)]),
             rows: 25), Is.Null);
 

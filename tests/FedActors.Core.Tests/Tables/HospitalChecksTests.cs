@@ -10,14 +10,15 @@ public sealed class HospitalChecksTests
     private static readonly int[] All = [.. Enumerable.Range(0, Rows)];
 
     [Test]
-    public void A_column_whose_rows_agree_tells_the_patients([Values("x", "record_id")] string name)
+    public void A_column_that_groups_matching_rows_is_suggested_as_the_patient_id(
+        [Values("x", "record_id")] string name)
     {
         var visits = new Column(name, [.. All.Select(i => 1000.0 + i / 4)]);
         Assert.That(HospitalChecks.TellsPatients(visits, With(visits), All), Does.Contain($"\"{name}\" AS patient"));
     }
 
     [Test]
-    public void A_measurement_tells_no_patients()
+    public void A_measurement_is_not_suggested_as_the_patient_id()
     {
         var crp = new Column("crp", [.. All.Select(i => i * 37 % 50 + 0.5)]);
         Assert.That(HospitalChecks.TellsPatients(crp, With(crp), All), Is.Null);
@@ -36,7 +37,7 @@ public sealed class HospitalChecksTests
     [TestCase("record", false)]
     [TestCase("albumin", false)]
     [TestCase("nodes_no", false)]
-    public void Common_names_of_such_columns_are_known(string name, bool isKnown) =>
+    public void Common_names_of_patient_id_columns_are_recognised(string name, bool isKnown) =>
         Assert.That(HospitalChecks.IsPatientName(name), Is.EqualTo(isKnown));
 
     [TestCase("1,2,3", "I,II,III", "has numbers at ulm, and words at bern")]

@@ -25,7 +25,7 @@ public class PatientTableTests
     }
 
     [Test]
-    public void Those_at_risk_longest_come_first_in_each_stratum()
+    public void Each_stratum_is_ordered_by_descending_time_at_risk()
     {
         var outcomes = Outcomes.Survival([3, 9, 5, 9, 1], [1, 0, 1, 1, 0], [1, 0, 1, 0, 1]);
         Assert.That(outcomes.RiskOrder.ToArray(), Is.EqualTo(new[] { 1, 3, 2, 0, 4 }));

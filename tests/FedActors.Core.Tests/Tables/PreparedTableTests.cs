@@ -147,7 +147,7 @@ public class PreparedTableTests
     }
 
     [TestCaseSource(nameof(Misfits))]
-    public void A_hospital_with_other_columns_is_told_before_round_1(InputPlan input, string says)
+    public void A_hospital_with_other_columns_is_reported_before_round_1(InputPlan input, string says)
     {
         var fault = PreparedTable.Misfit(new Preparation([input], Ill), Patients.Table)!;
         Assert.That(fault.Number, Is.EqualTo(FaultNumber.HospitalUnfit));

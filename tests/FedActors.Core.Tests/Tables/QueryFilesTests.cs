@@ -486,7 +486,7 @@ public sealed class QueryFilesTests
     }
 
     [Test]
-    public void A_file_whose_numbers_keep_their_forms_needs_no_second_look()
+    public void A_file_with_consistent_number_formats_is_scanned_as_regular()
     {
         _files.Write("even.csv", string.Concat(Enumerable.Range(0, 30_000).Select(i => $"\"a,{i}\",{i}.05,{i},0{i}\r\n")));
         Assert.That(new CsvFile(Path.Combine(_files.Folder, "even.csv")).Scan, Has.Property("IsRegular").True);
@@ -706,7 +706,7 @@ public sealed class QueryFilesTests
     }
 
     [Test]
-    public void Words_far_below_gaps_are_no_header()
+    public void A_late_row_of_words_below_empty_cells_is_not_taken_for_the_header()
     {
         _files.Write("t.csv", string.Concat(Enumerable.Range(1, 19).Select(i => $"{i},,a\n")) + "x,y,z\n" + "1,2,a\n");
         Assert.That(_files.Read("FROM 't.csv'").Rows, Is.AtLeast(20));

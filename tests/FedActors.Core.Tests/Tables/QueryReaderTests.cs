@@ -62,7 +62,7 @@ public sealed class QueryReaderTests
 
     [TestCase("'p.csv'", ExpectedResult = 1)]
     [TestCase("read_csv('p.csv', nullstr = 'NA')", ExpectedResult = 0)]
-    public int A_comparison_that_makes_false_of_NA_gets_a_note(string from)
+    public int A_comparison_that_turns_NA_into_false_gets_a_note(string from)
     {
         _files.Write("p.csv", "k,status\n1,dead\n2,NA\n3,alive\n");
         return _files.Read($"SELECT status = 'dead' AS died FROM {from}").Notes.Length;
@@ -177,7 +177,7 @@ public sealed class QueryReaderTests
     }
 
     [Test]
-    public void Words_lose_blanks_around_them_and_their_second_spelling()
+    public void Words_are_trimmed_and_their_Unicode_is_normalised()
     {
         var table = _files.Read("SELECT unnest([' Müller', 'Mu\u0308ller ', '  ', NULL]) AS name");
         var name = table.Columns.Single();

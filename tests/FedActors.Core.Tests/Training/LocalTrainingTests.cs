@@ -116,7 +116,7 @@ public class LocalTrainingTests
     }
 
     [Test]
-    public void Training_that_leaves_the_finite_numbers_says_so_and_sends_nothing()
+    public void Training_that_overflows_reports_divergence_and_gives_an_update_of_zeros()
     {
         var start = new double[Features + 1];
         Array.Fill(start, 1e300);
@@ -133,7 +133,7 @@ public class LocalTrainingTests
     [TestCase(Algorithm.FedAvg, null)]
     [TestCase(Algorithm.FedAvg, 4)]
     [TestCase(Algorithm.FedProx, null)]
-    public void Training_that_fails_ends_with_the_most_steps_that_end_well(Algorithm algorithm, int? batch)
+    public void Failed_training_returns_the_update_of_its_last_good_step(Algorithm algorithm, int? batch)
     {
         // Each step makes the weights some 1e30 times larger.
         var plan = new TrainingPlan(algorithm, 1, LocalSteps: 37, LearningRate: 1e30, batch, L2: 1);

@@ -15,7 +15,7 @@ public sealed class PrivateTrainingTests
     private const ulong Seed = 77;
 
     [Test]
-    public void A_patient_more_or_less_moves_the_released_whole_numbers_by_no_more_than_the_noise_is_measured_by() =>
+    public void One_patient_changes_the_released_integers_by_at_most_the_sensitivity() =>
         Gen.Select(Gen.Int[1, 30], Gen.Int[1, 12], Gen.Int[0, 20], Gen.Double[-2, 2], Gen.ULong)
             .Sample((units, features, bits, logClip, seed) =>
         {
@@ -41,7 +41,7 @@ public sealed class PrivateTrainingTests
     }
 
     [Test]
-    public void A_draw_of_nobody_releases_noise_and_nothing_else()
+    public void An_empty_sample_releases_only_noise()
     {
         var plan = PrivatePlans.Of(3, rate: 1e-12, weightCap: 64);
         var (model, grid, source) = (new LogisticRegression(3), Grid(plan, 3), new SeededSource(Seed));
@@ -59,7 +59,7 @@ public sealed class PrivateTrainingTests
     [TestCase(1e300)]
     [TestCase(5e-324)]
     [TestCase(0)]
-    public void A_model_that_has_left_the_numbers_still_releases_a_bounded_sum(double weight)
+    public void A_diverged_model_still_releases_a_bounded_sum(double weight)
     {
         var plan = PrivatePlans.Of(3, weightCap: 64);
         var (model, grid) = (new LogisticRegression(3), Grid(plan, 3));
@@ -94,7 +94,7 @@ public sealed class PrivateTrainingTests
     /// </summary>
     [TestCase(10)]
     [TestCase(1_000_000)]
-    public void A_hospital_that_weighs_more_moves_the_weighted_sum_by_no_more_for_one_patient(int weight)
+    public void One_patient_moves_the_weighted_sum_by_at_most_the_clip_at_any_hospital_weight(int weight)
     {
         var plan = PrivatePlans.Of(4, steps: 1, l2: 0, learningRate: 1, clip: 0.7);
         var (model, grid, patients) = (new LogisticRegression(4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
@@ -191,7 +191,7 @@ public sealed class PrivateTrainingTests
     }
 
     [Test]
-    public void Training_that_leaves_the_numbers_leaves_zeros()
+    public void Training_that_diverges_gives_an_update_of_zeros()
     {
         var plan = PrivatePlans.Of(2, steps: 40, learningRate: 1e6, l2: 1e12, patients: 1);
         double[] update = [1, 1, 1];

@@ -31,7 +31,7 @@ public sealed class CommandLineTests
     }
 
     [Test]
-    public async Task A_run_in_a_pipe_tells_one_line_a_round_on_standard_error_and_the_comparison_on_standard_output()
+    public async Task A_piped_run_prints_one_line_per_round_on_standard_error()
     {
         var exit = await Run("simulate", "job.conf");
 
@@ -157,7 +157,7 @@ public sealed class CommandLineTests
     }
 
     [Test]
-    public async Task All_faults_are_told_together_with_number_place_and_remedy()
+    public async Task All_faults_are_reported_together_with_number_place_and_remedy()
     {
         var exit = await Run(["simulate", "job.conf"], (_, _) => throw TwoFaults());
 
@@ -212,7 +212,7 @@ public sealed class CommandLineTests
     }
 
     [Test]
-    public async Task A_mistake_on_a_command_line_with_json_is_told_in_json()
+    public async Task A_mistake_on_a_command_line_with_json_is_reported_in_json()
     {
         Assert.That(await Run("simulate", "--json", "job.conf", "--sed"), Is.EqualTo(4));
         Assert.That((string?)JsonNode.Parse(_output.ToString())!["error"]!["faults"]![0]!["code"],
@@ -221,7 +221,7 @@ public sealed class CommandLineTests
     }
 
     [Test]
-    public async Task An_unforeseen_exception_is_told_without_its_text_and_without_a_trace()
+    public async Task An_unforeseen_exception_is_reported_without_its_text_and_without_a_trace()
     {
         var exit =
             await Run(["simulate", "job.conf"], (_, _) => throw new InvalidOperationException("patient 17 has 3"));
@@ -241,7 +241,7 @@ public sealed class CommandLineTests
     }
 
     [Test]
-    public void With_tracing_an_unforeseen_exception_is_thrown_on()
+    public void With_tracing_an_unforeseen_exception_is_rethrown()
     {
         _variables["FEDACTORS_TRACE"] = "1";
         Assert.ThrowsAsync<InvalidOperationException>(() =>
@@ -278,7 +278,7 @@ public sealed class CommandLineTests
     }
 
     [Test]
-    public async Task A_reader_that_has_enough_is_no_failure()
+    public async Task A_broken_pipe_is_not_a_failure()
     {
         const int brokenPipe = 32;
         Assert.That(await Run(["simulate", "job.conf"], (_, _) => throw new IOException("Broken pipe", brokenPipe)),
@@ -300,7 +300,7 @@ public sealed class CommandLineTests
     }
 
     [Test]
-    public async Task A_benchmark_prints_what_has_parts_a_line_a_part_and_names_without_quotes()
+    public async Task A_benchmark_prints_each_nested_value_on_its_own_line_without_quotes()
     {
         _benchmarks.Add(new Benchmark("parts", "Has parts.", "fedactors bench parts", [], (_, _) =>
             Task.FromResult<object>(new { Rule = "mean", Sums = new { Ms = 1.5 }, Sizes = new[] { 3, 4 } })));
@@ -312,7 +312,7 @@ public sealed class CommandLineTests
     [TestCase("FA-1005  0.9 is out of range.|At most 3 of 10 hospitals may drop out|0 to 0.3", "secagg --hospitals 10 --dropout 0.9")]
     [TestCase("FA-1005  -0.1 is out of range.", "secagg --dropout -0.1")]
     [TestCase("FA-1010|'best'|'median' 'trimmed-mean'", "aggregation --rule best")]
-    public async Task What_a_benchmark_cannot_measure_is_refused_in_one_line_with_a_remedy(string expected, string args)
+    public async Task Invalid_benchmark_arguments_are_refused_with_one_fault_and_a_remedy(string expected, string args)
     {
         _benchmarks.AddRange(Benchmarks.All);
         Assert.That(await Run(["bench", .. args.Split(' ')]), Is.EqualTo(4));

@@ -44,7 +44,7 @@ public sealed class JobDraftTests
         Does.Contain("kind = cnn").And.Contain("= 'PNEUMONIA'").And.Contain("'made-up-'"));
 
     [Test]
-    public void The_names_of_images_stay_in_the_query_if_they_also_tell_the_patients()
+    public void The_names_of_images_stay_in_the_query_if_they_also_identify_the_patients()
     {
         Column Twice(string name, Func<int, string> word) =>
             new(name, [.. Enumerable.Range(0, 60).Select(i => i / 2)], [.. Enumerable.Range(0, 30).Select(word)]);
@@ -103,7 +103,7 @@ public sealed class JobDraftTests
     [TestCase("redcap_data_access_group")]
     [TestCase("Krankenhaus")]
     [TestCase("centre_id")]
-    public void A_column_with_a_name_for_hospitals_tells_them(string name) => Assert.That(
+    public void A_hospital_column_is_recognised_by_its_name(string name) => Assert.That(
         Draft(Words(name, "x,X,y"), Words("died", "yes,no,no")), Does.Contain($"lower(\"{name}\") AS hospital"));
 
     [Test]

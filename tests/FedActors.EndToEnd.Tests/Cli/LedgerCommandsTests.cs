@@ -48,7 +48,7 @@ public sealed class LedgerCommandsTests
     }
 
     [Test]
-    public async Task Status_tells_scope_spent_cap_rounds_left_and_head()
+    public async Task Status_shows_the_spent_budget_the_cap_the_remaining_rounds_and_the_head()
     {
         var head = Charged(2);
         Assert.That(await Run("privacy", "status", "--ledger", Ledger, "--json"), Is.Zero);
@@ -67,7 +67,7 @@ public sealed class LedgerCommandsTests
     }
 
     [Test]
-    public async Task Status_reads_beside_the_hospital_that_writes()
+    public async Task Status_can_read_a_ledger_that_is_open_for_writing()
     {
         using var writer = PrivacyLedgerFile.Create(
             Ledger, "ward", new CompositionRule(null, 0), true, Now, new PrivacyBudget(3, 1e-5));

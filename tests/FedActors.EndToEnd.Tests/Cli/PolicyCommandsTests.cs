@@ -21,7 +21,7 @@ public sealed class PolicyCommandsTests
     public void Clean() => Directory.Delete(_folder, recursive: true);
 
     [Test]
-    public async Task A_job_that_keeps_every_rule_is_allowed_and_its_hash_is_told()
+    public async Task A_job_that_keeps_every_rule_is_allowed_and_its_hash_is_reported()
     {
         Assert.That(await Test("", "mode = patient-local, epsilon = 2, sampling-rate = 0.1", "--json"), Is.Zero,
             _progress.ToString());
@@ -47,7 +47,7 @@ public sealed class PolicyCommandsTests
     }
 
     [Test]
-    public async Task Every_rule_that_does_not_hold_is_told_with_its_number_and_exit_code_2()
+    public async Task Every_broken_rule_is_reported_with_its_number_and_exit_code_2()
     {
         Assert.That(
             await Test("modes = [patient-distributed]\nmaximum-rounds = 10",
@@ -146,7 +146,8 @@ public sealed class PolicyCommandsTests
 
     [TestCase("on", true)]
     [TestCase("off", false)]
-    public async Task A_policy_that_lists_its_jobs_hears_that_the_hub_completes_a_plan(string restricts, bool isTold)
+    public async Task A_policy_that_restricts_jobs_gets_a_note_that_the_completed_plan_needs_approval(
+        string restricts, bool isTold)
     {
         await Test($"restrict-jobs = {restricts}", "mode = off");
         Assert.That($"{_progress}".Contains("needs its own approval", StringComparison.Ordinal), Is.EqualTo(isTold));

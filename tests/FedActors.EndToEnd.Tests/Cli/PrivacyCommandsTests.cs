@@ -54,7 +54,7 @@ public sealed class PrivacyCommandsTests
     }
 
     [Test]
-    public async Task A_file_is_printed_with_the_answers_behind_its_own_columns_and_numbers_round_trip()
+    public async Task Results_are_appended_to_the_columns_of_the_input_file_and_numbers_round_trip()
     {
         File.WriteAllText(_file,
             "note,sampling_rate,noise_multiplier,steps,delta\n\"a, b\",0.01,1.1,1000,1e-6\nplain,1,2,10,1e-5\n");
@@ -72,7 +72,7 @@ public sealed class PrivacyCommandsTests
 
     [TestCase("rdp")]
     [TestCase("pld")]
-    public async Task The_noise_that_a_file_is_answered_with_spends_the_epsilon_it_was_told(string accountant)
+    public async Task The_noise_computed_for_a_file_spends_exactly_the_reported_epsilon(string accountant)
     {
         File.WriteAllText(_file,
             "epsilon,delta,sampling_rate,steps,accountant\n"
@@ -120,7 +120,7 @@ public sealed class PrivacyCommandsTests
         [.. _output.ToString().TrimEnd('\n').Split('\n').Skip(1).Select(line => line.Split(','))];
 
     [Test]
-    public async Task Every_bad_row_is_told_with_its_line_and_column_and_nothing_is_printed()
+    public async Task Every_bad_row_is_reported_with_its_line_and_column_and_nothing_is_printed()
     {
         File.WriteAllText(_file, "epsilon,delta\n1,1e-5\n-1,1e-5\n1,word\n1,1e-5,9\n");
         var exit = await Run("gaussian", "--from", _file);
@@ -153,7 +153,7 @@ public sealed class PrivacyCommandsTests
     }
 
     [Test]
-    public async Task What_is_missing_is_named()
+    public async Task A_missing_option_or_file_is_named()
     {
         Assert.That(await Run("gaussian", "--epsilon", "1"), Is.EqualTo((int)ExitCode.BadInput));
         Assert.That(_progress.ToString(), Does.Contain("--delta"));

@@ -61,7 +61,7 @@ public sealed class ProvisionCommandsTests : IDisposable
     }
 
     [Test]
-    public async Task A_kit_that_is_not_the_offices_or_not_this_sites_is_refused_with_exit_code_6()
+    public async Task A_foreign_or_changed_kit_is_refused_with_exit_code_6()
     {
         await Found();
         await Done("provision package --office office --site berlin --out kit");

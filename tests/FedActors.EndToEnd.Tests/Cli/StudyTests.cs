@@ -104,7 +104,7 @@ public sealed class StudyTests
     }
 
     [Test]
-    public void Other_keys_with_the_same_values_and_values_that_no_folder_can_spell_are_other_runs()
+    public void Sweeps_get_separate_folders_for_other_keys_and_for_values_with_special_characters()
     {
         Rows("--sweep", "job.training.l2=0.1,1");
         Rows("--sweep", "job.training.learning-rate=0.1,1");

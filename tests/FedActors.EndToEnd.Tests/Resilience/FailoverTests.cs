@@ -67,7 +67,7 @@ public sealed class FailoverTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Nodes_that_are_told_to_stop_one_after_another_hand_over_and_end_well()
+    public async Task Nodes_that_are_stopped_one_after_another_hand_over_and_exit_cleanly()
     {
         var (leader, others) = await BeginAsync(200);
 

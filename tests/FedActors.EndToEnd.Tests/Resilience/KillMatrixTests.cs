@@ -44,7 +44,7 @@ public sealed class KillMatrixTests
     [TestCase("during:RoundOpened=kill")]
     [TestCase("before:RoundOpened=explode")]
     [TestCase("RoundOpened")]
-    public void A_failpoint_that_would_never_strike_is_refused_with_all_events_that_there_are(string text) =>
+    public void An_invalid_failpoint_is_refused_with_the_list_of_all_events(string text) =>
         Assert.That(() => Failpoint.Parse($"after:{Failpoint.Charge}=stop,{text}"),
             Throws.TypeOf<FormatException>().With.Message.Contains($"'{text}'")
                 .And.Message.Contains(string.Join(", ", Failpoint.Events)));

@@ -11,7 +11,7 @@ public sealed class MachineNetworkTests
 {
     [TestCase(true)]
     [TestCase(false)]
-    public async Task A_machine_whose_network_is_lost_puts_itself_out_and_the_model_is_the_same(bool isLeader)
+    public async Task A_node_that_loses_its_network_stops_itself_and_the_model_is_the_same(bool isLeader)
     {
         const int Rounds = 60;
         using var server = Postgres.Start();

@@ -184,7 +184,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Whoever_is_killed_at_any_event_every_ledger_is_charged_for_all_that_its_hospital_released()
+    public async Task Every_release_is_charged_even_if_a_process_is_killed_at_any_event()
     {
         const int Rounds = 8;
         Open("sqlite", Rounds, "privacy { mode = patient-local, epsilon = 2, delta = 1e-6, spare = 10 }",

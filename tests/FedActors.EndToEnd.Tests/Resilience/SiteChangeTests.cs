@@ -11,7 +11,7 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 public sealed class SiteChangeTests
 {
     [Test]
-    public async Task A_node_that_is_told_to_stop_while_it_starts_ends_well()
+    public async Task A_node_that_is_stopped_while_it_starts_exits_cleanly()
     {
         await using var federation = new ProcessFederation();
         federation.Write("", "management.port = off");

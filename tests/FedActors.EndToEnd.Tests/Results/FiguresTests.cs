@@ -113,7 +113,7 @@ public sealed class FiguresTests
     [TestCase(0.0004, "< 0.001")]
     [TestCase(0.0123, "0.012")]
     [TestCase(0.46, "0.46")]
-    public void A_probability_of_chance_is_printed_as_journals_do(double p, string expected) =>
+    public void A_p_value_is_printed_in_the_style_of_medical_journals(double p, string expected) =>
         Assert.That(FigureText.Chance(p), Is.EqualTo(expected));
 
     [TestCase(0, "0 B")]

@@ -97,7 +97,7 @@ public sealed class PatientsPageTests
         })), Does.Contain(says));
 
     [Test]
-    public void A_survival_curve_is_drawn_and_told_in_words()
+    public void A_survival_curve_is_drawn_and_described_in_words()
     {
         var curve = new SurvivalCurve([10, 20, 30], [0.9, 0.7, 0.5], [100, 60, 4]) { Time = "months" };
         var page = PatientsPage.Of(Patients with { Statistics = Statistics with { Groups = [], Survival = curve } });

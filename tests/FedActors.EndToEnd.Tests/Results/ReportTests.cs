@@ -33,7 +33,7 @@ public sealed partial class ReportTests
     }
 
     [Test]
-    public void The_page_is_well_formed_and_every_id_and_reference_is_its_own()
+    public void The_page_is_well_formed_with_unique_ids_and_only_internal_links()
     {
         var page = Parse(Page);
         var ids = page.Descendants().Attributes("id").Select(id => id.Value).ToList();
@@ -76,7 +76,7 @@ public sealed partial class ReportTests
     }
 
     [Test]
-    public void Who_was_missing_when_and_why_is_on_the_page()
+    public void The_page_lists_each_dropout_with_its_round_and_reason()
     {
         Assert.That(Text(Page), Does.Contain("These hospitals took part in every round: amsterdam, milan, paris."));
         Assert.That(Table(Page, "Hospital", "Took part in rounds").Skip(1), Is.EqualTo((string[][])
@@ -107,7 +107,7 @@ public sealed partial class ReportTests
     }
 
     [Test]
-    public void Training_that_ran_away_is_told_with_what_to_check()
+    public void The_page_reports_diverging_training_and_says_what_to_check()
     {
         Assert.That(Text(Page), Does.Not.Contain("FA-4030").And.Not.Contain("FA-4031"));
         var page = Report.Of(
@@ -136,7 +136,7 @@ public sealed partial class ReportTests
     }
 
     [Test]
-    public void Secure_aggregation_is_told_in_plain_words_on_or_off()
+    public void The_page_explains_in_plain_words_whether_secure_aggregation_was_on()
     {
         Assert.That(Text(Page),
             Does.Contain("over at least 4 hospitals").And.Contain("the help of up to 3 hospitals").And.Contain(
@@ -186,7 +186,7 @@ public sealed partial class ReportTests
     }
 
     [Test]
-    public void Neutral_words_make_a_page_that_reads()
+    public void The_page_is_readable_with_neutral_words_for_the_outcome()
     {
         var extras = MadeUpRun.Extras with { Words = CaseWords.Neutral, Title = "" };
         var text = Text(Report.Of(MadeUpRun.Summary, MadeUpRun.Rounds, MadeUpRun.Model, extras));

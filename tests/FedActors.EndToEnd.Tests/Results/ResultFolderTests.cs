@@ -127,7 +127,7 @@ public sealed class ResultFolderTests
         TestName = "A_summary_with_missing_keys_is_told")]
     [TestCase("summary.json", null, TestName = "A_summary_of_another_schema_is_told")]
     [TestCase("rounds.jsonl", "{\"round\":1}\n", TestName = "A_round_with_missing_keys_is_told")]
-    public void Results_that_cannot_be_read_are_told_with_their_file(string file, string? content)
+    public void Results_that_cannot_be_read_are_reported_with_their_file(string file, string? content)
     {
         Write();
         File.WriteAllText(PathOf(file), content ?? File.ReadAllText(PathOf(file)).Replace("summary/2", "summary/1"));
@@ -191,7 +191,7 @@ public sealed class ResultFolderTests
     }
 
     [Test]
-    public void Model_safetensors_is_a_header_of_whole_words_and_little_endian_doubles()
+    public void Model_safetensors_has_an_aligned_header_and_little_endian_doubles()
     {
         Write();
         var file = File.ReadAllBytes(PathOf("model.safetensors"));

@@ -13,7 +13,7 @@ public sealed partial class DeploymentTests
 
     // The unit restarts a node after every exit, except with this exit code.
     [Test]
-    public void A_node_whose_file_is_wrong_ends_with_four_and_names_the_key()
+    public void A_node_with_an_invalid_file_exits_with_code_4_and_names_the_key()
     {
         var file = Path.GetTempFileName();
         File.WriteAllText(file, "node { role = hub, idenity { } }");
@@ -28,7 +28,7 @@ public sealed partial class DeploymentTests
     }
 
     [Test]
-    public void The_unit_starts_what_the_pack_leaves_with_a_folder_that_the_node_files_name()
+    public void The_systemd_unit_starts_the_packaged_node_with_the_data_folder_of_the_node_files()
     {
         var unit = File.ReadAllText(Systemd);
 
