@@ -43,7 +43,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         Assert.That(reconciled, Is.InstanceOf<LedgerDecision.Accepted>());
         Assert.That(Committed("fourth").Included, Is.EqualTo(Cohort));
         Assert.That(Ledgers[Restored].Ledger.Spent.Epsilon, Is.EqualTo(3 * cost).Within(1e-9),
-            "what was forgotten is charged");
+            "the lost spending is charged");
     }
 
     [Test]

@@ -36,7 +36,7 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
         var model = ExpectMsg<JobProtocol.JobFinished>().Model;
 
         Assert.That(model, Is.EqualTo(Followed(plan, seed: 1)));
-        Assert.That(model, Is.Not.EqualTo(Followed(plan, seed: 2)), "other noise is another model");
+        Assert.That(model, Is.Not.EqualTo(Followed(plan, seed: 2)), "different noise gives a different model");
     }
 
     // Repeats the rounds in a plain loop: computes each release from this seed, sums them, and applies the strategy.

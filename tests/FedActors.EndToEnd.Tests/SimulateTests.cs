@@ -147,7 +147,7 @@ public sealed class SimulateTests
             };
             if (run.Wait().ExitCode == 137)
                 kills++;
-            Assert.That(Models("killed"), Has.Count.GreaterThanOrEqualTo(round), "what was committed can be read");
+            Assert.That(Models("killed"), Has.Count.GreaterThanOrEqualTo(round), "committed rounds can be read");
         }
         var (exit, _, error) = Fedactors.Run([.. command, Out("killed")]);
 

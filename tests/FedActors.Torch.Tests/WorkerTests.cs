@@ -109,7 +109,7 @@ public sealed class WorkerTests
             "Left out: '31.png': does not exist.",
         }));
         Assert.That(_log, Does.Contain("Files that are left out: 3 of 40."));
-        Assert.That(Predictions().Outcomes, Has.Length.EqualTo(9), "A missing image tests nothing.");
+        Assert.That(Predictions().Outcomes, Has.Length.EqualTo(9), "A missing image gets no prediction.");
     }
 
     [Test]

@@ -20,7 +20,8 @@ public sealed class NetworkJobTests
         }));
         Assert.That(plan.Start, Is.Null, "The weights follow from the seed.");
         Assert.That(file.Start, Is.Null);
-        Assert.That(plan.Model.Layout.Start(1)[(16 * 9)..(16 * 10)], Is.All.EqualTo(1), "The norms begin without effect.");
+        Assert.That(plan.Model.Layout.Start(1)[(16 * 9)..(16 * 10)], Is.All.EqualTo(1),
+            "The scales of the norm layers start at 1.");
         Assert.That(NetworkPlan.Parse(plan.Model.Network).ToString(), Is.EqualTo(plan.Model.Network));
         Assert.That((plan.Training.BatchSize, plan.Training.LocalSteps), Is.EqualTo((32, 40)));
     }

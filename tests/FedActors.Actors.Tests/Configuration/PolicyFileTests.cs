@@ -66,7 +66,7 @@ public sealed class PolicyFileTests
         var hash = PlanHash.Of(Plans.Small());
         Assert.That(Read($"{Least}, restrict-jobs = on, allowed-jobs = [{hash}]").AllowedJobs,
             Is.EqualTo(new[] { hash }));
-        Assert.That(Read($"{Least}, restrict-jobs = on").AllowedJobs, Is.Empty, "and none, where none is named");
+        Assert.That(Read($"{Least}, restrict-jobs = on").AllowedJobs, Is.Empty, "without a list no job is allowed");
     }
 
     [Test]

@@ -264,9 +264,9 @@ public sealed class FederationTests : IAsyncDisposable
         var initial = records.Committed[0].ByHospitals!;
         Assert.That((initial.Hospitals, initial.N, initial.Positives),
             Is.EqualTo((3, (long)kept.Length, (long)kept.Count(row => row.Y == "a"))));
-        Assert.That(initial.LogLoss, Is.EqualTo(Math.Log(2)).Within(1e-3), "the initial model says one half to all");
+        Assert.That(initial.LogLoss, Is.EqualTo(Math.Log(2)).Within(1e-3), "the initial model predicts 0.5");
         Assert.That(records.Committed.Select(record => record.TotalWeight), Is.All.EqualTo(12),
-            "the others are trained on");
+            "the other patients are used for training");
     }
 
     [Test]

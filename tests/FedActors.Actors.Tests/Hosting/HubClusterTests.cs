@@ -137,7 +137,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
         await await Task.WhenAny(opened);
-        Assert.That(EpochOf(server), Is.EqualTo(hub.Epoch), "no other has led");
+        Assert.That(EpochOf(server), Is.EqualTo(hub.Epoch), "the leader never changed");
         // What 'cluster show' says, at a node that does not lead.
         Assert.That(
             hub.Nodes[1].Operators!.Value.Palette.Nodes()

@@ -237,7 +237,7 @@ public sealed class NodeFileTests
         var hub = NodeFile.Read(Path.Combine(SampleData.Repository, "hocon", "member.conf")).Hub!;
         var (hospitals, operators) = (hub.Address!.Port, hub.Address.Port + 1);
 
-        Assert.That(hub.Management!.Port, Is.Null, "The one after that which hospitals call.");
+        Assert.That(hub.Management!.Port, Is.Null, "The default is the hospitals' port plus one.");
         Assert.That((int[])[hospitals, operators, hub.Cluster!.Self.Port], Is.Unique);
     }
 

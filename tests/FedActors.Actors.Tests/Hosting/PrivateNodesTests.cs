@@ -53,7 +53,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That(ended.Reason, Does.StartWith("FA-6011"));
         Assert.That(Recorded("attempt-failed/1").Single(),
             Does.Match("madrid.*FA-6011").And.Match("paris.*FA-6026").And.Not.Contain("berlin"));
-        Assert.That(_federation.LedgerOf("madrid").Grants, Is.Empty, "who refuses spends nothing");
+        Assert.That(_federation.LedgerOf("madrid").Grants, Is.Empty, "a refusal spends no budget");
     }
 
     [Test]
@@ -76,7 +76,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed), "two hospitals are too few");
         Assert.That(ended.Reason, Does.StartWith("FA-6025"));
         Assert.That(Recorded("attempt-failed/1").Single(), Does.Match("paris.*FA-6025"));
-        Assert.That(_federation.LedgerOf("paris").Grants, Is.Empty, "who refuses spends nothing");
+        Assert.That(_federation.LedgerOf("paris").Grants, Is.Empty, "a refusal spends no budget");
 
         await StopAll();
         using (var file = PrivacyLedgerFile.Open(_federation.LedgerFile("paris"), "ward", true, out _)!)
@@ -87,7 +87,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(Recorded("round-committed/1"), Has.Count.EqualTo(isStateDeleted ? 3 : 6),
-            "three rounds of the third job, and of the first one where the hub still knows it");
+            "three rounds of the third job, plus three of the first if the hub kept its state");
 
         async Task StopAll()
         {

@@ -137,8 +137,8 @@ public sealed class RedTeamTests : IAsyncDisposable
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));
-        Assert.That(Effects.Count, Is.Zero, "Nothing that was sent was made, started or answered by the hub.");
-        Assert.That(ControlSerializerTests.Gadget.Effects, Is.Zero, "Nothing that Hyperion can name was made.");
+        Assert.That(Effects.Count, Is.Zero, "The hub must not instantiate, start or answer the attacker's messages.");
+        Assert.That(ControlSerializerTests.Gadget.Effects, Is.Zero, "Hyperion must not instantiate any gadget.");
     }
 
     private Attacker Attack() =>

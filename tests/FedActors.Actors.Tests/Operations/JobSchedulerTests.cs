@@ -60,7 +60,7 @@ public sealed class JobSchedulerTests : ActorTest
         Ask<JobProtocol.JobRecords>(new JobScheduler.Ask("former", new JobProtocol.RecordsWanted()));
         Assert.That(Ask<JobScheduler.View>(new JobScheduler.ViewWanted()).Jobs[1].Stage, Is.EqualTo(JobStage.Paused));
         Ask<JobProtocol.JobRecords>(new JobScheduler.Ask("noisy", new JobProtocol.RecordsWanted()));
-        Assert.That(_blobs.HasMessages, Is.False, "Nobody keeps its first model.");
+        Assert.That(_blobs.HasMessages, Is.False, "The job's first model must not be stored.");
 
         Accepted(new JobScheduler.Resume("noisy"));
         _blobs.ExpectMsg<BlobStore.Put>();

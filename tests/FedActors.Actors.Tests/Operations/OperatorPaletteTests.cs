@@ -313,7 +313,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             .And.EndsWith("event: end\ndata: {}\n\n"));
 
         Assert.That(await Status(HttpMethod.Get, "fed/job/abort?name=small"), Is.EqualTo(HttpStatusCode.BadRequest),
-            "A look changes nothing.");
+            "A GET request must not abort a job.");
         Assert.That(await Status(HttpMethod.Get, "fed/job/lost"), Is.EqualTo(HttpStatusCode.BadRequest));
         Assert.That(await Status(HttpMethod.Get, "fed/job/list?x=1"), Is.EqualTo(HttpStatusCode.BadRequest));
         Assert.That(await Status(HttpMethod.Get, "fed/job/show"), Is.EqualTo(HttpStatusCode.BadRequest));

@@ -120,7 +120,7 @@ public sealed class InProcessFederationTests
         Assert.That(records.Select(record => record.ByHospitals?.Hospitals),
             Is.EqualTo(new int?[] { 5, null, 5, null }));
         Assert.That(records[0].ByHospitals!.Of(Metric.LogLoss), Is.EqualTo(Math.Log(2)).Within(1e-3),
-            "the initial model says one half to all");
+            "the initial model predicts 0.5");
         // The evaluation pools all hospitals, including the one with fewer patients than the minimum.
         var judged = BareRecount(sites, await ModelAfter(sites, round: 2));
         var counted = records[2].ByHospitals!;
@@ -414,7 +414,7 @@ public sealed class InProcessFederationTests
 
         Assert.That(records.Select(record => record.Included.Length), Is.EqualTo(new[] { 10_000, 10_000 }));
         Assert.That((GC.GetTotalMemory(forceFullCollection: true) - before) / 10_000, Is.LessThan(30_000),
-            "bytes a hospital");
+            "bytes per hospital");
     }
 
     [Test]

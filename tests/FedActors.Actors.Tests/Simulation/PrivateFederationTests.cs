@@ -93,8 +93,8 @@ public sealed class PrivateFederationTests
         var (records, _) = await Run(plan, sites, privacy);
 
         Assert.That(records, Has.Length.EqualTo(4));
-        Assert.That(records.Select(record => record.Loss), Is.All.NaN, "no hospital tells its loss");
-        Assert.That(records.Select(record => record.ByHospitals), Is.All.Null, "no hospital tells its figures");
+        Assert.That(records.Select(record => record.Loss), Is.All.NaN, "no hospital reports its loss");
+        Assert.That(records.Select(record => record.ByHospitals), Is.All.Null, "no hospital reports its metrics");
         var cost = JobPrivacy.Terms(plan, 5).Cost.Epsilon;
         Assert.That(privacy.Spent.Select(one => one.Spent.Epsilon), Is.All.EqualTo(cost).Within(1e-12));
         Assert.That(privacy.Spent.Select(one => privacy.Of(one.Hospital)!.Ledger!.Ledger.Grants.Single().Charged),
@@ -144,7 +144,7 @@ public sealed class PrivateFederationTests
         var dropped = records[0].Dropped.Single();
         Assert.That((dropped.Hospital, dropped.Reason), Is.EqualTo((sites[2].Hospital, DropReason.PrivacyRefused)));
         Assert.That(dropped.Detail, Does.StartWith("FA-6011"));
-        Assert.That(privacy.Of(sites[2].Hospital)!.Ledger!.Ledger.Grants, Is.Empty, "who refuses spends nothing");
+        Assert.That(privacy.Of(sites[2].Hospital)!.Ledger!.Ledger.Grants, Is.Empty, "a refusal spends no budget");
     }
 
     private static JobPlan Plan(PrivacyMode mode, int rounds, double epsilon = 3, bool secure = true)

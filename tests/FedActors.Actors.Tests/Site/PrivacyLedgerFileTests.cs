@@ -34,7 +34,8 @@ public sealed class PrivacyLedgerFileTests
             Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Accepted>());
             Assert.That(Charge(ledger, "a", 2), Is.InstanceOf<LedgerDecision.Accepted>());
             head = ledger.Ledger.Head;
-            Assert.That(LedgerReading.Of(Path).Ledger!.Head, Is.EqualTo(head), "read beside the writer");
+            Assert.That(LedgerReading.Of(Path).Ledger!.Head, Is.EqualTo(head),
+                "the ledger is readable while it is open for writing");
         }
         using var again = Open();
         Assert.That(again.Ledger.Head, Is.EqualTo(head));
@@ -228,7 +229,7 @@ public sealed class PrivacyLedgerFileTests
                     $"killed at byte {at}");
                 Assert.That(reading.Ledger.Spent.Epsilon, Is.LessThanOrEqualTo(Limit.Epsilon));
             }
-            Assert.That(Read(disk.Flushed).Damage, Is.Null, "what was flushed is whole");
+            Assert.That(Read(disk.Flushed).Damage, Is.Null, "flushed records are undamaged");
         }
     }
 
@@ -250,7 +251,7 @@ public sealed class PrivacyLedgerFileTests
             ledger => Charge(ledger, "b", 1),
         ];
         var whole = new FaultyDisk();
-        Assert.That(Answered(whole)!.Value.Sequence, Is.EqualTo(12), "two records, one, one, and from 10 on three");
+        Assert.That(Answered(whole)!.Value.Sequence, Is.EqualTo(12), "the sequence number after all steps");
         for (var at = 1; at <= whole.Written; at++)
         {
             var disk = new FaultyDisk { FailsAt = at, IsKilled = true };
@@ -296,7 +297,7 @@ public sealed class PrivacyLedgerFileTests
                 .InstanceOf<PrivacyRefusal.LedgerUnavailable>());
             Assert.That(ledger.Ledger.Head, Is.EqualTo(before));
             Assert.That(Read(disk.ToArray()).Ledger!.Head, Is.EqualTo(before),
-                "the part that was written is taken back");
+                "the partial write is undone");
         }
         disk.FailsAt = long.MaxValue;
         Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Accepted>());
@@ -344,7 +345,7 @@ public sealed class PrivacyLedgerFileTests
             Assert.That(Refusal(Charge(restarted, "a", 2)), Is.InstanceOf<PrivacyRefusal.GrantExhausted>(),
                 "the two lost records may have been rounds of this job");
             Assert.That(Refusal(Charge(restarted, "c", 1)), Is.InstanceOf<PrivacyRefusal.BudgetExhausted>(),
-                "what was lost is not to be had again");
+                "the lost records' budget stays spent");
         }
     }
 
@@ -385,7 +386,7 @@ public sealed class PrivacyLedgerFileTests
         Assert.That(ledger.Ledger.Contradiction, Is.Null);
 
         ledger.Witness(SignedLedgerHead.By(key, berlin, "ward", old with { Hash = Digest.Of([1]) }), key.Public, Now);
-        Assert.That(ledger.Ledger.Contradiction, Is.Not.Null, "another record of a number that it has itself");
+        Assert.That(ledger.Ledger.Contradiction, Is.Not.Null, "a known sequence number with a different hash");
     }
 
     [Test]

@@ -43,8 +43,8 @@ public sealed class ControlSerializerTests
 
         void Enter(Type type, Type[] above)
         {
-            Assert.That(type.IsSealed, Is.True, $"{type} may be another type than it says.");
-            Assert.That(above, Has.No.Member(type), $"{type} stands within itself.");
+            Assert.That(type.IsSealed, Is.True, $"{type} must be sealed.");
+            Assert.That(above, Has.No.Member(type), $"{type} must not contain itself.");
             within.Add(type);
             if (type.IsEnum)
                 return;
@@ -100,7 +100,7 @@ public sealed class ControlSerializerTests
         Assert.That(ControlSerializer.TryRead(payload, out var message, out var reason), Is.False, $"{message}");
 
         Assert.That(GC.GetAllocatedBytesForCurrentThread() - before, Is.LessThan(1 << 20),
-            "What a length promises is not made room for.");
+            "A declared length must not cause a large allocation.");
         Assert.That(reason, Is.Not.Empty);
         Assert.That(Gadget.Effects, Is.Zero);
     }

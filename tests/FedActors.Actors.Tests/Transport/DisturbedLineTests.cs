@@ -74,7 +74,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
             Is.EqualTo(Enumerable.Range(1, plan.Training.Rounds)));
         Assert.That(((JobProtocol.JobFinished)told[^1]).Model, Is.EqualTo(await UndisturbedAsync(plan, sites)));
         Assert.That(Directory.GetFiles(_folder, "*.masked", SearchOption.AllDirectories),
-            Has.Length.LessThanOrEqualTo(sites.Length), "Only those of the last round may wait for its end.");
+            Has.Length.LessThanOrEqualTo(sites.Length), "Only the masked files of the last round may remain.");
         TestContext.Progress.WriteLine($"Lost questions, repeated questions, lost answers: {string.Join(", ", disturbed)}");
         Assert.That(disturbed, Has.Some.Positive, "Not everything was disturbed.");
     }

@@ -79,7 +79,7 @@ public sealed class SessionEndpointTests
         };
 
         Assert.That(_hub.Open(altered), Is.InstanceOf<SessionStep.Refused>());
-        Assert.That(_hub.Open(piece), Is.InstanceOf<SessionStep.Whole>(), "A forgery must not disturb the line.");
+        Assert.That(_hub.Open(piece), Is.InstanceOf<SessionStep.Whole>(), "A forgery must not disturb the session.");
     }
 
     [Test]

@@ -215,7 +215,7 @@ public class FederatedEvaluationTests
         var many = model.Layout.Outcome == OutcomeKind.Binary ? 1 : 2;
         counts[many] = 1_000_000;
         Assert.That(FederatedEvaluation.Of(plan, counts, code), Is.Null);
-        Assert.That(FederatedEvaluation.Of(plan, new long[counts.Length], code), Is.Null, "nobody counted");
+        Assert.That(FederatedEvaluation.Of(plan, new long[counts.Length], code), Is.Null, "all counts are zero");
         Assert.That(FederatedEvaluation.Of(plan, [], code), Is.Null);
     }
 

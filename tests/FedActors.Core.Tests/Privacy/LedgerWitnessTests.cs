@@ -74,7 +74,7 @@ public sealed class LedgerWitnessTests
             Assert.That(others.Distinct().Except([by]).Count(), Is.EqualTo(most).And.EqualTo(others.Length));
             Assert.That(watched.Values.Count(some => some.Contains(by)), Is.EqualTo(most));
         }
-        Assert.That(LedgerWitness.Watched(Berlin, roster), Is.Empty, "who is not in the roster watches nobody");
+        Assert.That(LedgerWitness.Watched(Berlin, roster), Is.Empty, "a hospital outside the roster watches no ledger");
     }
 
     [Test]
@@ -86,7 +86,8 @@ public sealed class LedgerWitnessTests
                 Is.EqualTo(Head(7)).Using<SignedLedgerHead>((a, b) => a.Head == b.Head));
         foreach (var fine in new[] { Head(7), Head(8), Fork(8), Head(1, "cardiology") })
             Assert.That(witness.Against(Berlin, fine), Is.Null);
-        Assert.That(witness.Against(new HospitalId("rome"), null), Is.Null, "who showed none before need show none");
+        Assert.That(witness.Against(new HospitalId("rome"), null), Is.Null,
+            "a hospital without a known head needs none");
     }
 
     private static SignedLedgerHead Fork(long sequence) => SignedLedgerHead.By(

@@ -32,7 +32,7 @@ internal static class Ledgers
 
     public static PrivacyRefusal Refusal(this LedgerDecision decision) => decision is LedgerDecision.Refused refused
         ? refused.Reason
-        : throw new AssertionException("It was not refused.");
+        : throw new AssertionException("The ledger did not refuse.");
 
     public static IReadOnlyList<LedgerEvent> Events(this LedgerDecision decision) =>
         [.. ((LedgerDecision.Accepted)decision).Records.Select(record => record.Event)];

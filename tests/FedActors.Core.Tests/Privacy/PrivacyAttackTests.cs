@@ -41,7 +41,7 @@ public sealed class PrivacyAttackTests
             model.LossAndGradient(parameters, PatientBatch.All(others), known);
             var left = update.Select((u, k) => -50 * u - 49 * known[k]).ToArray();
             Assert.That(left[..^1].Select(value => value / left[^1]),
-                Is.EqualTo(patients.Row(31).ToArray()).Within(1e-6), "read off to the last digits");
+                Is.EqualTo(patients.Row(31).ToArray()).Within(1e-6), "the patient's values are reconstructed");
         }
     }
 
@@ -59,7 +59,7 @@ public sealed class PrivacyAttackTests
         var most = bound + 3 * Math.Sqrt(bound * (1 - bound) / Attempts);
 
         Assert.That(Picked(noise), Is.LessThan(most));
-        Assert.That(Picked(noise / 4), Is.GreaterThan(most), "the attack finds whom a quarter of the noise betrays");
+        Assert.That(Picked(noise / 4), Is.GreaterThan(most), "the attack succeeds with a quarter of the noise");
     }
 
     /// <summary>

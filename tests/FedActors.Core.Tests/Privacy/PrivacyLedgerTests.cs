@@ -75,7 +75,7 @@ public sealed class PrivacyLedgerTests
         Assert.That(ledger.Charge(Request("other", 1), lower, Now).Refusal(),
             Is.InstanceOf<PrivacyRefusal.BudgetExhausted>());
         Assert.That(ledger.Charge(Request("stroke", 2), lower, Now), Is.InstanceOf<LedgerDecision.Accepted>(),
-            "what was granted is spent already");
+            "an existing grant is already paid for");
     }
 
     /// <summary>No budget comes back with time, and a clock that is wrong or set back changes no answer.</summary>
@@ -136,7 +136,7 @@ public sealed class PrivacyLedgerTests
 
         Assert.That(stopped.Charge("a", 2).Refusal(),
             Is.EqualTo(new PrivacyRefusal.LedgerRollback(stopped.Head, lost.Head)));
-        Assert.That(stopped.Witness(lost.Head, null, Now).Events(), Is.Empty, "it is said once");
+        Assert.That(stopped.Witness(lost.Head, null, Now).Events(), Is.Empty, "a contradiction is recorded only once");
 
         var reconciled = stopped
             .Reconcile("Dr. Ode", "restored after a fire", null, backup.Head, default, Now).Next();

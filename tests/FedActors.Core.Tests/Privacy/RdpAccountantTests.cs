@@ -168,7 +168,7 @@ public sealed class RdpAccountantTests
             Assert.That(one.Spent(1e-6).Epsilon / RdpAccountant.Standard.Compose(once with { Steps = 12 })
                 .Spent(1e-6).Epsilon - 1, Is.InRange(-1e-12, 1e-12), once.GetType().Name);
         }
-        Assert.That(typeof(DpEvent).GetNestedTypes(), Has.Length.EqualTo(3), "each kind stands above");
+        Assert.That(typeof(DpEvent).GetNestedTypes(), Has.Length.EqualTo(3), "this test covers every kind of event");
     }
 
     // Near order 1, the divergence is tiny. It must not yield an epsilon of 0 when the exact epsilon is positive.

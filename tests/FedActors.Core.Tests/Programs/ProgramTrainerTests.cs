@@ -158,7 +158,8 @@ public sealed class ProgramTrainerTests
         while (new FileInfo(link).LinkTarget is not null)
             await Task.Delay(10, stop);
         Assert.That(File.Exists(Path.Combine(_disk.Folder, "kept.json")));
-        Assert.That(Directory.GetFiles(Path.Combine(shared, "lines")), Is.Empty, "no answer to what the link says");
+        Assert.That(Directory.GetFiles(Path.Combine(shared, "lines")), Is.Empty,
+            "the node does not answer a linked file");
         Assert.ThrowsAsync<FaultException>(() => trained);
     }
 
@@ -228,7 +229,7 @@ public sealed class ProgramTrainerTests
         await waits.Task.WaitAsync(stop);
         if (hasGpu && OperatingSystem.IsLinux())
             Assert.That(ProcessesWith("waits once").Select(one => FilesOf(one.Id)), Has.Some.Contains("fedactors-gpu0.lock"),
-                "the card stays taken without the node");
+                "the GPU stays locked without the node");
         await crash.CancelAsync();
         Assert.CatchAsync<OperationCanceledException>(() => lost);
         crashing.Crash();
@@ -319,7 +320,8 @@ public sealed class ProgramTrainerTests
             program => program with { Sha256 = Digest.Of("other"u8) });
         var fault = (await trainer.PrepareAsync(Plan, default)).Fault!;
         Assert.That(fault.Number, Is.EqualTo(FaultNumber.TrainerChanged));
-        Assert.That(fault.What, Does.Contain($"{ProgramFiles.DigestOf(ProgramOf([Python]))}"), "so that a person can allow it");
+        Assert.That(fault.What, Does.Contain($"{ProgramFiles.DigestOf(ProgramOf([Python]))}"),
+            "the fault shows the digest to approve");
     }
 
     [Test]

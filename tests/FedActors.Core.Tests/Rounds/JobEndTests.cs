@@ -27,7 +27,8 @@ public sealed class JobEndTests
 
         Assert.That(JobEnd.After(Plan, Hospitals, enough, attempts: 1), Is.Null);
         var fault = JobEnd.After(Plan, Hospitals, tooMany, attempts: 1)!;
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.BudgetExhausted), "the page that the hospitals name");
+        Assert.That(fault.Number, Is.EqualTo(FaultNumber.BudgetExhausted),
+            "the fault number that the hospitals report");
         Assert.That(fault.What, Does.Contain("Round 7, attempt 1").And.Contain("h0").And.Contain("no budget"));
     }
 

@@ -12,15 +12,15 @@ public class ModelSelectionTests
     {
         var rounds = Rounds(0.5, null, 0.8, null, 0.8, null, 0.7);
         Assert.That(ModelSelection.Best(rounds, Metric.Auroc), Is.EqualTo(2));
-        Assert.That(ModelSelection.Best(rounds, Metric.LogLoss), Is.EqualTo(0), "of losses the smallest");
-        Assert.That(ModelSelection.Best(OfNumbers(2, 0.5, 0.6), Metric.Rmse), Is.EqualTo(1), "of errors too");
+        Assert.That(ModelSelection.Best(rounds, Metric.LogLoss), Is.EqualTo(0), "the smallest loss wins");
+        Assert.That(ModelSelection.Best(OfNumbers(2, 0.5, 0.6), Metric.Rmse), Is.EqualTo(1), "the smallest error wins");
         Assert.That(ModelSelection.Best(OfNumbers(2, 0.5, 0.6), Metric.RSquared), Is.EqualTo(0));
         Assert.That(ModelSelection.Best(OfSurvival((0.5, 2), (0.6, 1), (0.7, 3)), Metric.PartialLogLoss),
             Is.EqualTo(1));
         Assert.That(ModelSelection.Best(OfSurvival((0.5, 2), (0.6, 1), (0.7, 3)), Metric.CIndex), Is.EqualTo(2));
         Assert.That(ModelSelection.Best(Rounds(null, null), Metric.Auroc), Is.Null);
         Assert.That(ModelSelection.Best(Rounds(double.NaN, 0.6), Metric.Auroc), Is.EqualTo(1),
-            "what does not exist decides nothing");
+            "NaN is ignored");
     }
 
     [Test]
@@ -43,9 +43,9 @@ public class ModelSelectionTests
         Assert.That(ModelSelection.IsExhausted(Rounds(0.5, 0.9, 0.8), two), Is.False);
         Assert.That(ModelSelection.IsExhausted(Rounds(0.5, 0.9, null, 0.8, null, 0.9), two), Is.True);
         Assert.That(ModelSelection.IsExhausted(Rounds(0.5, 0.9, 0.8, 0.7, 0.95), two), Is.False,
-            "a better one came after all");
+            "the last model is the best");
         Assert.That(ModelSelection.IsExhausted(Rounds(0.9, 0.1, 0.1, 0.1), Plan()), Is.False,
-            "without patience it never stops");
+            "early stopping is off");
     }
 
     [Test]

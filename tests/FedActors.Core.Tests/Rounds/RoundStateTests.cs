@@ -42,10 +42,10 @@ public sealed class RoundStateTests
         bool IsGone(HospitalId hospital) => hospital == Cohort[1];
 
         Assert.That(Opened().NotAwaited(IsGone, Cohort.Length - 1), Is.EqualTo(new[] { Cohort[1] }));
-        Assert.That(Opened().NotAwaited(IsGone, Cohort.Length), Is.Empty, "the sum needs all");
-        Assert.That(Opened(require: [Cohort[1]]).NotAwaited(IsGone, 2), Is.Empty, "it is required");
+        Assert.That(Opened().NotAwaited(IsGone, Cohort.Length), Is.Empty, "the sum needs all hospitals");
+        Assert.That(Opened(require: [Cohort[1]]).NotAwaited(IsGone, 2), Is.Empty, "the hospital is required");
         Assert.That(Opened().Drop(Cohort[0], DropReason.Diverged, "").NotAwaited(IsGone, Cohort.Length - 1), Is.Empty,
-            "another left");
+            "another hospital dropped out");
     }
 
     [TestCase(DropReason.Diverged, ExpectedResult = 1)]

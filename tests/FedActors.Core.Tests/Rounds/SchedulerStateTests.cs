@@ -87,7 +87,8 @@ public sealed class SchedulerStateTests
 
         Assert.That(scheduler.Current, Is.EqualTo(new ScheduledJob("a", "text of a", Now, JobStage.Waiting, "why", false, true)));
         Assert.That(Events(scheduler.DecidePause("a", "why", Now)), Is.Empty);
-        Assert.That(Events(scheduler.DecideSubmit("a", "text of a", true, Now)), Is.Empty, "A restart lets it rest.");
+        Assert.That(Events(scheduler.DecideSubmit("a", "text of a", true, Now)), Is.Empty,
+            "The job stays paused after a restart.");
         Assert.That(Then(scheduler, state => state.DecideResume("a", Now)), Has.Property("Current")
             .EqualTo(new ScheduledJob("a", "text of a", Now, JobStage.Waiting, "", false)));
         Assert.That(Events(scheduler.DecideResume("b", Now)), Is.Empty);

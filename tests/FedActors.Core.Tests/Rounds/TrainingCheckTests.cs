@@ -62,7 +62,7 @@ public sealed class TrainingCheckTests
         Assert.That(fault.Fix,
             Does.Match("scale.*999999.*learning-rate.*Only if.*raise job.secure-aggregation.range"));
         Assert.That(Of([.. Rounds(falling[..3], shortened: 1), .. Rounds(falling[3..])]), Is.Null,
-            "The first rounds only.");
+            "Shortening in the first rounds alone gives no warning.");
     }
 
     [TestCase(Algorithm.FedAvg, 6_000, false, true)]

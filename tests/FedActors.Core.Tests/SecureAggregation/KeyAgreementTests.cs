@@ -32,14 +32,15 @@ public class KeyAgreementTests
         var (mine, theirs, secret) = (new ByteString([1]), new ByteString([2]), new byte[32]);
         agreements.Leave(mine, theirs, new TestRandom(1).Next(32));
 
-        Assert.That(agreements.TryTake(mine, theirs, secret), Is.False, "it is for the other one");
+        Assert.That(agreements.TryTake(mine, theirs, secret), Is.False, "only the peer may take the secret");
         Assert.That(agreements.TryTake(theirs, mine, secret), Is.True);
         Assert.That(secret, Is.EqualTo(new TestRandom(1).Next(32)));
-        Assert.That(agreements.TryTake(theirs, mine, secret), Is.False, "it is taken once");
+        Assert.That(agreements.TryTake(theirs, mine, secret), Is.False, "a secret can be taken only once");
 
         foreach (var past in (byte[])[3, 4, 5])
             agreements.Leave(mine, new ByteString([past]), secret);
-        Assert.That(agreements.TryTake(new ByteString([3]), mine, secret), Is.False, "secrets of past rounds go");
+        Assert.That(agreements.TryTake(new ByteString([3]), mine, secret), Is.False,
+            "secrets of past rounds are dropped");
         Assert.That(agreements.TryTake(new ByteString([5]), mine, secret), Is.True);
     }
 

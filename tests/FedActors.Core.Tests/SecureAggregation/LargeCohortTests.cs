@@ -62,6 +62,6 @@ public class LargeCohortTests
         Assert.That(new MaskingPolicy(DropoutPercent: 20).Refuses(spec)?.Code, Is.EqualTo(AbortCode.WeakParameters));
         Assert.That(new MaskingPolicy()
             .Refuses(spec with { Thresholds = spec.Thresholds with { Corrupt = 250 } })?.Code,
-            Is.EqualTo(AbortCode.WeakParameters), "no graph withstands that");
+            Is.EqualTo(AbortCode.WeakParameters), "no graph tolerates 250 corrupt hospitals");
     }
 }

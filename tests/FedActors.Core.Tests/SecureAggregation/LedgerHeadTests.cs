@@ -40,7 +40,7 @@ public sealed class LedgerHeadTests
         _play.Run();
 
         Assert.That(_play.Hub.Aborted!.Code, Is.EqualTo(AbortCode.TooFew),
-            "nobody but the one with the old ledger went on");
+            "only the hospital with the old ledger continued");
         Assert.That(_play.Refusals.Select(refused => refused.Hospital),
             Is.EquivalentTo(_consortium.Ids.Remove(Restored)));
         foreach (var (_, refusal) in _play.Refusals)

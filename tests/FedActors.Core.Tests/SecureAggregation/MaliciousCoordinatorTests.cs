@@ -249,7 +249,7 @@ public class MaliciousCoordinatorTests
         var oracle = _play.Oracle(Ids);
         var right = Enumerable.Range(0, sum.Length / 4)
             .Count(i => sum.AsSpan(4 * i, 4).SequenceEqual(oracle.AsSpan(4 * i, 4)));
-        Assert.That(right, Is.EqualTo(differs ? 0 : sum.Length / 4), "coordinates that come out");
+        Assert.That(right, Is.EqualTo(differs ? 0 : sum.Length / 4), "coordinates that match the true sum");
     }
 
     [Test]
@@ -327,7 +327,7 @@ public class MaliciousCoordinatorTests
         Assert.That(retry.Refusals.Select(refusal => refusal.Decision.Why.Code),
             Is.All.EqualTo(AbortCode.LedgerConflict));
         Assert.That(retry.Refusals[0].Decision.Why.Culprits, Is.EqualTo(new[] { Ids[4] }),
-            "names the one that is gone");
+            "the missing hospital is named");
 
         using var whole = new Conversation(_consortium, _consortium.Spec(attempt: 3), id => retry.Hospitals[id].Ledger)
             .Run();

@@ -80,7 +80,7 @@ public class MaliciousHospitalTests
         Assert.That(reader, Is.EqualTo(Ids[0]));
         Assert.That(refusal.Why.Code, Is.EqualTo(AbortCode.BadShare));
         Assert.That(refusal.Why.Culprits, Is.EqualTo(new[] { Ids[3] }),
-            "the dealer of that envelope, or who carried it");
+            "the envelope's dealer is blamed");
         Assert.That(refusal.Send!.Evidence, Is.Not.EqualTo(Digest.Of([])), "the hash of what was received");
         Assert.That(_play.Spools, Does.Not.ContainKey(Ids[0]), "nothing is masked");
         ExpectSum(Ids.RemoveAt(0));
@@ -159,7 +159,7 @@ public class MaliciousHospitalTests
         if (corrected)
         {
             ExpectSum(Ids);
-            Assert.That(_play.Hub.Suspects, Is.EqualTo(Ids[..wrong]), "named, though they did no harm");
+            Assert.That(_play.Hub.Suspects, Is.EqualTo(Ids[..wrong]), "holders of corrected shares are still named");
             return;
         }
         Assert.That(_play.Hub.Sum, Is.Null);
@@ -231,7 +231,7 @@ public class MaliciousHospitalTests
             ? null : message;
         _play.RunTo(AggregationPhase.Agreeing);
         Assert.That(Code(_play.Hub.Begin(late!, out var upload)), Is.EqualTo(AbortCode.DeadlinePassed));
-        Assert.That(upload, Is.Null, "there is nothing that would take its bytes");
+        Assert.That(upload, Is.Null, "no upload is opened for a late vector");
         _play.Run();
         ExpectSum(Ids[..6]);
     }
@@ -307,10 +307,10 @@ public class MaliciousHospitalTests
         Assert.That(Code(upload.Append(chunks[0] with { Bytes = new ByteString(chunks[0].Bytes.Span[..100]) })),
             Is.EqualTo(AbortCode.BadUpload));
         Assert.That(Code(upload.Append(chunks[0])), Is.Null);
-        Assert.That(Code(upload.Append(chunks[0])), Is.Null, "twice is agreed to");
+        Assert.That(Code(upload.Append(chunks[0])), Is.Null, "a repeated chunk is accepted");
         Assert.That(upload.NextChunk, Is.EqualTo(1));
         Assert.That(Code(upload.Append(chunks[2])), Is.EqualTo(AbortCode.BadUpload), "the second is lost");
-        Assert.That(Code(_play.Hub.Add(upload)), Is.EqualTo(AbortCode.BadUpload), "not whole");
+        Assert.That(Code(_play.Hub.Add(upload)), Is.EqualTo(AbortCode.BadUpload), "the upload is incomplete");
         Assert.That(Code(upload.Append(chunks[1])), Is.Null);
         Assert.That(Code(upload.Append(chunks[2] with { Bytes = Flip(chunks[2].Bytes, 7) })),
             Is.EqualTo(AbortCode.BadUpload), "a changed byte");
@@ -322,7 +322,7 @@ public class MaliciousHospitalTests
             Assert.That(Code(upload!.Append(chunk)), Is.Null);
         Assert.That(upload!.IsWhole, Is.True);
         Assert.That(Code(_play.Hub.Add(upload)), Is.Null);
-        Assert.That(Code(_play.Hub.Add(upload)), Is.Null, "added once, however often it is handed in");
+        Assert.That(Code(_play.Hub.Add(upload)), Is.Null, "a repeated upload is added only once");
         _play.ToHub = message => message;
         _play.Exchange();
         _play.Run();

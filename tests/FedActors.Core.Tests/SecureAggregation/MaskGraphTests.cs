@@ -27,7 +27,7 @@ public class MaskGraphTests
         var graph = Graph(5, new GraphSpec(0, 4, 0));
         var members = Members(5);
         Assert.That(graph.Neighbours(members[2]), Is.EqualTo(members.RemoveAt(2)));
-        Assert.That(graph.Holders(members[2]), Is.EqualTo(members), "itself among them");
+        Assert.That(graph.Holders(members[2]), Is.EqualTo(members), "a hospital holds one of its own shares");
         Assert.That(graph.Position(members[0], members[4]), Is.EqualTo(5));
     }
 

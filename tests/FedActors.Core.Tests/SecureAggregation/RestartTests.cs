@@ -138,7 +138,8 @@ public class RestartTests
                 Is.EqualTo(AbortCode.OwnAdvertAltered));
             Assert.That(_play.Spools, Does.Not.ContainKey(First));
             _play.Run((id, _) => id == First);
-            Assert.That(_play.Hub.Sum!.Survivors, Is.EqualTo(_consortium.Ids[1..]), "it is a dropout");
+            Assert.That(_play.Hub.Sum!.Survivors, Is.EqualTo(_consortium.Ids[1..]),
+                "the restarted hospital is a dropout");
         }
     }
 
@@ -176,7 +177,7 @@ public class RestartTests
         Assert.That(_play.Refusals.Single().Decision.Why.Code, Is.EqualTo(AbortCode.SecretsLost));
         _play.EndPhase();
         Assert.That(_play.Hub.Sum!.Survivors, Is.EqualTo(_consortium.Ids),
-            "its update is in: the four others open the sum");
+            "the restarted hospital is in the sum, and the four others open it");
     }
 
     [Test]

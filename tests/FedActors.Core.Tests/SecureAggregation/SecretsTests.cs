@@ -31,7 +31,7 @@ public class SecretsTests
                 typeof(MaskingLedger), typeof(RoundSpec) }));
         if (type != typeof(PeerKey))
             Assert.That(type.GetMethod("ToString", Public, [])!.DeclaringType, Is.EqualTo(type),
-                "says something harmless");
+                "a secret type overrides ToString");
     }
 
     [Test]
@@ -58,7 +58,7 @@ public class SecretsTests
                 return;
             }
             Assert.That(SecretTypes, Does.Not.Contain(type), path);
-            Assert.That(type.IsSealed || type.IsValueType, Is.True, $"{path} is open");
+            Assert.That(type.IsSealed || type.IsValueType, Is.True, $"{path} is not sealed");
             Assert.That(type.Assembly, Is.EqualTo(typeof(SecretBuffer).Assembly), path);
             if (type == typeof(ByteString))
                 return;
@@ -95,7 +95,7 @@ public class SecretsTests
         var secrets = Secrets(play).ToArray();
         Assert.That(secrets, Has.Length.GreaterThan(200));
         foreach (var (name, secret) in secrets)
-            Assert.That(corpus.Holds(secret), Is.False, $"{name} is in what was sent or written");
+            Assert.That(corpus.Holds(secret), Is.False, $"{name} was sent or written");
 
         // Control check: the search finds a public beacon and a survivor's released seed share.
         Assert.That(corpus.Holds(play.Randoms[consortium.Ids[0]].Drawn[3]), Is.True);

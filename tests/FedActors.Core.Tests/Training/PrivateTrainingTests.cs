@@ -212,7 +212,7 @@ public sealed class PrivateTrainingTests
         Assert.That(released.Zip(noise, (a, b) => (a - b) / 65536.0),
             Is.EqualTo((double[])[0.3, 0, -0.4]).Within(1e-4));
         new PrivateTraining(plan, grid, new SeededSource(Seed)).ReleaseUpdate([1, double.NaN, 1], released);
-        Assert.That(released, Is.EqualTo(noise), "what is not a number counts as nothing");
+        Assert.That(released, Is.EqualTo(noise), "an update with NaN counts as zero");
     }
 
     private static NoisyGrid Grid(JobPlan plan, int features) =>

@@ -99,7 +99,7 @@ public sealed class LedgerCommandsTests
         var made = await File.ReadAllTextAsync(key);
         Assert.That(made.Trim(), Does.Match("^[0-9a-f]{64}$"));
         Assert.That(await Run("privacy", "holdout-key", "--file", key), Is.EqualTo((int)ExitCode.BadInput));
-        Assert.That(await File.ReadAllTextAsync(key), Is.EqualTo(made), "a key that is there is left alone");
+        Assert.That(await File.ReadAllTextAsync(key), Is.EqualTo(made), "an existing key is kept");
 
         File.Delete(key);
         Assert.That(await Run("privacy", "holdout-key", "--file", key), Is.Zero);
@@ -174,7 +174,8 @@ public sealed class LedgerCommandsTests
         var head = string.Create(CultureInfo.InvariantCulture, $"3:{newest.Hash}:{newest.Spent.Epsilon:R}:{newest.Spent.Delta:R}");
         Assert.That(await Reconcile("--witness", head), Is.Zero);
         Assert.That(LedgerReading.Of(Ledger).Ledger!.Spent.Epsilon, Is.GreaterThanOrEqualTo(newest.Spent.Epsilon));
-        Assert.That(await Reconcile("--witness", head), Is.EqualTo((int)ExitCode.BadInput), "it would add nothing");
+        Assert.That(await Reconcile("--witness", head), Is.EqualTo((int)ExitCode.BadInput),
+            "the same head cannot be reconciled twice");
     }
 
     [Test]
@@ -198,7 +199,8 @@ public sealed class LedgerCommandsTests
 
         var document = JsonNode.Parse(_output.ToString())!;
         Assert.That((double)document["spent"]!["epsilon"]!, Is.EqualTo(lost.Spent.Epsilon).Within(1e-12));
-        Assert.That((long)document["headSequence"]!, Is.EqualTo(10 + Terms.Releases - 1), "the rounds that were left follow");
+        Assert.That((long)document["headSequence"]!, Is.EqualTo(10 + Terms.Releases - 1),
+            "the remaining rounds are charged too");
     }
 
     [Test]

@@ -43,7 +43,8 @@ public sealed class OperatorCommandsTests
             Assert.That(Done("config", "validate", node), Does.Contain("is a valid node file"));
             Assert.That(Done("doctor", "--config", node), Does.EndWith("Ready.\n"));
             var at = $"127.0.0.1:{management}";
-            Assert.That(Fedactors.Run("job", "list", "--node", at).ExitCode, Is.EqualTo(5), "Nobody is there yet.");
+            Assert.That(Fedactors.Run("job", "list", "--node", at).ExitCode, Is.EqualTo(5),
+                "The hub is not running yet.");
 
             using var hub = new Fedactors.RunningProcess(
                 "dotnet", [Path.Combine(AppContext.BaseDirectory, "fedactors-node.dll"), "--config", node]);
@@ -72,7 +73,8 @@ public sealed class OperatorCommandsTests
             Assert.That(Done("rounds", "explain", "--node", at), Does.Contain("Job small waits for hospitals"));
             Assert.That(Done("cluster", "show", "--node", at), Does.Contain($"127.0.0.1:{port}"));
             Assert.That(Done("privacy", "status", "--node", at), Does.Contain("none"));
-            Assert.That(Fedactors.Run("audit", "verify", "--node", at).ExitCode, Is.EqualTo(3), "It has not begun.");
+            Assert.That(Fedactors.Run("audit", "verify", "--node", at).ExitCode, Is.EqualTo(3),
+                "The job has not begun.");
             Assert.That(Done("job", "abort", "small", "--reason", "a trial", "--node", at),
                 Does.Contain("will end. If a round is open"));
             Assert.That(Done("rounds", "watch", "--node", at), Does.Contain("Job small: aborted, a trial"));
@@ -152,7 +154,8 @@ public sealed class OperatorCommandsTests
         watch.StandardOutput.Close();
         await events.WriteAsync(Round);
 
-        Assert.That(watch.WaitForExit(TimeSpan.FromMinutes(1)), Is.True, "It goes on to write to nobody.");
+        Assert.That(watch.WaitForExit(TimeSpan.FromMinutes(1)), Is.True,
+            "The command kept running after its output was closed.");
         Assert.That(watch.ExitCode, Is.Zero);
     }
 

@@ -30,7 +30,7 @@ public sealed class ProvisionCommandsTests : IDisposable
 
         _clock.Advance(TimeSpan.FromDays(340));
         await Done("provision verify kit --key berlin/berlin.key");
-        Assert.That(_error, Does.StartWith("FA-7030"), "It ends soon.");
+        Assert.That(_error, Does.StartWith("FA-7030"), "The certificate expires soon.");
 
         await Done("provision csr --name berlin --dir new");
         await Done("provision rotate new/berlin.csr --office office --days 90");

@@ -60,9 +60,11 @@ public sealed class FailoverTests : IAsyncDisposable
 
         // The old leader's pending write reaches the database before that node learns that it was removed.
         await refused;
-        Assert.That(await _federation.EndAsync("hub1"), Is.EqualTo(1), "who was put out ends, to be started again");
+        Assert.That(await _federation.EndAsync("hub1"), Is.EqualTo(1),
+            "a removed node exits, so that it can be restarted");
         Assert.That(_federation.HeardOf("hub1"), Does.Contain("FA-7103"));
-        Assert.That(_federation.AcknowledgedBy("hub1"), Has.Length.EqualTo(written), "it wrote after it was replaced");
+        Assert.That(_federation.AcknowledgedBy("hub1"), Has.Length.EqualTo(written),
+            "the old leader wrote after it was replaced");
         await EndsAsUndisturbedAsync("hub2", "hub3");
     }
 
@@ -87,7 +89,8 @@ public sealed class FailoverTests : IAsyncDisposable
                         + $"with all hospitals after {hears.TotalSeconds:F1} s, and opened a round after "
                         + $"{watch.Elapsed.TotalSeconds:F1} s.");
             }
-            Assert.That(await _federation.EndAsync(node), Is.Zero, $"{node} did not end well.\n{_federation.Heard}");
+            Assert.That(await _federation.EndAsync(node), Is.Zero,
+                $"{node} did not exit cleanly.\n{_federation.Heard}");
             _federation.Start(node);
             await _federation.WhoSaysAsync(ProcessFederation.IsUp, node);
         }

@@ -76,7 +76,7 @@ public sealed class KillMatrixTests
             {
                 using var run = Start(disturbed, $"{place}=kill");
                 var (exitCode, output, error) = run.Wait();
-                Assert.That(exitCode, Is.EqualTo(Killed), $"It did not die {place}.\n{output}\n{error}");
+                Assert.That(exitCode, Is.EqualTo(Killed), $"The process did not die {place}.\n{output}\n{error}");
             }
             using var last = Start(disturbed, "");
 

@@ -30,14 +30,16 @@ public sealed class MachineNetworkTests
         var others = federation.Hubs.Where(hub => hub != lost).ToArray();
 
         network.Unplug(Array.IndexOf(federation.Hubs, lost));
-        Assert.That(await federation.EndAsync(lost), Is.EqualTo(1), "who was put out ends, to be started again");
+        Assert.That(await federation.EndAsync(lost), Is.EqualTo(1),
+            "a removed node exits, so that it can be restarted");
         federation.Start(lost);
         if (lost == federation.Hubs[0])
         {
             // The first seed node forms its own cluster before its network returns. It must not stay in that cluster.
             await federation.WhoSaysAsync("is JOINING itself", lost);
             network.Plug(0);
-            Assert.That(await federation.EndAsync(lost), Is.EqualTo(1), "who is alone ends, to be started again");
+            Assert.That(await federation.EndAsync(lost), Is.EqualTo(1),
+                "an isolated node exits, so that it can be restarted");
             federation.Start(lost);
         }
         else

@@ -237,7 +237,7 @@ public sealed class ProcessFederation(
     public async Task<int> EndAsync(string node)
     {
         var code = await Task.Run(() => _running[node].WaitQuietly(Patience));
-        Assert.That(code, Is.Not.Null, $"{node} did not end. All said:\n{Heard}");
+        Assert.That(code, Is.Not.Null, $"{node} did not end. Output:\n{Heard}");
         return code!.Value;
     }
 
@@ -351,7 +351,7 @@ public sealed class ProcessFederation(
         catch (TimeoutException)
         {
             shell.Kill();
-            Assert.Fail($"{node}: '{command}' did not end. All said:\n{Heard}");
+            Assert.Fail($"{node}: '{command}' did not end. Output:\n{Heard}");
         }
     }
 

@@ -238,7 +238,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         foreach (var node in _federation.Nodes)
             _federation.Start(node);
         await _federation.WhoSaysAsync("madrid is out: PrivacyRefused, FA-6025", "hub");
-        Assert.That(_federation.LedgerOf("madrid").Grants, Is.Empty, "who refuses spends nothing");
+        Assert.That(_federation.LedgerOf("madrid").Grants, Is.Empty, "a refusal spends no budget");
     }
 
     // This test is explicit because it fails hundreds of writes, and a pause follows each one.

@@ -17,7 +17,7 @@ public sealed class RecoveryTests
         const int Rounds = 1000;
         var packed = Path.Combine(Fedactors.Root, "artifacts", "FedActors.Node", "fedactors-node.dll");
         if (isPacked && !File.Exists(packed))
-            Assert.Ignore("'dotnet cake --target=Pack' makes what this test measures.");
+            Assert.Ignore("Run 'dotnet cake --target=Pack' before this test.");
         await using var federation = new ProcessFederation { Program = isPacked ? packed : null };
         federation.Write(
             $"training {{ rounds = {Rounds + 20} }}\ncohort {{ minimum = 3 }}\nsecure-aggregation.enabled = off",

@@ -162,7 +162,7 @@ public sealed class ResultFolderTests
         Assert.That(fault.Faults[0].Where, Does.EndWith("report.html"));
         Assert.That(new ResultFolder(_folder).Read(), Is.Null);
         Assert.That(Directory.EnumerateFiles(_folder, ".*"), Is.Empty, "temporary files");
-        Assert.That(Json("model.json")["inputs"]!.AsArray(), Has.Count.EqualTo(30), "what came before stays");
+        Assert.That(Json("model.json")["inputs"]!.AsArray(), Has.Count.EqualTo(30), "files written earlier remain");
     }
 
     [Test]

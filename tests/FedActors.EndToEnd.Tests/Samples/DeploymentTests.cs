@@ -35,7 +35,7 @@ public sealed partial class DeploymentTests
         Assert.That(unit,
             Does.Contain(
             "ExecStart=/usr/bin/dotnet /opt/fedactors/fedactors-node.dll --config /etc/fedactors/node.conf"));
-        Assert.That(unit, Does.Match("RestrictAddressFamilies=.*AF_NETLINK"), "Akka does not start without.");
+        Assert.That(unit, Does.Match("RestrictAddressFamilies=.*AF_NETLINK"), "Akka needs AF_NETLINK to start.");
         Assert.That(File.Exists(Path.Combine(AppContext.BaseDirectory, "fedactors-node.dll")), Is.True);
         var folder = "/var/lib/" + StateDirectory().Match(unit).Groups[1].Value;
         foreach (var file in (string[])["coordinator.conf", "hospital.conf"])
@@ -90,7 +90,8 @@ public sealed partial class DeploymentTests
             .And.Contain("\"--config\", \"/etc/fedactors/node.conf\""));
         foreach (var mount in (string[])[":/etc/fedactors:ro", ":/var/lib/fedactors"])
             Assert.That(compose.Split(mount), Has.Length.EqualTo(3), mount);
-        Assert.That(compose, Does.Contain($"/var/lib/fedactors/{HubConnection.HeardMark} "), "What its health check finds.");
+        Assert.That(compose, Does.Contain($"/var/lib/fedactors/{HubConnection.HeardMark} "),
+            "The health check looks for this file.");
         Assert.That(compose, Does.Not.Contain("7072"), "The management endpoint stays on loopback.");
     }
 
