@@ -23,7 +23,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
     {
         File.Copy(PathOf(Restored), PathOf(Restored) + ".backup");
         Assert.That(Committed("first").Included, Is.EqualTo(Cohort));
-        TakeAway(how);
+        LoseLedger(how);
 
         Start("second");
         ExpectMsg<JobProtocol.JobStarted>();
@@ -68,7 +68,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         Lines.Before = (hospital, message) =>
         {
             if (hospital == Restored && message is RoundProtocol.RoundOffered { Id.Round: 2 })
-                TakeAway("restored");
+                LoseLedger("restored");
         };
         Start("plain", secure: false, rounds: 2);
         ExpectMsg<JobProtocol.JobStarted>();
@@ -119,7 +119,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         return record;
     }
 
-    private void TakeAway(string how)
+    private void LoseLedger(string how)
     {
         Agents[Restored].GracefulStop(TimeSpan.FromSeconds(10)).Wait(TimeSpan.FromSeconds(10));
         Ledgers[Restored].Dispose();

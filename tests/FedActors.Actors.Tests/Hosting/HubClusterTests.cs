@@ -114,7 +114,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         // In production, the process exits when this task completes.
         await hub.Nodes[0].WhenEnded.WaitAsync(Patience);
         await hub.Nodes[0].DisposeAsync();
-        await StartHospital("paris", hub.Doors);
+        await StartHospital("paris", hub.HubSetting);
         await committed;
         await EndsWithoutTheFirst(hub, server);
     }
@@ -202,8 +202,8 @@ public sealed class HubClusterTests : IAsyncDisposable
             Is.EqualTo((long)Rounds));
     }
 
-    /// <param name="Doors">The setting that gives a hospital the hub's addresses.</param>
-    private sealed record LinkedHub(string Job, string Doors, Link[] Links, List<Node> Nodes) : IAsyncDisposable
+    /// <param name="HubSetting">The setting that gives a hospital the hub's addresses.</param>
+    private sealed record LinkedHub(string Job, string HubSetting, Link[] Links, List<Node> Nodes) : IAsyncDisposable
     {
         /// <summary>The first leader's epoch.</summary>
         public long Epoch { get; init; }

@@ -68,13 +68,15 @@ public sealed class RedTeamTests : IAsyncDisposable
             Props.Create<Spy>().WithDeploy(Deploy.None.WithScope(new RemoteScope(Address.Parse(attacker.Hub)))),
             "spy").Tell("hello"));
         yield return ("watch", attacker => attacker.System.ActorOf(Props.Create<Watcher>(attacker.Gateway)));
-        yield return ("suspend", attacker => Steer(attacker, new Suspend()));
-        yield return ("terminate", attacker => Steer(attacker, new Terminate()));
-        yield return ("recreate", attacker => Steer(attacker, new Recreate(new SabotageException())));
-        yield return ("failed", attacker => Steer(attacker, new Failed(attacker.Gateway, new SabotageException(), 0)));
-        yield return ("supervise", attacker => Steer(attacker, new Supervise(attacker.At("/user/other"), false)));
+        yield return ("suspend", attacker => SendToAllActors(attacker, new Suspend()));
+        yield return ("terminate", attacker => SendToAllActors(attacker, new Terminate()));
+        yield return ("recreate", attacker => SendToAllActors(attacker, new Recreate(new SabotageException())));
+        yield return ("failed",
+            attacker => SendToAllActors(attacker, new Failed(attacker.Gateway, new SabotageException(), 0)));
+        yield return ("supervise",
+            attacker => SendToAllActors(attacker, new Supervise(attacker.At("/user/other"), false)));
         yield return ("death watch",
-            attacker => Steer(attacker, new DeathWatchNotification(attacker.Gateway, true, true)));
+            attacker => SendToAllActors(attacker, new DeathWatchNotification(attacker.Gateway, true, true)));
         yield return ("the hub's own answers", attacker =>
         {
             attacker.Gateway.Tell(new SessionProtocol.Broken(default));
@@ -369,7 +371,7 @@ public sealed class RedTeamTests : IAsyncDisposable
             attacker.System.ActorSelection(attacker.Hub + path).Tell(message);
     }
 
-    private static void Steer(Attacker attacker, ISystemMessage message)
+    private static void SendToAllActors(Attacker attacker, ISystemMessage message)
     {
         foreach (var path in Paths)
             ((IInternalActorRef)attacker.At(path)).SendSystemMessage(message);
@@ -428,9 +430,9 @@ public sealed class RedTeamTests : IAsyncDisposable
 
     private sealed class Watcher : ReceiveActor
     {
-        public Watcher(IActorRef door)
+        public Watcher(IActorRef gateway)
         {
-            Context.Watch(door);
+            Context.Watch(gateway);
             ReceiveAny(_ => { });
         }
     }

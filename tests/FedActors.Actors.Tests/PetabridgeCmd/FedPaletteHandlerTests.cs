@@ -24,9 +24,9 @@ public sealed class FedPaletteHandlerTests : ActorTest
     {
         FedPaletteHandler.Start(Sys, Hub(JobStage.Done));
 
-        var door = Host.Get(Sys);
-        Assert.That(door.IsStarted, Is.True);
-        var palette = door.Registered.Single().Palette;
+        var pbm = Host.Get(Sys);
+        Assert.That(pbm.IsStarted, Is.True);
+        var palette = pbm.Registered.Single().Palette;
         Assert.That(palette.ModuleName, Is.EqualTo("fed"));
         Assert.That(palette.Commands.Select(command => command.Name),
             Is.EqualTo(OperatorPalette.All.Select(command => $"{command.Group}-{command.Name}"))
@@ -40,9 +40,9 @@ public sealed class FedPaletteHandlerTests : ActorTest
         await using var federation = new SmallFederation();
         var hub = await federation.StartHub("petabridge-port = 9111");
 
-        var door = hub.Operators!.Value.System.Settings.Config.GetConfig("petabridge.cmd");
+        var pbm = hub.Operators!.Value.System.Settings.Config.GetConfig("petabridge.cmd");
 
-        Assert.That((door.GetString("host"), door.GetInt("port")), Is.EqualTo(("127.0.0.1", 9111)));
+        Assert.That((pbm.GetString("host"), pbm.GetInt("port")), Is.EqualTo(("127.0.0.1", 9111)));
     }
 
     [Test]

@@ -119,7 +119,7 @@ namespace Petabridge.Cmd.Host
 
     public sealed class PetabridgeCmd(ActorSystem system)
     {
-        private static readonly Dictionary<ActorSystem, PetabridgeCmd> Doors = [];
+        private static readonly Dictionary<ActorSystem, PetabridgeCmd> Instances = [];
 
         public ActorSystem Sys => system;
 
@@ -128,7 +128,7 @@ namespace Petabridge.Cmd.Host
         public bool IsStarted { get; private set; }
 
         public static PetabridgeCmd Get(ActorSystem system) =>
-            Doors.TryGetValue(system, out var known) ? known : Doors[system] = new PetabridgeCmd(system);
+            Instances.TryGetValue(system, out var known) ? known : Instances[system] = new PetabridgeCmd(system);
 
         public void RegisterCommandPalette(CommandPaletteHandler handler)
         {

@@ -81,7 +81,7 @@ internal sealed class Link : IDisposable
         try
         {
             await node.ConnectAsync(Behind, Port, _ended.Token);
-            await Task.WhenAny(CarryAsync(caller, node), CarryAsync(node, caller));
+            await Task.WhenAny(ForwardAsync(caller, node), ForwardAsync(node, caller));
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
@@ -95,7 +95,7 @@ internal sealed class Link : IDisposable
         }
     }
 
-    private async Task CarryAsync(TcpClient from, TcpClient to)
+    private async Task ForwardAsync(TcpClient from, TcpClient to)
     {
         var piece = new byte[PieceBytes];
         try

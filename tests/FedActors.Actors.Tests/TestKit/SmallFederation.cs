@@ -78,7 +78,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         int count, string section, string cluster, string node, string[]? addresses = null,
         string[]? hosts = null)
     {
-        var (nodes, doors) = (addresses ?? Addresses(), Addresses());
+        var (nodes, gateways) = (addresses ?? Addresses(), Addresses());
         var files = new string[count];
         for (var i = 0; i < count; i++)
         {
@@ -89,7 +89,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
                   identity { kit = "kit", key = "hub.key" }
                   hub {
                     {{section}}
-                    door = "{{doors[i]}}"
+                    door = "{{gateways[i]}}"
                     cluster { nodes = [{{List(nodes)}}], self = "{{nodes[i]}}"
                       {{cluster}} }
                   }
@@ -97,7 +97,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
                 }
                 """);
         }
-        return (files, $"hub = [{List(doors)}]");
+        return (files, $"hub = [{List(gateways)}]");
 
         // The first listed node starts the cluster. Among nodes that join together, the lowest address leads. Sorting
         // makes these the same node.

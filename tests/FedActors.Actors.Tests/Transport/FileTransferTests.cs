@@ -45,7 +45,7 @@ public sealed class FileTransferTests : ActorTest
         await ClientOf("berlin").FetchAsync(file, CancellationToken.None);
 
         Assert.That(file.End(), Is.Not.Null);
-        AssertCarried(link, file.Received);
+        AssertBytesSent(link, file.Received);
     }
 
     [Test]
@@ -72,7 +72,7 @@ public sealed class FileTransferTests : ActorTest
         await ClientOf("berlin").SendAsync(request.File!.Value, 0, Bytes, PieceOf(update), CancellationToken.None);
 
         Assert.That(ExpectMsg<byte[]>(TimeSpan.FromSeconds(60)), Is.EqualTo(update));
-        AssertCarried(link, Bytes);
+        AssertBytesSent(link, Bytes);
         Sys.Stop(aggregator);
     }
 
@@ -131,7 +131,7 @@ public sealed class FileTransferTests : ActorTest
         Throws.TypeOf<HubException>().With.Property("Fault").Property("Number").EqualTo(FaultNumber.FileNotOffered);
 
     // What the other side had not read when the connection broke is sent twice.
-    private static void AssertCarried(Link link, long bytes)
+    private static void AssertBytesSent(Link link, long bytes)
     {
         TestContext.Progress.WriteLine($"{link.Carried} bytes were sent for a file of {bytes}.");
         Assert.That(link.Carried, Is.InRange(bytes, (long)(1.01 * bytes) + RoundProtocol.LargeBytes));

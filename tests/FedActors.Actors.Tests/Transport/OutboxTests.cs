@@ -18,10 +18,10 @@ public sealed class OutboxTests
     {
         for (var i = 1; i <= 4; i++)
             _hospital.Add(1, Say(i));
-        Again(_hospital);
+        Resend(_hospital);
         _hospital.Heard(2);
 
-        Assert.That(Again(_hospital), Is.EqualTo((long[])[3, 4]));
+        Assert.That(Resend(_hospital), Is.EqualTo((long[])[3, 4]));
     }
 
     [Test]
@@ -30,10 +30,10 @@ public sealed class OutboxTests
         _hub.Add(1, Say(1));
         _hub.Add(2, Say(2));
         _hub.Add(2, Say(3));
-        Again(_hub);
+        Resend(_hub);
         _hub.Heard(3);
 
-        Assert.That(Again(_hub), Is.EqualTo((long[])[1, 3]));
+        Assert.That(Resend(_hub), Is.EqualTo((long[])[1, 3]));
     }
 
     [Test]
@@ -41,11 +41,11 @@ public sealed class OutboxTests
     {
         _hub.Add(1, Say(1));
         _hub.Add(1, Say(2));
-        Again(_hub);
+        Resend(_hub);
         _hub.Heard(1);
         _hub.Close(1);
 
-        Assert.That(Again(_hub), Is.EqualTo((long[])[2]));
+        Assert.That(Resend(_hub), Is.EqualTo((long[])[2]));
         _hub.Heard(1);
         Assert.That(_hub.Count, Is.Zero);
     }
@@ -58,7 +58,7 @@ public sealed class OutboxTests
         _hub.Close(1);
 
         Assert.That(_hub.Count, Is.EqualTo(1));
-        Assert.That(Again(_hub), Is.EqualTo((long[])[2]));
+        Assert.That(Resend(_hub), Is.EqualTo((long[])[2]));
     }
 
     [Test]
@@ -67,7 +67,7 @@ public sealed class OutboxTests
         _hub.Add(1, Say(1));
         _hub.Heard(1_000_000);
 
-        Assert.That(Again(_hub), Is.EqualTo((long[])[1]));
+        Assert.That(Resend(_hub), Is.EqualTo((long[])[1]));
     }
 
     [Test]
@@ -76,13 +76,13 @@ public sealed class OutboxTests
         for (var i = 1; i <= 7; i++)
             _hub.Add(i, Say(i));
 
-        Assert.That(Again(_hub), Is.EqualTo((long[])[3, 4, 5, 6, 7]));
+        Assert.That(Resend(_hub), Is.EqualTo((long[])[3, 4, 5, 6, 7]));
     }
 
     [Test]
     public void A_hospital_that_confirms_nothing_cannot_make_the_hub_keep_more_and_more_signed_messages()
     {
-        Again(_hub);
+        Resend(_hub);
         for (var i = 0; i < 100; i++)
         {
             _hub.Add(1, new SessionProtocol.NotLeading(new string('a', 60_000)));
@@ -95,7 +95,7 @@ public sealed class OutboxTests
     [Test]
     public void Pieces_have_numbers_without_a_gap_although_their_message_was_dropped()
     {
-        Again(_hub);
+        Resend(_hub);
         _hub.Add(1, new SessionProtocol.NotLeading(new string('a', 2 * SessionProtocol.PieceBytes)));
         _hub.Batch();
         for (var i = 1; i <= 7; i++)
@@ -114,7 +114,7 @@ public sealed class OutboxTests
     private static SessionProtocol.Pulse Say(long what) => new(what);
 
     // Starts a new session, and returns the messages that the outbox sends in it.
-    private static long[] Again(Outbox outbox)
+    private static long[] Resend(Outbox outbox)
     {
         outbox.Restart(new SessionEndpoint(default, new HospitalId("berlin"), isHospital: false, Key, Key.Public, 0));
         return [.. outbox.Batch().Select(piece =>

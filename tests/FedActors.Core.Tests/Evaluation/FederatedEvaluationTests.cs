@@ -32,11 +32,11 @@ public class FederatedEvaluationTests
             if (model.Layout.Outcome == OutcomeKind.Survival)
                 HoldsWithinHospitals(figures, model, parameters, hospitals, step);
             else
-                HoldsTogether(model.Layout.Outcome, figures,
+                AssertMatchesPooled(model.Layout.Outcome, figures,
                     ModelEvaluation.Of(model.Predict(parameters, PatientTable.Concat(hospitals))), step);
         }, iter: 40);
 
-    private static void HoldsTogether(OutcomeKind outcome, Metrics figures, Metrics all, double step)
+    private static void AssertMatchesPooled(OutcomeKind outcome, Metrics figures, Metrics all, double step)
     {
         foreach (var metric in ModelRules.MetricsOf(outcome))
         {

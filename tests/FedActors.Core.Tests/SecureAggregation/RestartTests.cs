@@ -123,7 +123,7 @@ public class RestartTests
             Assert.That(HospitalMasking.Recover(
                 First, _consortium.Keys[First], _consortium.Roster, Consortium.Policy, MaskingLedger.Empty,
                     _play.Hub.Session), Is.Null);
-            using var reborn = Reborn(MaskingLedger.Empty);
+            using var reborn = Restarted(MaskingLedger.Empty);
             _play.Hospitals[First] = reborn;
             foreach (var message in _play.Hub.MessagesFor(First))
                 Assert.That(_play.Ask(First, message), Is.InstanceOf<MaskingDecision.Rejected>());
@@ -158,7 +158,7 @@ public class RestartTests
         Assert.That(residues, Is.EqualTo(_play.Updates[First]), "nothing is masked twice");
         Assert.That(Code(_play.Coordinator(new RoundOpen(_play.Spec))), Is.EqualTo(AbortCode.SecretsLost));
 
-        using var reborn = Reborn(_play.Hospitals[First].Ledger);
+        using var reborn = Restarted(_play.Hospitals[First].Ledger);
         Assert.That(((MaskingDecision.Rejected)reborn.Receive(
             _play.Coordinator(new RoundOpen(_play.Spec)), Consortium.View)).Why.Code,
             Is.EqualTo(AbortCode.StaleRound), "the ledger knows that this session was masked for");
@@ -211,7 +211,7 @@ public class RestartTests
         _play.RunTo(AggregationPhase.Agreeing);
         Assert.That(HospitalMasking.Recover(First, _consortium.Keys[First], _consortium.Roster, Consortium.Policy,
             MaskingLedger.Empty, _play.Hub.Session), Is.Null);
-        using var reborn = Reborn(MaskingLedger.Empty);
+        using var reborn = Restarted(MaskingLedger.Empty);
         Assert.That(reborn.Receive((Survivors)_play.Hub.MessagesFor(First)[0]),
             Is.InstanceOf<MaskingDecision.Rejected>());
     }
@@ -242,7 +242,7 @@ public class RestartTests
         var ledger = _play.Hospitals[First].Ledger;
         foreach (var (round, attempt, ahead) in new[] { (1, 1, false), (1, 2, true), (2, 1, true) })
             Assert.That(ledger.IsAhead(_consortium.Spec(attempt: attempt, round: round)), Is.EqualTo(ahead));
-        using var reborn = Reborn(ledger);
+        using var reborn = Restarted(ledger);
         Assert.That(((MaskingDecision.Rejected)reborn.Receive(
             _play.Coordinator(new RoundOpen(_play.Spec)), Consortium.View)).Why.Code,
             Is.EqualTo(AbortCode.StaleRound));
@@ -286,7 +286,7 @@ public class RestartTests
             id, _consortium.Keys[id], _consortium.Roster, Consortium.Policy, ledger, _play.Hub.Session)!;
     }
 
-    private HospitalMasking Reborn(MaskingLedger ledger) => new(
+    private HospitalMasking Restarted(MaskingLedger ledger) => new(
         First, _consortium.Keys[First], _consortium.Roster, Consortium.Policy, new TestRandom(99), ledger);
 
     private AbortCode? Code(FromCoordinator message) =>

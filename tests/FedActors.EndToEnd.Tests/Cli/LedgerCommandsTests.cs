@@ -132,7 +132,7 @@ public sealed class LedgerCommandsTests
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job,
             "job { name = small, target = y, patients = 2000, privacy { mode = patient-local, epsilon = 0.5, sampling-rate = 0.1 } }");
-        using var held = Spoilt(state);
+        using var held = SpoilLedger(state);
         var before = File.Exists(Ledger) ? Bytes() : null;
         var exit = await (command switch
         {
@@ -215,7 +215,7 @@ public sealed class LedgerCommandsTests
             Is.EqualTo((int)ExitCode.BadInput));
     }
 
-    private PrivacyLedgerFile? Spoilt(string state)
+    private PrivacyLedgerFile? SpoilLedger(string state)
     {
         if (state == "missing")
             return null;

@@ -182,10 +182,11 @@ public sealed class ProcessFederation(
     }
 
     /// <summary>Waits until one of the nodes has logged the text, and returns its name. Earlier lines count.</summary>
-    public Task<string> WhoSaysAsync(string text, params IEnumerable<string> nodes) => HearAsync(text, true, nodes);
+    public Task<string> WhoSaysAsync(string text, params IEnumerable<string> nodes) =>
+        WaitForTextAsync(text, true, nodes);
 
     /// <summary>Waits until the node logs the text. Earlier lines do not count.</summary>
-    public Task SaysNextAsync(string text, string node) => HearAsync(text, false, [node]);
+    public Task SaysNextAsync(string text, string node) => WaitForTextAsync(text, false, [node]);
 
     /// <summary>The logs of all nodes, each since its last start.</summary>
     public string Heard => string.Join('\n', _running.Select(pair => $"== {pair.Key}\n{pair.Value.Heard}"));
@@ -312,7 +313,7 @@ public sealed class ProcessFederation(
         await _files.DisposeAsync();
     }
 
-    private async Task<string> HearAsync(string text, bool isPastHeard, IEnumerable<string> nodes)
+    private async Task<string> WaitForTextAsync(string text, bool isPastHeard, IEnumerable<string> nodes)
     {
         var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var (asked, committed) = (nodes.ToHashSet(), 0);

@@ -79,7 +79,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 
         // An operator command may have no effect unless the previous command was persisted.
         foreach (var place in bothWays ? Places(OfTheScheduler) : OfTheScheduler.Select(name => $"after:{name}"))
-            await DiesAsync("hub", place, () => WishAsync(place.Split(':')[1]));
+            await DiesAsync("hub", place, () => TriggerAsync(place.Split(':')[1]));
         foreach (var hospital in ProcessFederation.Hospitals)
             _federation.Start(hospital);
         foreach (var place in Places(OfARound, bothWays))
@@ -133,7 +133,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 
         Assert.That(_federation.ResultOf("small"),
             Is.EqualTo($"{GlobalModel.Of([.. start.Select(weight => weight + Rounds)]).Hash}"), _federation.Heard);
-        EndsWhole(Rounds);
+        AssertNothingLost(Rounds);
     }
 
     // The aggregator has no journal. It is killed while the hub or a hospital is suspended at an event: before the
@@ -160,14 +160,14 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
             var (isOfBerlin, isOfFailure) = (OfAHospital.Contains(name), OfAFailedRound.Contains(name));
             if (_cells > 0)
             {
-                await WishAsync("JobPaused");
+                await TriggerAsync("JobPaused");
                 if (isOfBerlin || isOfFailure)
                 {
                     await _federation.EndAsync(Berlin, "KILL");
                     _federation.Start(Berlin, isOfBerlin ? stop : "before:MaskedReady=kill");
                 }
                 await JoinsAsync();
-                await Task.WhenAll(WishAsync("JobResumed"), _federation.ContinueAsync("hub"));
+                await Task.WhenAll(TriggerAsync("JobResumed"), _federation.ContinueAsync("hub"));
             }
             if (isOfFailure)
             {
@@ -211,7 +211,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
             Assert.That(charged, Is.GreaterThanOrEqualTo(released));
             Assert.That(released, Is.GreaterThanOrEqualTo(Rounds));
         }
-        EndsWhole(Rounds);
+        AssertNothingLost(Rounds);
     }
 
     [Test]
@@ -227,7 +227,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         await DiesAtEachAsync(OfPlainSums);
         _federation.Start(Berlin);
         await _federation.WhoSaysAsync($"Job small is done after {Rounds} rounds", "hub");
-        EndsWhole(Rounds);
+        AssertNothingLost(Rounds);
 
         foreach (var node in _federation.Nodes)
             await _federation.EndAsync(node, "KILL");
@@ -251,7 +251,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 
         _federation.Start("hub", Failpoints([.. OfTheScheduler, .. OfARound, .. OfAFailedRound, .. OfTheEnd], "fail"));
         foreach (var one in OfTheScheduler)
-            await WishAsync(one);
+            await TriggerAsync(one);
         foreach (var hospital in ProcessFederation.Hospitals)
             _federation.Start(hospital);
         await _federation.WhoSaysAsync("Failed after:RoundCommitted", "hub");
@@ -272,14 +272,14 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 
         _federation.Start("hub", Failpoints([.. OfTheScheduler, .. OfARound, .. OfAFailedRound, .. OfTheEnd], "stop"));
         foreach (var one in OfTheScheduler)
-            await Task.WhenAll(WishAsync(one), GoesOnAtEachAsync("hub", [one]));
+            await Task.WhenAll(TriggerAsync(one), ResumeAtEachAsync("hub", [one]));
         // A hospital that cannot write abandons its session, so the attempt fails.
         _federation.Start(Berlin, Failpoints(OfAHospital, "stop") + ",before:MaskedReady=fail");
         foreach (var hospital in ProcessFederation.Hospitals.Where(hospital => hospital != Berlin))
             _federation.Start(hospital);
         await Task.WhenAll(
-            GoesOnAtEachAsync("hub", [.. OfARound, .. OfAFailedRound, .. OfTheEnd]),
-            GoesOnAtEachAsync(Berlin, OfAHospital));
+            ResumeAtEachAsync("hub", [.. OfARound, .. OfAFailedRound, .. OfTheEnd]),
+            ResumeAtEachAsync(Berlin, OfAHospital));
         await _federation.WhoSaysAsync("Job other is aborted: a trial", "hub");
 
         await EndsAsUndisturbedAsync(Rounds);
@@ -366,7 +366,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 
     private string AggregatorIsUp => $"{_federation.AggregatorAddress}] to [Up]";
 
-    private async Task GoesOnAtEachAsync(string node, string[] events)
+    private async Task ResumeAtEachAsync(string node, string[] events)
     {
         foreach (var _ in Places(events))
         {
@@ -376,7 +376,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
     }
 
     // Sends the operator commands that make the hub write this event.
-    private async Task WishAsync(string @event)
+    private async Task TriggerAsync(string @event)
     {
         // The hub submits its configured job when it starts.
         if (@event == "JobSubmitted")
@@ -429,10 +429,10 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
     private async Task EndsAsUndisturbedAsync(int rounds)
     {
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await _federation.SimulateAsync()), _federation.Heard);
-        EndsWhole(rounds);
+        AssertNothingLost(rounds);
     }
 
-    private void EndsWhole(int rounds)
+    private void AssertNothingLost(int rounds)
     {
         Assert.That(_federation.Count("round-committed/1"), Is.EqualTo(rounds), "one commit a round");
         var (acknowledged, lost) = _federation.Account();
