@@ -19,11 +19,11 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
 
     [TestCase("restored")]
     [TestCase("lost")]
-    public void Peers_notice_a_ledger_that_was_lost_or_restored_even_to_a_hub_that_knows_nothing_and_let_it_in_once_reconciled(string how)
+    public void Peers_report_a_lost_or_restored_ledger_to_a_new_hub_and_accept_it_once_reconciled(string how)
     {
         File.Copy(PathOf(Restored), PathOf(Restored) + ".backup");
         Assert.That(Committed("first").Included, Is.EqualTo(Cohort));
-        TakeAway(how);
+        LoseLedger(how);
 
         Start("second");
         ExpectMsg<JobProtocol.JobStarted>();
@@ -43,7 +43,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         Assert.That(reconciled, Is.InstanceOf<LedgerDecision.Accepted>());
         Assert.That(Committed("fourth").Included, Is.EqualTo(Cohort));
         Assert.That(Ledgers[Restored].Ledger.Spent.Epsilon, Is.EqualTo(3 * cost).Within(1e-9),
-            "what was forgotten is charged");
+            "the lost spending is charged");
     }
 
     [Test]
@@ -62,13 +62,13 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
     }
 
     [Test]
-    public void A_hub_remembers_through_plain_sums_too_and_hands_the_head_back()
+    public void A_hub_detects_a_restored_ledger_with_plain_sums_too()
     {
         File.Copy(PathOf(Restored), PathOf(Restored) + ".backup");
         Lines.Before = (hospital, message) =>
         {
             if (hospital == Restored && message is RoundProtocol.RoundOffered { Id.Round: 2 })
-                TakeAway("restored");
+                LoseLedger("restored");
         };
         Start("plain", secure: false, rounds: 2);
         ExpectMsg<JobProtocol.JobStarted>();
@@ -119,7 +119,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         return record;
     }
 
-    private void TakeAway(string how)
+    private void LoseLedger(string how)
     {
         Agents[Restored].GracefulStop(TimeSpan.FromSeconds(10)).Wait(TimeSpan.FromSeconds(10));
         Ledgers[Restored].Dispose();

@@ -96,7 +96,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     /// </summary>
     [Test]
     [Category("Slow")]
-    public async Task A_leader_that_is_cut_off_puts_itself_out_and_the_model_is_the_same()
+    public async Task A_leader_that_is_cut_off_stops_itself_and_the_model_is_the_same()
     {
         using var server = Postgres.Start();
         // The leader must find both other nodes unreachable within stable-after. Otherwise it would remove them one at
@@ -114,7 +114,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         // In production, the process exits when this task completes.
         await hub.Nodes[0].WhenEnded.WaitAsync(Patience);
         await hub.Nodes[0].DisposeAsync();
-        await StartHospital("paris", hub.Doors);
+        await StartHospital("paris", hub.HubSetting);
         await committed;
         await EndsWithoutTheFirst(hub, server);
     }
@@ -124,7 +124,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     /// </summary>
     [Test]
     [Category("Slow")]
-    public async Task A_slow_link_costs_no_node_its_place()
+    public async Task A_slow_link_removes_no_node_from_the_cluster()
     {
         using var server = Postgres.Start();
         await using var hub = await Begin(server, "stable-after = 1s, roles = [coordinator, aggregator]");
@@ -137,7 +137,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
         await await Task.WhenAny(opened);
-        Assert.That(EpochOf(server), Is.EqualTo(hub.Epoch), "no other has led");
+        Assert.That(EpochOf(server), Is.EqualTo(hub.Epoch), "the leader never changed");
         // What 'cluster show' says, at a node that does not lead.
         Assert.That(
             hub.Nodes[1].Operators!.Value.Palette.Nodes()
@@ -202,8 +202,8 @@ public sealed class HubClusterTests : IAsyncDisposable
             Is.EqualTo((long)Rounds));
     }
 
-    /// <param name="Doors">The setting that gives a hospital the hub's addresses.</param>
-    private sealed record LinkedHub(string Job, string Doors, Link[] Links, List<Node> Nodes) : IAsyncDisposable
+    /// <param name="HubSetting">The setting that gives a hospital the hub's addresses.</param>
+    private sealed record LinkedHub(string Job, string HubSetting, Link[] Links, List<Node> Nodes) : IAsyncDisposable
     {
         /// <summary>The first leader's epoch.</summary>
         public long Epoch { get; init; }

@@ -68,13 +68,15 @@ public sealed class RedTeamTests : IAsyncDisposable
             Props.Create<Spy>().WithDeploy(Deploy.None.WithScope(new RemoteScope(Address.Parse(attacker.Hub)))),
             "spy").Tell("hello"));
         yield return ("watch", attacker => attacker.System.ActorOf(Props.Create<Watcher>(attacker.Gateway)));
-        yield return ("suspend", attacker => Steer(attacker, new Suspend()));
-        yield return ("terminate", attacker => Steer(attacker, new Terminate()));
-        yield return ("recreate", attacker => Steer(attacker, new Recreate(new SabotageException())));
-        yield return ("failed", attacker => Steer(attacker, new Failed(attacker.Gateway, new SabotageException(), 0)));
-        yield return ("supervise", attacker => Steer(attacker, new Supervise(attacker.At("/user/other"), false)));
+        yield return ("suspend", attacker => SendToAllActors(attacker, new Suspend()));
+        yield return ("terminate", attacker => SendToAllActors(attacker, new Terminate()));
+        yield return ("recreate", attacker => SendToAllActors(attacker, new Recreate(new SabotageException())));
+        yield return ("failed",
+            attacker => SendToAllActors(attacker, new Failed(attacker.Gateway, new SabotageException(), 0)));
+        yield return ("supervise",
+            attacker => SendToAllActors(attacker, new Supervise(attacker.At("/user/other"), false)));
         yield return ("death watch",
-            attacker => Steer(attacker, new DeathWatchNotification(attacker.Gateway, true, true)));
+            attacker => SendToAllActors(attacker, new DeathWatchNotification(attacker.Gateway, true, true)));
         yield return ("the hub's own answers", attacker =>
         {
             attacker.Gateway.Tell(new SessionProtocol.Broken(default));
@@ -137,8 +139,8 @@ public sealed class RedTeamTests : IAsyncDisposable
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));
-        Assert.That(Effects.Count, Is.Zero, "Nothing that was sent was made, started or answered by the hub.");
-        Assert.That(ControlSerializerTests.Gadget.Effects, Is.Zero, "Nothing that Hyperion can name was made.");
+        Assert.That(Effects.Count, Is.Zero, "The hub must not instantiate, start or answer the attacker's messages.");
+        Assert.That(ControlSerializerTests.Gadget.Effects, Is.Zero, "Hyperion must not instantiate any gadget.");
     }
 
     private Attacker Attack() =>
@@ -237,7 +239,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Case_29_who_is_connected_when_the_certificate_ends_stays_so_and_is_not_let_in_again()
+    public async Task Case_29_an_expired_certificate_keeps_its_connection_but_opens_no_new_one()
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
         _federation.WriteJob();
@@ -369,7 +371,7 @@ public sealed class RedTeamTests : IAsyncDisposable
             attacker.System.ActorSelection(attacker.Hub + path).Tell(message);
     }
 
-    private static void Steer(Attacker attacker, ISystemMessage message)
+    private static void SendToAllActors(Attacker attacker, ISystemMessage message)
     {
         foreach (var path in Paths)
             ((IInternalActorRef)attacker.At(path)).SendSystemMessage(message);
@@ -428,9 +430,9 @@ public sealed class RedTeamTests : IAsyncDisposable
 
     private sealed class Watcher : ReceiveActor
     {
-        public Watcher(IActorRef door)
+        public Watcher(IActorRef gateway)
         {
-            Context.Watch(door);
+            Context.Watch(gateway);
             ReceiveAny(_ => { });
         }
     }

@@ -28,7 +28,7 @@ public sealed class LedgerWitnessTests
     }
 
     [Test]
-    public void Only_a_head_ahead_of_what_is_known_and_signed_by_its_hospital_is_news()
+    public void A_witness_takes_only_newer_heads_that_their_hospital_signed()
     {
         var forged = Head(3) with { Head = Head(9).Head };
         Assert.That(forged.IsSignedBy(Key.Public), Is.False);
@@ -61,7 +61,7 @@ public sealed class LedgerWitnessTests
             LedgerWitness.Empty.Remember(Head(3), Head(1, "cardiology")).Of(Berlin), Has.Count.EqualTo(2));
 
     [Test]
-    public void Every_ledger_is_watched_by_all_others_and_in_a_large_federation_by_as_many_as_each_watches(
+    public void Every_ledger_has_the_same_number_of_witnesses_up_to_the_maximum(
         [Values(1, 2, 33, 34, 1000)] int hospitals)
     {
         ImmutableArray<HospitalId> roster =
@@ -74,11 +74,11 @@ public sealed class LedgerWitnessTests
             Assert.That(others.Distinct().Except([by]).Count(), Is.EqualTo(most).And.EqualTo(others.Length));
             Assert.That(watched.Values.Count(some => some.Contains(by)), Is.EqualTo(most));
         }
-        Assert.That(LedgerWitness.Watched(Berlin, roster), Is.Empty, "who is not in the roster watches nobody");
+        Assert.That(LedgerWitness.Watched(Berlin, roster), Is.Empty, "a hospital outside the roster watches no ledger");
     }
 
     [Test]
-    public void An_older_head_a_forked_one_and_none_at_all_are_spoken_against_and_a_newer_one_is_not()
+    public void A_witness_objects_to_an_older_forked_or_missing_head_but_not_to_a_newer_one()
     {
         var witness = LedgerWitness.Empty.Remember(Head(7));
         foreach (var behind in new[] { Head(3), Fork(7), null })
@@ -86,7 +86,8 @@ public sealed class LedgerWitnessTests
                 Is.EqualTo(Head(7)).Using<SignedLedgerHead>((a, b) => a.Head == b.Head));
         foreach (var fine in new[] { Head(7), Head(8), Fork(8), Head(1, "cardiology") })
             Assert.That(witness.Against(Berlin, fine), Is.Null);
-        Assert.That(witness.Against(new HospitalId("rome"), null), Is.Null, "who showed none before need show none");
+        Assert.That(witness.Against(new HospitalId("rome"), null), Is.Null,
+            "a hospital without a known head needs none");
     }
 
     private static SignedLedgerHead Fork(long sequence) => SignedLedgerHead.By(

@@ -75,7 +75,7 @@ public sealed class PrivacyLedgerTests
         Assert.That(ledger.Charge(Request("other", 1), lower, Now).Refusal(),
             Is.InstanceOf<PrivacyRefusal.BudgetExhausted>());
         Assert.That(ledger.Charge(Request("stroke", 2), lower, Now), Is.InstanceOf<LedgerDecision.Accepted>(),
-            "what was granted is spent already");
+            "an existing grant is already paid for");
     }
 
     /// <summary>No budget comes back with time, and a clock that is wrong or set back changes no answer.</summary>
@@ -127,7 +127,7 @@ public sealed class PrivacyLedgerTests
 
     [TestCase(null)]
     [TestCase(12)]
-    public void A_head_that_the_records_do_not_lead_to_stops_everything_until_an_operator_charges_the_difference(
+    public void A_head_outside_the_chain_stops_the_ledger_until_an_operator_charges_the_difference(
         int? order)
     {
         var backup = New(order).Charged("a", 1);
@@ -136,7 +136,7 @@ public sealed class PrivacyLedgerTests
 
         Assert.That(stopped.Charge("a", 2).Refusal(),
             Is.EqualTo(new PrivacyRefusal.LedgerRollback(stopped.Head, lost.Head)));
-        Assert.That(stopped.Witness(lost.Head, null, Now).Events(), Is.Empty, "it is said once");
+        Assert.That(stopped.Witness(lost.Head, null, Now).Events(), Is.Empty, "a contradiction is recorded only once");
 
         var reconciled = stopped
             .Reconcile("Dr. Ode", "restored after a fire", null, backup.Head, default, Now).Next();
@@ -165,7 +165,7 @@ public sealed class PrivacyLedgerTests
     }
 
     [Test]
-    public void Two_ledgers_that_went_on_from_one_backup_are_both_charged_where_nobody_knows_where_they_parted()
+    public void Both_forks_of_a_ledger_are_charged_in_full_if_the_fork_point_is_unknown()
     {
         var common = New().Charged("a", 1);
         var (mine, other) = (common.Charged("b", 1), common.Charged("c", 1));
@@ -185,7 +185,7 @@ public sealed class PrivacyLedgerTests
     }
 
     [Test]
-    public void Its_own_earlier_head_is_no_contradiction()
+    public void A_ledgers_own_head_is_not_a_contradiction()
     {
         var ledger = New().Charged("a", 1);
         Assert.That(ledger.Witness(ledger.Head, ledger.Head.Hash, Now).Events(), Is.Empty);

@@ -52,7 +52,7 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
-    public async Task A_trainer_that_rests_keeps_no_patient_and_can_train_again(CancellationToken stop)
+    public async Task An_idle_trainer_deletes_its_copy_of_the_patients_and_can_train_again(CancellationToken stop)
     {
         await using var trainer = await TrainerOf("trains");
         string[] Files() => Directory.GetFiles(Path.Combine(_disk.Folder, "trainer"), "*", SearchOption.AllDirectories);
@@ -121,7 +121,7 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
-    public async Task Its_predictions_evaluate_the_model_that_it_received(CancellationToken stop)
+    public async Task A_program_predicts_with_the_model_that_it_received(CancellationToken stop)
     {
         await using var trainer = await TrainerOf("predicts");
         var (model, update) = (BytesOf(1, 2, 3, 4), new byte[4 * sizeof(double)]);
@@ -158,7 +158,8 @@ public sealed class ProgramTrainerTests
         while (new FileInfo(link).LinkTarget is not null)
             await Task.Delay(10, stop);
         Assert.That(File.Exists(Path.Combine(_disk.Folder, "kept.json")));
-        Assert.That(Directory.GetFiles(Path.Combine(shared, "lines")), Is.Empty, "no answer to what the link says");
+        Assert.That(Directory.GetFiles(Path.Combine(shared, "lines")), Is.Empty,
+            "the node does not answer a linked file");
         Assert.ThrowsAsync<FaultException>(() => trained);
     }
 
@@ -228,7 +229,7 @@ public sealed class ProgramTrainerTests
         await waits.Task.WaitAsync(stop);
         if (hasGpu && OperatingSystem.IsLinux())
             Assert.That(ProcessesWith("waits once").Select(one => FilesOf(one.Id)), Has.Some.Contains("fedactors-gpu0.lock"),
-                "the card stays taken without the node");
+                "the GPU stays locked without the node");
         await crash.CancelAsync();
         Assert.CatchAsync<OperationCanceledException>(() => lost);
         crashing.Crash();
@@ -253,7 +254,7 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
-    public async Task Its_children_end_with_it(CancellationToken stop)
+    public async Task Child_processes_end_with_their_program(CancellationToken stop)
     {
         var unlikely = $"{Random.Shared.Next(1_000_000, 9_000_000)}.5";
         await using (var trainer = await TrainerOf([Python, "trainer.py", "has children", unlikely]))
@@ -319,7 +320,8 @@ public sealed class ProgramTrainerTests
             program => program with { Sha256 = Digest.Of("other"u8) });
         var fault = (await trainer.PrepareAsync(Plan, default)).Fault!;
         Assert.That(fault.Number, Is.EqualTo(FaultNumber.TrainerChanged));
-        Assert.That(fault.What, Does.Contain($"{ProgramFiles.DigestOf(ProgramOf([Python]))}"), "so that a person can allow it");
+        Assert.That(fault.What, Does.Contain($"{ProgramFiles.DigestOf(ProgramOf([Python]))}"),
+            "the fault shows the digest to approve");
     }
 
     [Test]

@@ -32,14 +32,15 @@ public class KeyAgreementTests
         var (mine, theirs, secret) = (new ByteString([1]), new ByteString([2]), new byte[32]);
         agreements.Leave(mine, theirs, new TestRandom(1).Next(32));
 
-        Assert.That(agreements.TryTake(mine, theirs, secret), Is.False, "it is for the other one");
+        Assert.That(agreements.TryTake(mine, theirs, secret), Is.False, "only the peer may take the secret");
         Assert.That(agreements.TryTake(theirs, mine, secret), Is.True);
         Assert.That(secret, Is.EqualTo(new TestRandom(1).Next(32)));
-        Assert.That(agreements.TryTake(theirs, mine, secret), Is.False, "it is taken once");
+        Assert.That(agreements.TryTake(theirs, mine, secret), Is.False, "a secret can be taken only once");
 
         foreach (var past in (byte[])[3, 4, 5])
             agreements.Leave(mine, new ByteString([past]), secret);
-        Assert.That(agreements.TryTake(new ByteString([3]), mine, secret), Is.False, "secrets of past rounds go");
+        Assert.That(agreements.TryTake(new ByteString([3]), mine, secret), Is.False,
+            "secrets of past rounds are dropped");
         Assert.That(agreements.TryTake(new ByteString([5]), mine, secret), Is.True);
     }
 
@@ -59,7 +60,7 @@ public class KeyAgreementTests
     }
 
     [Test]
-    public void The_key_of_a_pair_is_the_same_whoever_asks_and_another_for_any_other_view()
+    public void A_pairs_key_is_the_same_for_both_sides_and_differs_for_any_other_context()
     {
         var context = new MaskContext(32, 100, Digest.Of("u1"u8), Digest.Of("u2"u8), Digest.Of("model"u8));
         var keys = new List<byte[]>
@@ -109,7 +110,7 @@ public class KeyAgreementTests
     }
 
     [Test]
-    public void Bytes_that_are_no_private_key_give_none()
+    public void An_invalid_scalar_gives_no_private_key()
     {
         Assert.That(EphemeralKey.FromScalar(new byte[32]), Is.Null);
         Assert.That(EphemeralKey.FromScalar(Enumerable.Repeat((byte)0xFF, 32).ToArray()), Is.Null);

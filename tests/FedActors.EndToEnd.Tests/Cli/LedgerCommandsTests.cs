@@ -48,7 +48,7 @@ public sealed class LedgerCommandsTests
     }
 
     [Test]
-    public async Task Status_tells_scope_spent_cap_rounds_left_and_head()
+    public async Task Status_shows_the_spent_budget_the_cap_the_remaining_rounds_and_the_head()
     {
         var head = Charged(2);
         Assert.That(await Run("privacy", "status", "--ledger", Ledger, "--json"), Is.Zero);
@@ -67,7 +67,7 @@ public sealed class LedgerCommandsTests
     }
 
     [Test]
-    public async Task Status_reads_beside_the_hospital_that_writes()
+    public async Task Status_can_read_a_ledger_that_is_open_for_writing()
     {
         using var writer = PrivacyLedgerFile.Create(
             Ledger, "ward", new CompositionRule(null, 0), true, Now, new PrivacyBudget(3, 1e-5));
@@ -99,7 +99,7 @@ public sealed class LedgerCommandsTests
         var made = await File.ReadAllTextAsync(key);
         Assert.That(made.Trim(), Does.Match("^[0-9a-f]{64}$"));
         Assert.That(await Run("privacy", "holdout-key", "--file", key), Is.EqualTo((int)ExitCode.BadInput));
-        Assert.That(await File.ReadAllTextAsync(key), Is.EqualTo(made), "a key that is there is left alone");
+        Assert.That(await File.ReadAllTextAsync(key), Is.EqualTo(made), "an existing key is kept");
 
         File.Delete(key);
         Assert.That(await Run("privacy", "holdout-key", "--file", key), Is.Zero);
@@ -132,7 +132,7 @@ public sealed class LedgerCommandsTests
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job,
             "job { name = small, target = y, patients = 2000, privacy { mode = patient-local, epsilon = 0.5, sampling-rate = 0.1 } }");
-        using var held = Spoilt(state);
+        using var held = SpoilLedger(state);
         var before = File.Exists(Ledger) ? Bytes() : null;
         var exit = await (command switch
         {
@@ -174,7 +174,8 @@ public sealed class LedgerCommandsTests
         var head = string.Create(CultureInfo.InvariantCulture, $"3:{newest.Hash}:{newest.Spent.Epsilon:R}:{newest.Spent.Delta:R}");
         Assert.That(await Reconcile("--witness", head), Is.Zero);
         Assert.That(LedgerReading.Of(Ledger).Ledger!.Spent.Epsilon, Is.GreaterThanOrEqualTo(newest.Spent.Epsilon));
-        Assert.That(await Reconcile("--witness", head), Is.EqualTo((int)ExitCode.BadInput), "it would add nothing");
+        Assert.That(await Reconcile("--witness", head), Is.EqualTo((int)ExitCode.BadInput),
+            "the same head cannot be reconciled twice");
     }
 
     [Test]
@@ -198,7 +199,8 @@ public sealed class LedgerCommandsTests
 
         var document = JsonNode.Parse(_output.ToString())!;
         Assert.That((double)document["spent"]!["epsilon"]!, Is.EqualTo(lost.Spent.Epsilon).Within(1e-12));
-        Assert.That((long)document["headSequence"]!, Is.EqualTo(10 + Terms.Releases - 1), "the rounds that were left follow");
+        Assert.That((long)document["headSequence"]!, Is.EqualTo(10 + Terms.Releases - 1),
+            "the remaining rounds are charged too");
     }
 
     [Test]
@@ -213,7 +215,7 @@ public sealed class LedgerCommandsTests
             Is.EqualTo((int)ExitCode.BadInput));
     }
 
-    private PrivacyLedgerFile? Spoilt(string state)
+    private PrivacyLedgerFile? SpoilLedger(string state)
     {
         if (state == "missing")
             return null;

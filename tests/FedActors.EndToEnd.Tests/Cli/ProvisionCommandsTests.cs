@@ -30,7 +30,7 @@ public sealed class ProvisionCommandsTests : IDisposable
 
         _clock.Advance(TimeSpan.FromDays(340));
         await Done("provision verify kit --key berlin/berlin.key");
-        Assert.That(_error, Does.StartWith("FA-7030"), "It ends soon.");
+        Assert.That(_error, Does.StartWith("FA-7030"), "The certificate expires soon.");
 
         await Done("provision csr --name berlin --dir new");
         await Done("provision rotate new/berlin.csr --office office --days 90");
@@ -61,7 +61,7 @@ public sealed class ProvisionCommandsTests : IDisposable
     }
 
     [Test]
-    public async Task A_kit_that_is_not_the_offices_or_not_this_sites_is_refused_with_exit_code_6()
+    public async Task A_foreign_or_changed_kit_is_refused_with_exit_code_6()
     {
         await Found();
         await Done("provision package --office office --site berlin --out kit");

@@ -11,7 +11,7 @@ public sealed class MachineNetworkTests
 {
     [TestCase(true)]
     [TestCase(false)]
-    public async Task A_machine_whose_network_is_lost_puts_itself_out_and_the_model_is_the_same(bool isLeader)
+    public async Task A_node_that_loses_its_network_stops_itself_and_the_model_is_the_same(bool isLeader)
     {
         const int Rounds = 60;
         using var server = Postgres.Start();
@@ -30,14 +30,16 @@ public sealed class MachineNetworkTests
         var others = federation.Hubs.Where(hub => hub != lost).ToArray();
 
         network.Unplug(Array.IndexOf(federation.Hubs, lost));
-        Assert.That(await federation.EndAsync(lost), Is.EqualTo(1), "who was put out ends, to be started again");
+        Assert.That(await federation.EndAsync(lost), Is.EqualTo(1),
+            "a removed node exits, so that it can be restarted");
         federation.Start(lost);
         if (lost == federation.Hubs[0])
         {
             // The first seed node forms its own cluster before its network returns. It must not stay in that cluster.
             await federation.WhoSaysAsync("is JOINING itself", lost);
             network.Plug(0);
-            Assert.That(await federation.EndAsync(lost), Is.EqualTo(1), "who is alone ends, to be started again");
+            Assert.That(await federation.EndAsync(lost), Is.EqualTo(1),
+                "an isolated node exits, so that it can be restarted");
             federation.Start(lost);
         }
         else

@@ -13,7 +13,7 @@ public sealed partial class DeploymentTests
 
     // The unit restarts a node after every exit, except with this exit code.
     [Test]
-    public void A_node_whose_file_is_wrong_ends_with_four_and_names_the_key()
+    public void A_node_with_an_invalid_file_exits_with_code_4_and_names_the_key()
     {
         var file = Path.GetTempFileName();
         File.WriteAllText(file, "node { role = hub, idenity { } }");
@@ -28,14 +28,14 @@ public sealed partial class DeploymentTests
     }
 
     [Test]
-    public void The_unit_starts_what_the_pack_leaves_with_a_folder_that_the_node_files_name()
+    public void The_systemd_unit_starts_the_packaged_node_with_the_data_folder_of_the_node_files()
     {
         var unit = File.ReadAllText(Systemd);
 
         Assert.That(unit,
             Does.Contain(
             "ExecStart=/usr/bin/dotnet /opt/fedactors/fedactors-node.dll --config /etc/fedactors/node.conf"));
-        Assert.That(unit, Does.Match("RestrictAddressFamilies=.*AF_NETLINK"), "Akka does not start without.");
+        Assert.That(unit, Does.Match("RestrictAddressFamilies=.*AF_NETLINK"), "Akka needs AF_NETLINK to start.");
         Assert.That(File.Exists(Path.Combine(AppContext.BaseDirectory, "fedactors-node.dll")), Is.True);
         var folder = "/var/lib/" + StateDirectory().Match(unit).Groups[1].Value;
         foreach (var file in (string[])["coordinator.conf", "hospital.conf"])
@@ -90,7 +90,8 @@ public sealed partial class DeploymentTests
             .And.Contain("\"--config\", \"/etc/fedactors/node.conf\""));
         foreach (var mount in (string[])[":/etc/fedactors:ro", ":/var/lib/fedactors"])
             Assert.That(compose.Split(mount), Has.Length.EqualTo(3), mount);
-        Assert.That(compose, Does.Contain($"/var/lib/fedactors/{HubConnection.HeardMark} "), "What its health check finds.");
+        Assert.That(compose, Does.Contain($"/var/lib/fedactors/{HubConnection.HeardMark} "),
+            "The health check looks for this file.");
         Assert.That(compose, Does.Not.Contain("7072"), "The management endpoint stays on loopback.");
     }
 
