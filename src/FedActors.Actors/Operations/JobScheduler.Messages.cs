@@ -1,0 +1,130 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using FedActors.Actors.Storage;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Actors.Operations;
+
+// The commands and questions that the scheduler takes, and its answers.
+public sealed partial class JobScheduler
+{
+    /// <summary>
+    /// Operator → scheduler. Submits a job, or continues it. Answered by <see cref="Accepted"/> or
+    /// <see cref="Refused"/>.
+    /// </summary>
+    /// <param name="Text">The text of a job file.</param>
+    /// <param name="Where">The path of the job file, for error messages.</param>
+    /// <param name="IsAtStart">Whether the hub submits its own job file at its start.</param>
+    public sealed record Submit(string Text, string Where, bool IsAtStart) : INoSerializationVerificationNeeded
+    {
+        /// <summary>Weights that the hub must store before the job starts; null if there are none.</summary>
+        public GlobalModel? Start { get; init; }
+    }
+
+    /// <summary>Operator → scheduler. Stores the weights that a job will start from. Answered by
+    /// <see cref="BlobStore.Stored"/> or <see cref="BlobStore.Failed"/>.</summary>
+    public sealed record KeepStart(Digest Name, ImmutableArray<byte> Weights) : INoSerializationVerificationNeeded;
+
+    /// <summary>
+    /// Operator → scheduler. Aborts a job. The job ends after its open round. Answered like <see cref="Submit"/>.
+    /// </summary>
+    public sealed record Abort(string Job, string Reason) : INoSerializationVerificationNeeded;
+
+    /// <summary>
+    /// Operator → scheduler. Pauses a job. Its open round ends without a sum. Answered like <see cref="Submit"/>.
+    /// </summary>
+    public sealed record Pause(string Job, string Reason) : INoSerializationVerificationNeeded;
+
+    /// <summary>Operator → scheduler. Continues a paused job. Answered like <see cref="Submit"/>.</summary>
+    public sealed record Resume(string Job) : INoSerializationVerificationNeeded;
+
+    /// <summary>
+    /// Operator → scheduler. Leaves a hospital out of the rounds. If the reason is null, includes the hospital again.
+    /// Answered like <see cref="Submit"/>.
+    /// </summary>
+    public sealed record Suspend(string Hospital, string? Reason) : INoSerializationVerificationNeeded;
+
+    /// <summary>Scheduler → operator. The journal holds the change.</summary>
+    /// <param name="Job">The name of the job or hospital.</param>
+    /// <param name="WasNew">False if the command changed nothing.</param>
+    public sealed record Accepted(string Job, bool WasNew) : INoSerializationVerificationNeeded
+    {
+        /// <summary>Why the job cannot begin yet, or which hospitals it leaves out. Else null.</summary>
+        public string? Notice { get; init; }
+    }
+
+    /// <summary>Scheduler → operator. The command was refused and changed nothing.</summary>
+    public sealed record Refused(ExitCode ExitCode, ImmutableArray<Fault> Faults) : INoSerializationVerificationNeeded;
+
+    /// <summary>Anyone → scheduler. Asks for all jobs and hospitals. Answered by <see cref="View"/>.</summary>
+    public sealed record ViewWanted : INoSerializationVerificationNeeded;
+
+    /// <summary>Scheduler → requester. The current state of all jobs and hospitals.</summary>
+    public sealed record View(ImmutableArray<JobView> Jobs, ImmutableArray<HospitalView> Hospitals)
+        : INoSerializationVerificationNeeded
+    {
+        /// <summary>How long an open round waits for an absent hospital.</summary>
+        public TimeSpan Patience { get; init; }
+    }
+
+    /// <param name="Job">The job. If it waits for hospitals or for the database, its reason says so. While it trains,
+    /// its reason names the attached hospitals that it leaves out.</param>
+    /// <param name="Plan">Null if this version cannot read the job's text.</param>
+    public sealed record JobView(ScheduledJob Job, JobStage Stage, JobPlan? Plan)
+    {
+        /// <summary>Null if the job has neither ended nor trained since the hub's start.</summary>
+        public JobProgress? Progress { get; init; }
+
+        /// <summary>The round of the job's final model, or its newest committed round. 0 if there is none.</summary>
+        public int ResultIn(ImmutableArray<RoundRecord> committed) =>
+            Stage == JobStage.Done && Plan is not null && !committed.IsEmpty
+                ? ModelSelection.Kept(committed, Plan.Evaluation)
+                : committed.Length;
+    }
+
+    /// <param name="Committed">Number of committed rounds.</param>
+    /// <param name="Since">When the last round was committed, or when the job began or continued.</param>
+    /// <param name="PerRound">Average time for a round. Newer rounds count more. Zero before the first round.</param>
+    public sealed record JobProgress(int Committed, DateTimeOffset Since, TimeSpan PerRound)
+    {
+        public JobProgress After(RoundRecord record, DateTimeOffset now) => new(
+            record.Id.Round, now,
+            PerRound == TimeSpan.Zero ? record.Duration : 0.8 * PerRound + 0.2 * record.Duration);
+    }
+
+    /// <param name="LastHeard">Null if the hospital has sent nothing since the hub's start.</param>
+    /// <param name="Suspended">Why the hospital is suspended. Null if it is not.</param>
+    public sealed record HospitalView(
+        HospitalId Hospital, bool IsAttached, DateTimeOffset? LastHeard, string? Suspended)
+    {
+        /// <summary>The version of the hospital's software; empty if it has not connected yet.</summary>
+        public string Version { get; init; } = "";
+
+        /// <summary>How the hospital's kit differs from the hub's; null if they agree.</summary>
+        public string? OtherKit { get; init; }
+    }
+
+    /// <summary>
+    /// Anyone → scheduler. Forwards a question to the job's Coordinator, which answers it. Answered by
+    /// <see cref="Refused"/> if there is no such job.
+    /// </summary>
+    public sealed record Ask(string Job, JobProtocol.IJobMessage Question) : INoSerializationVerificationNeeded;
+
+    /// <summary>
+    /// Operator → scheduler. Reads the job's journal again from its first event, and checks that it is consistent.
+    /// Answered by <see cref="JournalAudit.Audited"/> or <see cref="Refused"/>.
+    /// </summary>
+    public sealed record AuditWanted(string Job) : INoSerializationVerificationNeeded;
+
+    /// <summary>
+    /// Anyone → scheduler. Answered by <see cref="Ended"/> as soon as all jobs have ended.
+    /// </summary>
+    public sealed record WhenEnded : INoSerializationVerificationNeeded;
+
+    /// <summary>Scheduler → requester. How the last job ended.</summary>
+    public sealed record Ended(JobStage Stage, string Reason) : INoSerializationVerificationNeeded;
+}
