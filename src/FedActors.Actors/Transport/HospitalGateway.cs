@@ -12,7 +12,8 @@ namespace FedActors.Actors.Transport;
 /// <summary>
 /// Exchanges messages with the hospitals on other nodes. Each hospital has a mailbox here. A hospital can send only
 /// messages that <see cref="IFromHospital"/> marks, signed with its own key and in its own name. The gateway passes
-/// each answer to the actor that asked. Parent: the hub. Children: none.
+/// each answer to the actor that asked this hospital. It drops the answers of a suspended hospital.
+/// Parent: the hub. Children: none.
 /// </summary>
 public sealed class HospitalGateway : ReceiveActor, IWithTimers
 {
@@ -57,6 +58,9 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     /// question costs few checks of signatures, and the other hospitals get their turn.</summary>
     public const int PiecesAtOnce = 8;
 
+    /// <summary>The log gets at most this many lines a minute about the sessions and the kit of one hospital.</summary>
+    public const int LinesPerMinute = 30;
+
     // The hub forgets the oldest messages to a hospital that stays away.
     private const int OutboxLimit = 256;
 
@@ -68,7 +72,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     private readonly HospitalFiles _files;
     private readonly Dictionary<HospitalId, Mailbox> _boxes = [];
     private readonly Dictionary<IActorRef, long> _conversations = [];
-    private readonly Dictionary<long, IActorRef> _askers = [];
+    private readonly Dictionary<long, (IActorRef Actor, HashSet<HospitalId> Asked)> _askers = [];
+    private readonly Mailbox _strangers = new();                // only limits the lines in the log
     private long _lastConversation;
     private Open? _open;
     private SessionAcceptor? _acceptor;
@@ -113,17 +118,18 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
     protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Look), Look.Instance, Rhythm);
 
-    // A restart would forget that this node leads, and so shut out all hospitals. No question may cause one.
+    // A restart would forget that this node leads, and so shut out all hospitals. No message may cause one.
     protected override bool AroundReceive(Receive receive, object message)
     {
         try
         {
             return base.AroundReceive(receive, message);
         }
-        catch (Exception e) when (message is SessionProtocol.IQuestion question)
+        catch (Exception e)
         {
-            _log.Error("{Number}: the hub cannot answer {Hospital}: {Place}",
-                FaultNumber.Unexpected.Code(), question.Hospital, Unforeseen.PlaceOf(e));
+            Log(_strangers, LogLevel.ErrorLevel, "{Number}: the hub cannot handle {Message} {Hospital}: {Place}",
+                FaultNumber.Unexpected.Code(), message.GetType().Name,
+                $"{(message as SessionProtocol.IQuestion)?.Hospital}", Unforeseen.PlaceOf(e));
             return true;
         }
     }
@@ -132,10 +138,13 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     {
         if (!_identity.Roster.Contains(hello.Hospital))
         {
-            _log.Warning("'{Hospital}' connects, but is not a member of the federation", hello.Hospital);
+            Log(_strangers, LogLevel.WarningLevel, "'{Hospital}' connects, but is not a member of the federation",
+                hello.Hospital);
             return;
         }
-        Hospitals.HearVersion(hello.Hospital, hello.Version);
+        // A hello has no signature. Its version counts only until the hospital has a session.
+        if (BoxOf(hello.Hospital).End is null)
+            Hospitals.HearVersion(hello.Hospital, hello.Version);
         var roster = _identity.Roster;
         Sender.Tell(_acceptor!.Answer(hello) with
         {
@@ -178,7 +187,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
                     LogRefusal(posted.Hospital, refused.Reason);
                     return;
                 case SessionStep.Broken broken:
-                    _log.Info("{Hospital} must start a new session: {Reason}", posted.Hospital, broken.Reason);
+                    Log(box, LogLevel.InfoLevel, "{Hospital} must start a new session: {Reason}",
+                        posted.Hospital, broken.Reason);
                     box.Outbox.Restart(null);
                     Sender.Tell(new SessionProtocol.Broken(piece.Session));
                     return;
@@ -197,7 +207,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         box.Outbox.Restart(end);
         box.IsAway = false;
         Hospitals.Hear(piece.Hospital);
-        _log.Info("{Hospital} is attached", piece.Hospital);
+        Log(box, LogLevel.InfoLevel, "{Hospital} is attached", piece.Hospital);
         return true;
     }
 
@@ -207,8 +217,22 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             LogRefusal(hospital, $"It cannot be read: {reason}");
         else if (message is not IFromHospital from || from.Hospital != hospital)
             LogRefusal(hospital, $"{hospital} may not send {message.GetType().Name}.");
-        else if (_askers.TryGetValue(whole.Conversation, out var asker))
-            asker.Tell(message);
+        else if (_askers.TryGetValue(whole.Conversation, out var asker) && asker.Asked.Contains(hospital)
+            && !Hospitals.Suspended.Contains(hospital))
+            asker.Actor.Tell(message);
+    }
+
+    // A peer can cause these lines as often as it likes. They must not fill the disk.
+    private void Log(Mailbox box, LogLevel level, string format, params object[] values)
+    {
+        var now = _clock.GetUtcNow();
+        box.Logged = (now - box.Logged.Since).Duration() < TimeSpan.FromMinutes(1)
+            ? (box.Logged.Since, box.Logged.Lines + 1)
+            : (now, 1);
+        if (box.Logged.Lines < LinesPerMinute)
+            _log.Log(level, format, values);
+        else if (box.Logged.Lines == LinesPerMinute)
+            _log.Log(level, $"{format}. The log leaves out similar lines for up to a minute", values);
     }
 
     // A flood must not fill the disk. The reason can quote the message.
@@ -264,6 +288,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     {
         if (_open is null || !_identity.Roster.Contains(hospital))
             return;
+        var (asker, asked) = _askers[conversation];
+        asked.Add(hospital);
         switch (message)
         {
             case RoundProtocol.RoundOffered offer:
@@ -272,7 +298,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             case RoundProtocol.SumPublished { Residues.Length: > RoundProtocol.ChunkBytes } sum:
                 message = _files.Publish(hospital, sum);
                 break;
-            case RoundProtocol.UploadRequested request when !_files.Request(hospital, request, _askers[conversation]):
+            case RoundProtocol.UploadRequested request when !_files.Request(hospital, request, asker):
                 return;
         }
         var box = BoxOf(hospital);
@@ -284,7 +310,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     {
         Hospitals.Hear(hospital);
         if (box.IsAway)
-            _log.Info("{Hospital} is back", hospital);
+            Log(box, LogLevel.InfoLevel, "{Hospital} is back", hospital);
         (box.IsAway, box.LostAt) = (false, null);
     }
 
@@ -296,7 +322,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         Hospitals.HearKit(hospital, roster.Value, version.Value);
         var difference = Hospitals.OtherKitOf(hospital);
         if (difference is not null && difference != box.KitLogged)
-            _log.Warning("{Difference}", difference);
+            Log(box, LogLevel.WarningLevel, "{Difference}", difference);
         box.KitLogged = difference;
     }
 
@@ -364,7 +390,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         if (_conversations.TryGetValue(asker, out var known))
             return known;
         Context.Watch(asker);
-        _askers[++_lastConversation] = asker;
+        _askers[++_lastConversation] = (asker, []);
         return _conversations[asker] = _lastConversation;
     }
 
@@ -410,6 +436,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         public string? KitLogged { get; set; }
 
         public DateTimeOffset RefusalLogged { get; set; }
+
+        public (DateTimeOffset Since, int Lines) Logged { get; set; }
 
         /// <summary>Answers the open question, if there is one.</summary>
         public void Reply(IWireMessage answer)

@@ -18,6 +18,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
 
     private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of([Berlin, Paris]);
     private IActorRef _gateway = ActorRefs.Nobody;
+    private RemoteHospitals _hospitals = null!;
     private SessionEndpoint _berlin = null!;
 
     private SiteKey Key => _consortium.SecurityOf(Berlin, new MemorySpool()).Key;
@@ -26,9 +27,13 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     public void AttachBerlin()
     {
         _gateway = Sys.ActorOf(HospitalGateway.Props(_consortium.Hub, Clock, new HospitalFiles()));
-        _gateway.Tell(new HospitalGateway.Open(
-            new RemoteHospitals([Berlin, Paris], TimeSpan.FromMinutes(1), Clock), new ModelCache(), default, 0));
-        var session = SessionOf(Berlin, default, Ask<Challenge>(new Hello(Berlin, default)).HubNonce);
+        _hospitals = new RemoteHospitals([Berlin, Paris], TimeSpan.FromMinutes(1), Clock)
+        {
+            Identity = _consortium.Hub,
+        };
+        _gateway.Tell(new HospitalGateway.Open(_hospitals, new ModelCache(), default, 0));
+        var challenge = Ask<Challenge>(new Hello(Berlin, default) { Version = "1.0" });
+        var session = SessionOf(Berlin, default, challenge.HubNonce);
         _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, _consortium.Hub.Key.Public, PieceBytes);
         Ask<Heard>(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 0, new Attach(default))]));
     }
@@ -78,6 +83,58 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
             Ask<Heard>(new Posted(Berlin, [.. _berlin.Seal(0, $"\nforged\e[2J{new string('a', 50_000)}", [])]));
 
         Assert.That($"{warnings.ExpectMsg<Warning>().Message}", Does.Contain(" forged [2J").And.Length.LessThan(3000));
+        warnings.ExpectNoMsg(TimeSpan.Zero);
+    }
+
+    [Test]
+    public void An_exception_during_a_message_of_the_hub_does_not_shut_out_the_hospitals()
+    {
+        _gateway.Tell(new KitWatch.Changed(null!));
+
+        Ask<Challenge>(new Hello(Paris, default));
+    }
+
+    [Test]
+    public void A_hospital_reaches_only_an_actor_that_asked_it_and_only_while_it_is_not_suspended()
+    {
+        var asker = CreateTestProbe();
+        void Answer(int round) => Ask<Heard>(new Posted(Berlin,
+            [.. WireSerializer.Seal(_berlin, 1, new RoundProtocol.UpdateReady(new("job", round, 1), Berlin))]));
+
+        _gateway.Tell(new HospitalGateway.Say(Paris, WitnessProtocol.SurvivorsAsked.Instance), asker);
+        Answer(1);
+        _gateway.Tell(new HospitalGateway.Say(Berlin, WitnessProtocol.SurvivorsAsked.Instance), asker);
+        _hospitals.Suspended = [Berlin];
+        Answer(2);
+        _hospitals.Suspended = [];
+        Answer(3);
+
+        Assert.That(asker.ExpectMsg<RoundProtocol.UpdateReady>().Id.Round, Is.EqualTo(3));
+    }
+
+    [Test]
+    public void An_unsigned_hello_does_not_change_the_version_of_an_attached_hospital()
+    {
+        Ask<Challenge>(new Hello(Berlin, default) { Version = "9.9" });
+
+        Assert.That(_hospitals.VersionOf(Berlin), Is.EqualTo("1.0"));
+    }
+
+    [Test]
+    public void A_hospital_that_reports_a_new_kit_in_each_question_does_not_fill_the_log()
+    {
+        var warnings = CreateTestProbe();
+        Sys.EventStream.Subscribe(warnings, typeof(Warning));
+
+        for (var kit = 2; kit < 3 * HospitalGateway.LinesPerMinute; kit++)
+        {
+            var pieces = WireSerializer.Seal(_berlin, 1, new RoundProtocol.UpdateReady(new("job", 1, 1), Berlin));
+            Ask<Heard>(new Posted(Berlin, [.. pieces]) { Roster = Digest.Of([]), Kit = kit });
+        }
+
+        // The minute's first line said that berlin is attached.
+        var last = (Warning)warnings.ReceiveN(HospitalGateway.LinesPerMinute - 1).Last();
+        Assert.That($"{last.Message}", Does.Contain("berlin").And.Contain("leaves out similar lines"));
         warnings.ExpectNoMsg(TimeSpan.Zero);
     }
 
