@@ -46,6 +46,7 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
     private readonly Queue<(HospitalId Hospital, Digest Update)> _waiting = new();
     private readonly Dictionary<HospitalId, long> _granted = [];
     private readonly HashSet<HospitalId> _inFiles = [];
+    private readonly HashSet<HospitalId> _begun = [];
 
     // Simulated hospitals share the memory of one process. So the next hospital gets its offer only when another
     // hospital's update is complete.
@@ -127,7 +128,11 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
 
     private void Take(RoundProtocol.UpdateChunk chunk)
     {
-        if (_uploads is null || chunk.Id != _task!.Id || !_uploads.Expects(chunk.Hospital) || IsBehind(chunk))
+        if (_uploads is null || chunk.Id != _task!.Id || !_uploads.Expects(chunk.Hospital))
+            return;
+        // A hospital sends its first piece once. It sends further pieces only on request.
+        var isDue = chunk.Offset <= 0 ? _begun.Add(chunk.Hospital) : _granted.ContainsKey(chunk.Hospital);
+        if (!isDue || IsBehind(chunk))
             return;
         switch (_uploads.Accept(chunk))
         {

@@ -80,6 +80,26 @@ public sealed class PlainAggregatorTests : VirtualTimeTest
     }
 
     [Test]
+    public void A_hospital_that_waits_for_its_turn_cannot_send_further_pieces()
+    {
+        const int values = 4_000_000;
+        var aggregator = Begin(new Spread(TestActor), values);
+        var bytes = RoundCode.Of(Plan, round: 1, Cohort.Length, values).Bytes;
+        void Send(HospitalId hospital, int offset) => aggregator.Tell(new RoundProtocol.UpdateChunk(
+            Id, hospital, offset, bytes, default, new(new byte[Math.Min(RoundProtocol.ChunkBytes, bytes - offset)])));
+        Send(Cohort[0], 0);
+        Send(Cohort[1], 0);
+        ReceiveN(Cohort.Length + 2);
+
+        for (var offset = 0; offset < bytes; offset += RoundProtocol.ChunkBytes)
+            Send(Cohort[2], offset);
+        aggregator.Tell(new SupervisionProtocol.GiveUp(Id, Cohort[0]));
+
+        Assert.That(ExpectMsg<ToHospital>(), Has.Property("Hospital").EqualTo(Cohort[2])
+            .And.Property("Message").Property("FromOffset").EqualTo(RoundProtocol.ChunkBytes));
+    }
+
+    [Test]
     public void An_update_that_moves_to_a_file_is_added_unchanged([Range(1, 3)] int piecesInMemory)
     {
         byte[] update = [.. Enumerable.Range(1, 32).Select(i => (byte)i)];
