@@ -310,8 +310,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
         if (_state.Job is null || failed.Id != _state.Next || _commit is not null)
             return;
         // The sites' kits are being replaced. The next attempt waits until all sites have the same list of members.
-        if (failed.Dropped.Any(drop =>
-            drop.Reason == DropReason.OtherMembers && _hub.Hospitals.OtherKitOf(drop.Hospital) is not null))
+        if (_state.IsChangeOfKits(failed, hospital => _hub.Hospitals.OtherKitOf(hospital) is not null))
             failed = failed with { Number = FaultNumber.MembersChanged };
         Record(_state.DecideFailure(failed, Now), () =>
         {
