@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
@@ -33,13 +34,13 @@ public static class NodeMetrics
         });
 
     // How many rounds are in each phase. A round can still be closing while the next one begins.
-    private static readonly int[] Open = new int[Enum.GetValues<RoundPhase>().Length];
+    private static readonly ConcurrentDictionary<RoundPhase, int> Open = new();
 
     // A hospital has no rounds of its own, so it does not show this gauge.
     static NodeMetrics() =>
-        Meter.CreateObservableGauge("fedactors.round.phase", () => Array.TrueForAll(Open, count => count == 0)
+        Meter.CreateObservableGauge("fedactors.round.phase", () => Open.Values.All(count => count == 0)
             ? []
-            : Phases.Select(phase => new Measurement<int>(Open[(int)phase], Label("phase", phase))),
+            : Phases.Select(phase => new Measurement<int>(Open.GetValueOrDefault(phase), Label("phase", phase))),
             null, "1 for the phase of the open round, 0 for the others.");
 
     /// <summary>Shows the counts of rounds before the first round. Otherwise Prometheus sees no increase at the first
@@ -65,10 +66,10 @@ public static class NodeMetrics
     /// <param name="ended">The phase before, which took <paramref name="duration"/>.</param>
     public static void Enter(RoundPhase phase, RoundPhase ended, TimeSpan duration)
     {
-        Interlocked.Increment(ref Open[(int)phase]);
+        Open.AddOrUpdate(phase, 1, (_, count) => count + 1);
         if (ended == RoundPhase.NotOpened)
             return;
-        Interlocked.Decrement(ref Open[(int)ended]);
+        Open.AddOrUpdate(ended, -1, (_, count) => count - 1);
         if (Phases.Contains(ended))
             PhaseDuration.Record(duration.TotalSeconds, Label("phase", ended));
     }

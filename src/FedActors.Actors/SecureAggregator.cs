@@ -134,7 +134,9 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
             AggregationPhase.Advertising => deadlines.Keys,
             AggregationPhase.Sharing => deadlines.Shares,
             AggregationPhase.Masking => deadlines.Masked,
-            _ => deadlines.Unmask,
+            AggregationPhase.Agreeing or AggregationPhase.Unmasking
+                or AggregationPhase.Opened or AggregationPhase.Aborted => deadlines.Unmask,
+            _ => throw new InvalidOperationException($"Unknown phase: {_session.Phase}."),
         };
         Timers.StartSingleTimer(nameof(PhaseOver), new PhaseOver(_session.Phase), time);
         Step();

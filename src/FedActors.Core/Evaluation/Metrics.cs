@@ -106,7 +106,8 @@ public record Metrics
         Metric.RSquared => RSquared,
         Metric.CIndex => CIndex,
         Metric.PartialLogLoss => PartialLogLoss,
-        _ => null,
+        Metric.Auto => null,
+        _ => throw new ArgumentOutOfRangeException(nameof(metric), metric, "No such metric."),
     } ?? double.NaN;
 
     /// <summary>The mean of each value of models evaluated on the same cases; NaN if one of them is.</summary>

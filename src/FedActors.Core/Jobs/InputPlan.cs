@@ -101,6 +101,8 @@ public sealed record InputPlan(string Column)
     {
         ColumnKind.Number => Centre is not null && Scale is not null,
         ColumnKind.Category => !Values.IsEmpty,
+        ColumnKind.Auto => false,
+        // A hub can send an unknown kind. A hospital refuses a job that is not decided.
         _ => false,
     };
 
@@ -167,6 +169,8 @@ public sealed record TargetPlan
         null => false,
         OutcomeKind.Class => !Classes.IsEmpty,
         OutcomeKind.Real => Centre is not null && Scale is not null,
-        _ => true,
+        OutcomeKind.Binary or OutcomeKind.Survival or OutcomeKind.Nothing => true,
+        // A hub can send an unknown kind. A hospital refuses a job that is not decided.
+        _ => false,
     };
 }

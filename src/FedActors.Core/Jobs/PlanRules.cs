@@ -68,6 +68,9 @@ public static class PlanRules
         if (model.Kind == ModelKind.Statistics || model.Meaning.IsEmpty)
             return null;
         var preparation = Preparation.Of(model);
+        if (!preparation.Inputs.All(input =>
+            Enum.IsDefined(input.Kind) && Enum.IsDefined(input.Transform) && Enum.IsDefined(input.Missing)))
+            return "an input has an unknown kind, transform or rule for missing values";
         var (target, prepared) = (preparation.Target, preparation.In(model));
         var isSurvival = model.Outcome == OutcomeKind.Survival;
         return preparation.Inputs.SelectMany(input => input.Values).Concat(target.Classes).Any(word => word is null)

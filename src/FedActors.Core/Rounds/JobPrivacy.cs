@@ -132,7 +132,7 @@ public static class JobPrivacy
         DpEvent.SampledGaussian e => e.NoiseMultiplier,
         DpEvent.DeclaredGaussian e => e.NoiseMultiplier,
         DpEvent.DistributedDiscreteGaussian e => e.Sigma / e.L2,
-        _ => 0,
+        _ => throw new ArgumentOutOfRangeException(nameof(release), release, "Unknown kind of release."),
     };
 
     /// <summary>All faults of the plan's privacy settings; empty if there are none.</summary>

@@ -119,7 +119,8 @@ public static class PolicyRules
                 WithoutNoise.Refuse => "noise",
                 WithoutNoise.SameHospitals when keepsState => "hospitals that keep no state",
                 WithoutNoise.SameHospitals => "the same hospitals in every sum",
-                _ => "nothing",
+                WithoutNoise.AnyHospitals => "nothing",
+                _ => throw new ArgumentOutOfRangeException(nameof(rule), rule, "Unknown rule for jobs without noise."),
             });
     }
 

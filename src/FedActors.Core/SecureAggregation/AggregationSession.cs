@@ -97,7 +97,9 @@ public sealed class AggregationSession
             && _signatures.Count >= Spec.Thresholds.Quorum => true,
         AggregationPhase.Unmasking when HasEnoughShares && _responses.Count > _tried => true,
         AggregationPhase.Opened or AggregationPhase.Aborted => false,
-        _ => !Members.Any(Awaits),
+        AggregationPhase.Advertising or AggregationPhase.Sharing or AggregationPhase.Masking
+            or AggregationPhase.Agreeing or AggregationPhase.Unmasking => !Members.Any(Awaits),
+        _ => throw new InvalidOperationException($"Unknown phase: {Phase}."),
     };
 
     /// <summary>Members of the last set that was fixed: the cohort, then U1, U2 and U3.</summary>
@@ -106,7 +108,9 @@ public sealed class AggregationSession
         AggregationPhase.Advertising => Spec.Cohort,
         AggregationPhase.Sharing => _u1,
         AggregationPhase.Masking => _u2,
-        _ => _u3,
+        AggregationPhase.Agreeing or AggregationPhase.Unmasking
+            or AggregationPhase.Opened or AggregationPhase.Aborted => _u3,
+        _ => throw new InvalidOperationException($"Unknown phase: {Phase}."),
     };
 
     /// <summary>
@@ -159,7 +163,8 @@ public sealed class AggregationSession
             AggregationPhase.Sharing => _shares.ContainsKey(hospital),
             AggregationPhase.Masking => _masked.ContainsKey(hospital),
             AggregationPhase.Agreeing => _signatures.ContainsKey(hospital),
-            _ => _responses.ContainsKey(hospital),
+            AggregationPhase.Unmasking => _responses.ContainsKey(hospital),
+            _ => throw new InvalidOperationException($"Unknown phase: {Phase}."),
         });
 
     /// <summary>

@@ -295,7 +295,7 @@ public static class SecureAggregationBench
             Masked => 3 * Digest.Size,
             Consistency => 4 * Digest.Size,
             UnmaskResponse response => Digest.Size + response.Shares.Sum(share => 24L + share.Share.Length),
-            _ => 0,
+            _ => throw new InvalidOperationException($"The size of {message.GetType().Name} is unknown."),
         };
     }
 

@@ -25,7 +25,8 @@ internal sealed partial class Report
             <figcaption>Each dot is a group of held-out {Tested} with similar predictions. On the dashed line, predictions are
             right on average.</figcaption></figure>
             """),
-        _ => Html.Empty,
+        OutcomeKind.Binary => Html.Empty,
+        _ => throw new InvalidOperationException($"An outcome of kind {_outcome} has no predictions."),
     };
 
     private Html QualityOfProbabilities(Predictions heldOut)
@@ -298,8 +299,10 @@ internal sealed partial class Report
     {
         MissingRule.Drop => "the record is left out",
         MissingRule.Refuse => "is refused",
-        _ when input.Kind == ColumnKind.Category =>
+        MissingRule.Mean when input.Kind == ColumnKind.Category =>
             input.MarksMissing ? "has an input of its own" : "counts as the first value",
-        _ => $"becomes {FigureText.Short(input.Fill, 4)}{(input.MarksMissing ? ", and an input marks it" : "")}",
+        MissingRule.Mean =>
+            $"becomes {FigureText.Short(input.Fill, 4)}{(input.MarksMissing ? ", and an input marks it" : "")}",
+        _ => throw new InvalidOperationException($"Unknown rule for missing values: {input.Missing}."),
     };
 }

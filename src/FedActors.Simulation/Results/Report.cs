@@ -92,13 +92,14 @@ internal sealed partial class Report(
                 The federated model names the right class for <strong>{FigureText.Percent(federated.Accuracy)}</strong> of the
                 {Tested}.{MostFrequentClass()}
                 """),
-            _ => Html.Of($"""
+            OutcomeKind.Real => Html.Of($"""
                 The federated model predicts “{Target}” with a typical error of
                 <strong>{FigureText.Short(federated.Rmse ?? double.NaN)}</strong>.{(federated.RSquared is < 1 and var explained
                     ? " The same guess for everybody has an error of "
                         + $"{FigureText.Short(federated.Rmse!.Value / Math.Sqrt(1 - explained))}."
                     : "")}
                 """),
+            _ => throw new InvalidOperationException($"An outcome of kind {_outcome} has no predictions."),
         };
     }
 

@@ -337,7 +337,8 @@ public static class PreparationStatistics
                 Centre = target.Centre ?? summary.Mean,
                 Scale = target.Scale ?? summary.Deviation,
             },
-            _ => target with { Kind = kind },
+            OutcomeKind.Binary or OutcomeKind.Survival or OutcomeKind.Nothing => target with { Kind = kind },
+            _ => throw new InvalidOperationException($"Unknown kind of outcome: {kind}."),
         };
     }
 }

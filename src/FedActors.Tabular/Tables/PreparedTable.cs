@@ -263,7 +263,9 @@ public static class PreparedTable
     {
         OutcomeKind.Real => double.IsFinite(column.Number(row)),
         OutcomeKind.Class => target.Classes.Contains(column.Text(row)!),
-        _ => column.Number(row) is 0 or 1,
+        // A job with a network may leave the kind open. A network learns yes or no.
+        null or OutcomeKind.Binary or OutcomeKind.Survival => column.Number(row) is 0 or 1,
+        _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),
     };
 
     private static Outcomes OutcomesOf(TargetPlan target, Records records, string where)
@@ -278,7 +280,8 @@ public static class PreparedTable
                     throw new FaultException(TargetFault(target.Kind!.Value, column, where)),
                 OutcomeKind.Real => Scaled(column.Number(rows[i]), target.Centre!.Value, target.Scale!.Value),
                 OutcomeKind.Class => target.Classes.IndexOf(column.Text(rows[i])!),
-                _ => column.Number(rows[i]),
+                OutcomeKind.Binary or OutcomeKind.Survival => column.Number(rows[i]),
+                _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),
             };
         return target.Kind switch
         {
@@ -306,8 +309,9 @@ public static class PreparedTable
             "'fedactors data describe' shows the values. In the query, correct misspelt ones, and make NULL of those "
                 + "that mean unknown. If a rare or very long value is a class, list all classes: "
                 + "target { column = ..., classes = [...] }."),
-        _ => new Fault(FaultNumber.ValueNotAllowed,
+        OutcomeKind.Binary or OutcomeKind.Survival => new Fault(FaultNumber.ValueNotAllowed,
             $"The target '{column.Name}' has other values than true and false, or 1 and 0.", where,
             $"Write a condition in the query: {Sql.Replacing(column.Name, $"{Sql.Name(column.Name)} = VALUE")}."),
+        _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "A model cannot learn this kind of target."),
     };
 }

@@ -29,10 +29,18 @@ public sealed class PlanRulesTests
     [TestCase("""{"column":"y","kind":"class","classes":["a","b","c","rare"]}""", "another target")]
     [TestCase("""{"column":"y","kind":"real","classes":["a","b","c"],"centre":1,"scale":1}""", "another target")]
     [TestCase("""{"column":"y","kind":"class","classes":["a","b",null]}""", "without a name")]
+    [TestCase("""{"column":"y","kind":9,"classes":["a","b","c"]}""", "another target")]
     [TestCase("[", "cannot be read")]
     public void A_target_that_would_fail_for_some_patients_is_refused(string target, string why) =>
         Assert.That(WhatOf(Plan with { Model = Plan.Model with { Meaning = Plan.Model.Meaning.SetItem(1, target) } }),
             Does.Contain(why));
+
+    [TestCase("""{"column":"age","kind":9}""")]
+    [TestCase("""{"column":"age","kind":"number","transform":9}""")]
+    [TestCase("""{"column":"age","kind":"number","missing":9}""")]
+    public void An_input_with_an_unknown_kind_or_rule_is_refused(string input) =>
+        Assert.That(WhatOf(Plan with { Model = Plan.Model with { Meaning = Plan.Model.Meaning.SetItem(0, input) } }),
+            Does.Contain("an input has an unknown"));
 
     [Test]
     public void Durations_lists_and_names_must_be_in_range_too() => Assert.That(new[]
