@@ -300,7 +300,8 @@ internal static class ConnectionBench
         public ECDsa KeyOf(string site) => PrivateFile.Read(Path.Combine(Folder, site, $"{site}.key"));
 
         public HubClient ClientOf(string site) =>
-            new(Kit.Open(KitOf(site)), KeyOf(site), [new HostPort(Host, Port)], ProxyPlan.OfSystem, TimeProvider.System);
+            new(Kit.Open(KitOf(site)), KeyOf(site), [new HostPort(Host, Port)], new ProxyPlan(null, "", ""),
+                TimeProvider.System);
 
         public Task<HospitalPort> ListenAsync(IActorRef gateway, HospitalFiles files, ActorSystem system) =>
             HospitalPort.OpenAsync(Host, Port, Kit.Open(KitOf("hub")), KeyOf("hub"), gateway, files,

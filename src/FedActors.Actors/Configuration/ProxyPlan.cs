@@ -8,9 +8,6 @@ namespace FedActors.Actors.Configuration;
 /// <param name="PasswordFile">Empty if the user has no password.</param>
 public sealed record ProxyPlan(Uri? Address, string User, string PasswordFile)
 {
-    /// <summary>The system's proxy, such as the one in the environment variable HTTPS_PROXY.</summary>
-    public static ProxyPlan OfSystem { get; } = new(null, "", "");
-
     /// <summary>Whether the hospital connects directly, even if the system names a proxy.</summary>
     public bool IsNone { get; init; }
 

@@ -17,9 +17,6 @@ namespace FedActors.Core.Aggregation;
 /// <summary>Squared Euclidean distances between many vectors.</summary>
 public static class SquaredDistances
 {
-    /// <summary>Largest relative error of a distance between two updates.</summary>
-    public const double RelativeError = 90.0 / (1 << 24);
-
     // Number of coordinates in a block. All updates are compared block by block. For a hundred updates, a block fits in
     // the second-level cache.
     private const int Block = 1024;

@@ -153,7 +153,7 @@ public enum FaultNumber
     EncoderNotAllowed = 6070,
     NominalPatientsFarOff = 6090,
 
-    SimulationOnly = 7001,
+    // An earlier version used 7001. Do not give that number another meaning.
     NodeFileMissing = 7010,
     NodeFileUnreadable = 7011,
     KitUnreadable = 7012,

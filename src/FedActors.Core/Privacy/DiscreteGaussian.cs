@@ -67,13 +67,6 @@ public sealed class DiscreteGaussian
     /// tested with y.</summary>
     internal DyadicTable Table => _table;
 
-    /// <summary>
-    /// The distribution with the smallest sigma^2 that has a denominator of 2^20 and is at least the square of
-    /// <paramref name="sigma"/>.
-    /// </summary>
-    /// <param name="sigma">From 0.04 to 2^35.</param>
-    public static DiscreteGaussian OfSigma(Rational sigma) => new((sigma * sigma).CeilingTo(1 << 20));
-
     /// <summary>Overwrites <paramref name="noise"/> with independent random numbers.</summary>
     public void Fill(IRandomSource random, Span<long> noise)
     {

@@ -50,9 +50,6 @@ public sealed class RdpAccountant : IPrivacyAccountant
     /// <summary>Whether no event was added yet.</summary>
     public bool IsEmpty => _composed == 0;
 
-    /// <summary>An upper bound on the divergence of all events, for each order.</summary>
-    public ReadOnlySpan<double> Divergence => _divergence;
-
     /// <summary>Creates an accountant without events.</summary>
     /// <param name="orders">At least one, ascending, above 1.01 and at most 4096.</param>
     /// <exception cref="ArgumentException">The orders do not meet these conditions.</exception>

@@ -114,14 +114,6 @@ public sealed partial class ProgramTrainer : ITrainer
     /// <summary>For tests: the GPUs to use instead of this machine's, and the folder of their locks.</summary>
     internal (int Cards, string Folder) Gpus { get; init; } = (GpuLock.CardsHere(), Path.GetTempPath());
 
-    /// <summary>For tests: a node that crashed leaves its program alone.</summary>
-    internal void Crash()
-    {
-        _idle.Dispose();
-        _unused.Dispose();
-        _line?.Dispose();
-    }
-
     private bool IsAttached => _program.Command.IsEmpty;
 
     /// <inheritdoc />

@@ -29,7 +29,7 @@ internal sealed class SiteLine : IAsyncDisposable
         var kit = Kit.Open(office.KitOf(site));
         var me = new HospitalId(site);
         var (tlsKey, key) = (PrivateFile.Read(office.KeyOf(site)), SiteKey.Own(PrivateFile.Read(office.KeyOf(site))));
-        var hub = new HubClient(kit, tlsKey, [kit.HubAddress], ProxyPlan.OfSystem, TimeProvider.System);
+        var hub = new HubClient(kit, tlsKey, [kit.HubAddress], new ProxyPlan(null, "", ""), TimeProvider.System);
         var nonce = Digest.Of(Guid.NewGuid().ToByteArray());
         var challenge = (SessionProtocol.Challenge)await hub.AskAsync(new SessionProtocol.Hello(me, nonce), Patience, default);
         var session = SessionProtocol.SessionOf(me, nonce, challenge.HubNonce);

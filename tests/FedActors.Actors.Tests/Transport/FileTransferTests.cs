@@ -153,7 +153,7 @@ public sealed class FileTransferTests : ActorTest
     private HubClient ClientOf(string site)
     {
         var (kit, key) = (Kit.Open(_office.KitOf(site)), PrivateFile.Read(_office.KeyOf(site)));
-        var client = new HubClient(kit, key, [kit.HubAddress], ProxyPlan.OfSystem, TimeProvider.System);
+        var client = new HubClient(kit, key, [kit.HubAddress], new ProxyPlan(null, "", ""), TimeProvider.System);
         _open.AddRange([client, key]);
         return client;
     }

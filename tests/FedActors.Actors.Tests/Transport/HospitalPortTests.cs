@@ -199,7 +199,7 @@ public sealed class HospitalPortTests : ActorTest
         static async Task<string> FaultOf(Kit kit, ECDsa key, int port)
         {
             using var client = new HubClient(
-                kit, key, [new HostPort("127.0.0.1", port)], ProxyPlan.OfSystem, TimeProvider.System);
+                kit, key, [new HostPort("127.0.0.1", port)], new ProxyPlan(null, "", ""), TimeProvider.System);
             try
             {
                 await client.AskAsync(

@@ -168,13 +168,15 @@ public class AggregationKernelTests
 
     private static void AssertWithinBound(float[][] updates, double[] distances)
     {
+        // The bound at the top of SquaredDistances.cs.
+        const double RelativeError = 90.0 / (1 << 24);
         for (var i = 0; i < updates.Length; i++)
         {
             for (var j = 0; j < updates.Length; j++)
             {
                 var exact = Distance(updates[i], updates[j]);
                 Assert.That(Math.Abs(distances[i * updates.Length + j] - exact),
-                    Is.LessThanOrEqualTo(SquaredDistances.RelativeError * exact), $"{i} and {j}");
+                    Is.LessThanOrEqualTo(RelativeError * exact), $"{i} and {j}");
             }
         }
     }

@@ -28,7 +28,7 @@ public sealed class DiscreteGaussianTests
     {
         const ulong Seed = 42;
         var draws = new long[1_000_000];
-        DiscreteGaussian.OfSigma(Rational.Of(sigma)).Fill(new SeededSource(Seed), draws);
+        OfSigma(sigma).Fill(new SeededSource(Seed), draws);
 
         // Kolmogorov-Smirnov: beyond 2.2/sqrt(n) with probability 1.3e-4; the grid itself adds 0.4/sigma at most.
         Array.Sort(draws);
@@ -55,7 +55,7 @@ public sealed class DiscreteGaussianTests
             .GroupBy(row => (Sigma: row["sigma"], Variance: row["variance"])))
         {
             var draws = new long[1_000_000];
-            DiscreteGaussian.OfSigma(Rational.Of(group.Key.Sigma)).Fill(new SeededSource(Seed), draws);
+            OfSigma(group.Key.Sigma).Fill(new SeededSource(Seed), draws);
             Assert.That(
                 draws.Average(x => (double)x * x) / group.Key.Variance,
                 Is.EqualTo(1).Within(5 * Math.Sqrt(3.0 / group.Key.Variance / draws.Length + 2.0 / draws.Length)),
@@ -80,7 +80,7 @@ public sealed class DiscreteGaussianTests
     [TestCase(2e9)]
     public void The_table_gives_every_value_the_whole_part_of_its_share(double sigma)
     {
-        var table = DiscreteGaussian.OfSigma(Rational.Of(sigma)).Table;
+        var table = OfSigma(sigma).Table;
         var words = new int[256];
         for (var word = 0; word < 1 << 16; word++)
             words[table.Look(word)]++;
@@ -107,7 +107,7 @@ public sealed class DiscreteGaussianTests
     {
         Assume.That(GaussianBlock.IsAccelerated);
         const ulong Seed = 9;
-        var gaussian = DiscreteGaussian.OfSigma(Rational.Of(sigma));
+        var gaussian = OfSigma(sigma);
         var (wide, portable) = (new long[50_007], new long[50_007]);
         gaussian.Fill(new RandomWords(new SeededSource(Seed), 1000), wide, accelerated: true);
         gaussian.Fill(new RandomWords(new SeededSource(Seed), 1000), portable, accelerated: false);
@@ -120,7 +120,7 @@ public sealed class DiscreteGaussianTests
     {
         Assume.That(GaussianBlock.IsAccelerated || !accelerated);
         const ulong Seed = 11;
-        var table = DiscreteGaussian.OfSigma(Rational.Of(60)).Table;
+        var table = OfSigma(60).Table;
         var (bits, values) = (new byte[3 * 8 * GaussianBlock.WordsOf(scaleBits)], new long[3 * GaussianBlock.Size]);
         var marks = new (ulong OfRest, ulong MinusZero)[3];
         var source = new SeededSource(Seed);
@@ -163,7 +163,7 @@ public sealed class DiscreteGaussianTests
     [TestCase(3e10)]
     public void Rejection_by_y_agrees_with_exact_fractions(double sigma)
     {
-        var gaussian = DiscreteGaussian.OfSigma(Rational.Of(sigma));
+        var gaussian = OfSigma(sigma);
         var scaleBits = 0;
         while (sigma * sigma >= Math.ScaleB(1, 2 * scaleBits + 13))
             scaleBits++;
@@ -217,7 +217,7 @@ public sealed class DiscreteGaussianTests
         // Compute, to 77 bits, the part of the half-normal's P[X = 0] that the table leaves to the remainder.
         var weights = Enumerable.Range(0, (int)(14 * sigma) + 4).Select(x => Exp(x * x, sigma)).ToArray();
         var total = weights.Aggregate(BigInteger.Zero, (sum, weight) => sum + weight);
-        var gaussian = DiscreteGaussian.OfSigma(Rational.Of(sigma));
+        var gaussian = OfSigma(sigma);
         var counts = gaussian.Table.Counts.ToArray();
         var threshold = ((weights[0] << 16) - counts[0] * total << 77) / (total * counts[255]);
         var (bits, rest) = ((ulong)(threshold >> 64), (ulong)(threshold & ulong.MaxValue));
@@ -249,15 +249,19 @@ public sealed class DiscreteGaussianTests
         foreach (var sigma in new[] { 0.1, 1 / 3.0, 2.5, 1e5 + 0.1 })
         {
             var exact = Rational.Of(sigma) * Rational.Of(sigma);
-            var rounded = DiscreteGaussian.OfSigma(Rational.Of(sigma)).Variance;
+            var rounded = OfSigma(sigma).Variance;
             var difference = rounded.Numerator * exact.Denominator - exact.Numerator * rounded.Denominator;
             Assert.That(difference >= 0 && difference << 20 < rounded.Denominator * exact.Denominator, $"{sigma}");
         }
     }
 
+    // Rounds the variance up, as NoisyGrid does.
+    private static DiscreteGaussian OfSigma(double sigma) =>
+        new((Rational.Of(sigma) * Rational.Of(sigma)).CeilingTo(1 << 20));
+
     private static void Fits(double sigma, int draws, ulong seed, double? claimed = null)
     {
-        var gaussian = DiscreteGaussian.OfSigma(Rational.Of(sigma));
+        var gaussian = OfSigma(sigma);
         var counts = new Dictionary<long, long>();
         var (block, source) = (new long[1 << 16], new SeededSource(seed));
         for (var done = 0; done < draws; done += block.Length)

@@ -22,9 +22,8 @@ public sealed class RdpAccountantTests
     public void One_step_has_the_divergence_that_quadrature_with_forty_digits_finds(
         double rate, double noise, double order, double exact)
     {
-        var accountant = RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(rate, noise, 1));
+        var divergence = DivergenceOf(rate, noise)[RdpAccountant.StandardOrders.IndexOf(order)];
 
-        var divergence = accountant.Divergence[accountant.Orders.IndexOf(order)];
         Assert.That(divergence / exact - 1, Is.InRange(0, 2e-12), $"{divergence:R}");
     }
 
@@ -45,11 +44,10 @@ public sealed class RdpAccountantTests
     {
         foreach (var group in ReferenceTable.Of("a0_rdp_vectors_per_step").GroupBy(row => (row["q"], row["sigma"])))
         {
-            var accountant =
-                RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(group.Key.Item1, group.Key.Item2, 1));
+            var divergence = DivergenceOf(group.Key.Item1, group.Key.Item2);
             foreach (var row in group)
                 Assert.That(
-                    accountant.Divergence[accountant.Orders.IndexOf(row["alpha"])] / row["rdp_exact"] - 1,
+                    divergence[RdpAccountant.StandardOrders.IndexOf(row["alpha"])] / row["rdp_exact"] - 1,
                     Is.InRange(-1e-9, 1e-9), row.Line);
         }
     }
@@ -256,4 +254,7 @@ public sealed class RdpAccountantTests
                 Assert.Throws<FaultException>(() => accountant.Spent(delta))!.Faults.Single().Number,
                 Is.EqualTo(FaultNumber.DeltaOutOfRange));
     }
+
+    private static double[] DivergenceOf(double rate, double noise) =>
+        RenyiDivergence.OfOneStep(new DpEvent.SampledGaussian(rate, noise, 1), RdpAccountant.StandardOrders.AsSpan());
 }

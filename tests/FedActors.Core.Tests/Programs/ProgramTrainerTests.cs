@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text;
 using FedActors.Core.Faults;
@@ -231,7 +232,7 @@ public sealed class ProgramTrainerTests
                 "the card stays taken without the node");
         await crash.CancelAsync();
         Assert.CatchAsync<OperationCanceledException>(() => lost);
-        crashing.Crash();
+        Crash(crashing);
         await using var next = Open();
         await PrepareAsync(next);
         Assert.That(await TrainAsync(next, 1, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
@@ -554,5 +555,15 @@ public sealed class ProgramTrainerTests
         public Task Task => _reached.Task;
 
         public void Report(TrainingProgress value) => _reached.TrySetResult();
+    }
+
+    // A node that crashes loses its timers and its line, but leaves its program alone.
+    private static void Crash(ProgramTrainer trainer)
+    {
+        foreach (var name in (string[])["_idle", "_unused", "_line"])
+        {
+            var field = typeof(ProgramTrainer).GetField(name, BindingFlags.Instance | BindingFlags.NonPublic)!;
+            ((IDisposable)field.GetValue(trainer)!).Dispose();
+        }
     }
 }
