@@ -28,14 +28,17 @@ internal static class RunFigures
     {
         var (plan, data) = (job.Plan, job.Data);
         var federated = answers is null
-            ? new FederatedMetrics(ComparedMetrics.Of(null, data.Test.Rows, Untested))
+            ? ComparedMetrics.Of(null, data.Test.Rows, Untested) with { ByHospital = [] }
             : MetricsOf(data, answers, baselines, threshold);
         var difference = baselines.Pooled is null
             ? double.NaN
             : model.Parameters.Zip(baselines.PooledParameters, (a, b) => Math.Abs(a - b)).Max();
         var hospitals = data.Hospitals.Select(hospital => hospital.Hospital).ToArray();
-        var alone = baselines.Alone.Select(one => new AloneMetrics(
-            $"{one.Hospital}", one.TrainedOn, ComparedMetrics.Of(one.Metrics, federated.N, one.Failed)));
+        var alone = baselines.Alone.Select(one => ComparedMetrics.Of(one.Metrics, federated.N, one.Failed) with
+        {
+            Hospital = $"{one.Hospital}",
+            TrainedOn = one.TrainedOn,
+        });
         // The record of a round holds the hospitals' evaluation of the previous model.
         var evaluated = records.LastOrDefault(record =>
             record.ByHospitals is not null && record.Id.Round <= model.Round + 1);
@@ -115,24 +118,25 @@ internal static class RunFigures
                 + "of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.";
     }
 
-    private static FederatedMetrics MetricsOf(
+    private static ComparedMetrics MetricsOf(
         FederatedData data, Predictions answers, Baselines baselines, double threshold)
     {
         // The hospitals' tests come first among all tests, in the order of the hospitals.
-        var (byHospital, tested) = (ImmutableArray.CreateBuilder<HospitalMetrics>(), 0);
+        var (byHospital, tested) = (ImmutableArray.CreateBuilder<ComparedMetrics>(), 0);
         foreach (var (one, alone) in data.Hospitals.Zip(baselines.Alone))
         {
             if (one.Test.Rows == 0)
                 continue;
             var own = (tested * answers.Outputs)..((tested + one.Test.Rows) * answers.Outputs);
             var federated = ComparedMetrics.Of(one.Test, answers.Answers[own], threshold);
-            byHospital.Add(new HospitalMetrics($"{one.Hospital}", federated)
+            byHospital.Add(federated with
             {
+                Hospital = $"{one.Hospital}",
                 OwnModel = alone.Answers.IsEmpty ? null : ComparedMetrics.Of(one.Test, alone.Answers[own], threshold),
             });
             tested += one.Test.Rows;
         }
-        return new FederatedMetrics(ComparedMetrics.Of(data.Test, answers.Answers, threshold))
+        return ComparedMetrics.Of(data.Test, answers.Answers, threshold) with
         {
             ByHospital = byHospital.ToImmutable(),
         };

@@ -7,8 +7,11 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Simulation.Results;
 
 /// <summary>The metrics of a model on held-out patients, with intervals of 95 %.</summary>
-public record ComparedMetrics : Metrics
+public sealed record ComparedMetrics : Metrics
 {
+    // With fewer patients, chance can make a model seem or be worse than guessing.
+    private const int Enough = 30;
+
     [JsonConstructor]
     public ComparedMetrics()
     {
@@ -17,6 +20,18 @@ public record ComparedMetrics : Metrics
     public ComparedMetrics(Metrics metrics) : base(metrics)
     {
     }
+
+    /// <summary>The hospital whose model or whose patients these are; null for all hospitals together.</summary>
+    [JsonPropertyOrder(-2)]
+    public string? Hospital { get; init; }
+
+    /// <summary>For a model that one hospital trains alone: its training patients. Else null.</summary>
+    [JsonPropertyOrder(-1)]
+    public int? TrainedOn { get; init; }
+
+    /// <summary>Beside the federated model: the hospital's own model on the same patients. Else null.</summary>
+    [JsonPropertyOrder(1)]
+    public ComparedMetrics? OwnModel { get; init; }
 
     [JsonPropertyOrder(1)]
     public Interval? AurocInterval { get; init; }
@@ -47,6 +62,11 @@ public record ComparedMetrics : Metrics
     /// <summary>Why there are no metrics; null if there are.</summary>
     [JsonPropertyOrder(3)]
     public string? Failed { get; init; }
+
+    /// <summary>The federated model on the held-out patients of each hospital that has some; null for other models.
+    /// </summary>
+    [JsonPropertyOrder(4)]
+    public IReadOnlyList<ComparedMetrics>? ByHospital { get; init; }
 
     /// <summary>The interval of the first metric of the model's outcome; null if it has none.</summary>
     [JsonIgnore]
@@ -117,80 +137,25 @@ public record ComparedMetrics : Metrics
         ComparedMetrics compared => compared,
         _ => new ComparedMetrics(metrics),
     };
-}
-
-/// <summary>The metrics of a model that belong to one hospital.</summary>
-public record HospitalMetrics : ComparedMetrics
-{
-    [JsonConstructor]
-    public HospitalMetrics()
-    {
-    }
-
-    public HospitalMetrics(string hospital, ComparedMetrics metrics) : base(metrics) => Hospital = hospital;
-
-    [JsonPropertyOrder(-2)]
-    public string Hospital { get; init; } = "";
-
-    /// <summary>Beside the federated model: the hospital's own model on the same patients. Else null.</summary>
-    [JsonPropertyOrder(1), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public ComparedMetrics? OwnModel { get; init; }
-}
-
-/// <summary>The metrics of the federated model.</summary>
-public sealed record FederatedMetrics : ComparedMetrics
-{
-    // With fewer patients, chance can make a model seem or be worse than guessing.
-    private const int Enough = 30;
-
-    [JsonConstructor]
-    public FederatedMetrics()
-    {
-    }
-
-    public FederatedMetrics(ComparedMetrics metrics) : base(metrics)
-    {
-    }
-
-    /// <summary>The same model on the held-out patients of each hospital. Hospitals without held-out patients are left
-    /// out.</summary>
-    [JsonPropertyOrder(4)]
-    public ImmutableArray<HospitalMetrics> ByHospital { get; init; } = [];
 
     /// <summary>
     /// The hospitals that may have swapped yes and no. The federated model is better than chance over all patients. But
     /// it is clearly worse than chance at these hospitals, or their own models are.
     /// </summary>
     /// <param name="alone">Each hospital's own model, on the held-out patients of all.</param>
-    public IEnumerable<string> Contradicting(IEnumerable<AloneMetrics> alone) => AurocInterval is { Low: > 0.5 }
-        ? ByHospital.Concat(alone.Where(one => one.TrainedOn >= Enough))
-            .Where(one => one is { N: >= Enough, AurocInterval.High: < 0.45 }).Select(one => one.Hospital).Distinct()
+    public IEnumerable<string> Contradicting(IEnumerable<ComparedMetrics> alone) => AurocInterval is { Low: > 0.5 }
+        ? (ByHospital ?? []).Concat(alone.Where(one => one.TrainedOn >= Enough))
+            .Where(one => one is { N: >= Enough, AurocInterval.High: < 0.45 }).Select(one => one.Hospital!).Distinct()
         : [];
 }
 
-/// <summary>The model that one hospital can train without the others.</summary>
-public sealed record AloneMetrics : HospitalMetrics
-{
-    [JsonConstructor]
-    public AloneMetrics()
-    {
-    }
-
-    public AloneMetrics(string hospital, int trainedOn, ComparedMetrics metrics) : base(hospital, metrics) =>
-        TrainedOn = trainedOn;
-
-    /// <summary>The hospital's training patients.</summary>
-    [JsonPropertyOrder(-1)]
-    public int TrainedOn { get; init; }
-}
-
 /// <summary>The models that hospitals train alone, and the mean of those that could be made.</summary>
-public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<AloneMetrics> ByHospital)
+public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedMetrics> ByHospital)
 {
     /// <param name="byHospital">At least one, all evaluated on the same cases.</param>
-    public static AloneSummary Of(ImmutableArray<AloneMetrics> byHospital)
+    public static AloneSummary Of(ImmutableArray<ComparedMetrics> byHospital)
     {
-        AloneMetrics[] made = [.. byHospital.Where(one => one.Failed is null)];
+        ComparedMetrics[] made = [.. byHospital.Where(one => one.Failed is null)];
         return new AloneSummary(
             ComparedMetrics.Of(
                 made.Length > 0 ? Metrics.Mean(made) : null, byHospital[0].N, "No hospital has a model of its own."),
@@ -199,7 +164,7 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<AloneMetr
 
     /// <summary>All hospitals. If there are many, only the three best and the three worst.</summary>
     /// <param name="longest">The longest list that is shown whole.</param>
-    public IEnumerable<AloneMetrics> Shown(int longest)
+    public IEnumerable<ComparedMetrics> Shown(int longest)
     {
         if (ByHospital.Length <= longest)
             return ByHospital;

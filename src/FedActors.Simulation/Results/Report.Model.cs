@@ -69,7 +69,7 @@ internal sealed partial class Report
             <p class="small">This report uses {FigureText.Choice(chosen)} for all models{(extras.IsThresholdGiven
                 ? ", as the job says"
                 : $": about the share of “{_words.Positive}” among the training {_words.Case}")}. Choose another number with
-            evaluation.threshold.{(summary.Federated.ByHospital.IsEmpty
+            evaluation.threshold.{(summary.Federated.ByHospital is null or []
                 ? $" The held-out {_words.Case} belong to no hospital that trains, so there are no results for single hospitals."
                 : "")}</p>
             """);
@@ -118,7 +118,7 @@ internal sealed partial class Report
 
     private Html AtEachHospital()
     {
-        var hospitals = summary.Federated.ByHospital.OrderByDescending(one => one.N).ToList();
+        var hospitals = (summary.Federated.ByHospital ?? []).OrderByDescending(one => one.N).ToList();
         if (hospitals.Count == 0)
             return Html.Empty;
         // If there are many hospitals, most are small, and their results are largely chance.

@@ -184,8 +184,8 @@ internal sealed partial class Report(
             {Row("pooled", "All data pooled in one place", all, summary.Pooled)}
             {Row("ensemble", "Mean of the hospitals’ predictions", "", summary.Ensemble)}
             </tbody><tbody>
-            {Html.Join(alone.Select(one => Row("alone", $"{one.Hospital} alone", isCounted && positives.Contains(one.Hospital)
-                ? $"{one.TrainedOn:#,0} ({positives[one.Hospital].First():#,0})"
+            {Html.Join(alone.Select(one => Row("alone", $"{one.Hospital} alone", isCounted && positives.Contains(one.Hospital!)
+                ? $"{one.TrainedOn:#,0} ({positives[one.Hospital!].First():#,0})"
                 : $"{one.TrainedOn:#,0}", one)))}
             {Row("alone mean", $"Mean of {(summary.Alone.ByHospital.Length == alone.Count ? "these" : "all")} {summary.Alone.ByHospital.Length:#,0}",
                 "", summary.Alone.Mean)}

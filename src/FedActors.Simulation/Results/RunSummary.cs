@@ -32,7 +32,7 @@ public sealed record RunSummary(
     int Rounds,
     int Parameters,
     double DurationSeconds,
-    FederatedMetrics Federated,
+    ComparedMetrics Federated,
     ComparedMetrics Pooled,
     AloneSummary Alone,
     ComparedMetrics Ensemble,

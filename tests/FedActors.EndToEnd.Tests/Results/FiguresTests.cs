@@ -14,18 +14,18 @@ public sealed class FiguresTests
         double lowOverAll, int tested, double highThere, bool isNamed)
     {
         var metrics = new ComparedMetrics(new Metrics { N = tested });
-        var all = new FederatedMetrics(metrics with { AurocInterval = new Interval(lowOverAll, 1) });
-        var berlin = new HospitalMetrics("berlin", metrics with { AurocInterval = new Interval(0, highThere) });
+        var all = metrics with { AurocInterval = new Interval(lowOverAll, 1) };
+        var berlin = metrics with { Hospital = "berlin", AurocInterval = new Interval(0, highThere) };
         Assert.That((all with { ByHospital = [berlin] }).Contradicting([]).Contains("berlin"), Is.EqualTo(isNamed));
-        Assert.That(all.Contradicting([new AloneMetrics("berlin", 100, berlin)]).Contains("berlin"), Is.EqualTo(isNamed));
+        Assert.That(all.Contradicting([berlin with { TrainedOn = 100 }]).Contains("berlin"), Is.EqualTo(isNamed));
     }
 
     [Test]
     public void A_hospital_with_few_patients_is_not_named_for_a_bad_model_of_its_own()
     {
         var metrics = new ComparedMetrics(new Metrics { N = 4000 });
-        var all = new FederatedMetrics(metrics with { AurocInterval = new Interval(.8, .85) });
-        var own = new AloneMetrics("berlin", trainedOn: 18, metrics with { AurocInterval = new Interval(.27, .31) });
+        var all = metrics with { AurocInterval = new Interval(.8, .85) };
+        var own = metrics with { Hospital = "berlin", TrainedOn = 18, AurocInterval = new Interval(.27, .31) };
         Assert.That(all.Contradicting([own]), Is.Empty);
     }
 

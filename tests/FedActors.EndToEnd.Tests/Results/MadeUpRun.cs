@@ -19,17 +19,18 @@ internal static class MadeUpRun
 
     public static RunSummary Summary { get; } = new(
         "breast-tumour", 1, "fedavg", 5, 60, 31, 3.125,
-        new FederatedMetrics(new ComparedMetrics(MetricsOf(.9918, 8, 6)) { AurocInterval = new Interval(.9851, .9955) })
+        new ComparedMetrics(MetricsOf(.9918, 8, 6))
         {
-            ByHospital = [new HospitalMetrics("berlin", new ComparedMetrics(MetricsOf(.97, 1, 0)))],
+            AurocInterval = new Interval(.9851, .9955),
+            ByHospital = [new ComparedMetrics(MetricsOf(.97, 1, 0)) { Hospital = "berlin" }],
         },
         new ComparedMetrics(MetricsOf(.9943, 4, 7)) { MaxWeightDifference = 0.1 + 0.2 },
         AloneSummary.Of([
-            new AloneMetrics("amsterdam", 40, new ComparedMetrics(MetricsOf(.9897, 9, 4))),
-            new AloneMetrics("berlin", 40, new ComparedMetrics(MetricsOf(.9890, 93, 0))),
-            new AloneMetrics("madrid", 40, new ComparedMetrics(MetricsOf(.9859, 0, 242))),
-            new AloneMetrics("milan", 40, new ComparedMetrics(MetricsOf(.9932, 1, 38))),
-            new AloneMetrics("paris", 40, new ComparedMetrics(MetricsOf(.9865, 37, 0))),
+            new ComparedMetrics(MetricsOf(.9897, 9, 4)) { Hospital = "amsterdam", TrainedOn = 40 },
+            new ComparedMetrics(MetricsOf(.9890, 93, 0)) { Hospital = "berlin", TrainedOn = 40 },
+            new ComparedMetrics(MetricsOf(.9859, 0, 242)) { Hospital = "madrid", TrainedOn = 40 },
+            new ComparedMetrics(MetricsOf(.9932, 1, 38)) { Hospital = "milan", TrainedOn = 40 },
+            new ComparedMetrics(MetricsOf(.9865, 37, 0)) { Hospital = "paris", TrainedOn = 40 },
         ]),
         new ComparedMetrics(MetricsOf(.9919, 12, 1)),
         new SecureAggregationSummary(true, 4, 32, 1, 3),

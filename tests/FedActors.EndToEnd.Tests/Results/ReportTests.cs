@@ -210,7 +210,7 @@ public sealed partial class ReportTests
         var summary = MadeUpRun.Summary with
         {
             Ensemble = new ComparedMetrics(none),
-            Federated = new FederatedMetrics(new ComparedMetrics(none)),
+            Federated = new ComparedMetrics(none),
             Alone =
             AloneSummary.Of([MadeUpRun.Summary.Alone.ByHospital[0] with { Auroc = double.NaN, Accuracy = double.NaN }]),
         };
@@ -228,9 +228,9 @@ public sealed partial class ReportTests
         var summary = MadeUpRun.Summary with
         {
             Ensemble = new ComparedMetrics(real),
-            Federated = new FederatedMetrics(new ComparedMetrics(real)),
+            Federated = new ComparedMetrics(real),
             Pooled = new ComparedMetrics(real) { MaxWeightDifference = 0 },
-            Alone = AloneSummary.Of([new AloneMetrics("amsterdam", 40, new ComparedMetrics(real))]),
+            Alone = AloneSummary.Of([new ComparedMetrics(real) { Hospital = "amsterdam", TrainedOn = 40 }]),
         };
         var rows = Table(Report.Of(summary, MadeUpRun.Rounds, MadeUpRun.Model, NoPredictions), "Model");
         Assert.That(rows.Skip(1).Select(row => row[1]), Is.EqualTo((string[])["200", "200", "", "40", ""]));
@@ -244,13 +244,13 @@ public sealed partial class ReportTests
         {
             Ensemble = none,
             Pooled = none with { MaxWeightDifference = double.NaN },
-            Alone = AloneSummary.Of([new AloneMetrics("amsterdam", 40, none)]),
+            Alone = AloneSummary.Of([none with { Hospital = "amsterdam", TrainedOn = 40 }]),
         };
         AssertNoComparison(summary, "The federated model misses 8 of 122 tumours and gives 6 false alarms.");
         AssertNoComparison(
             summary with
             {
-                Federated = new FederatedMetrics(new ComparedMetrics(new Metrics { Rmse = 1.4, RSquared = 0.1, N = 369 })),
+                Federated = new ComparedMetrics(new Metrics { Rmse = 1.4, RSquared = 0.1, N = 369 }),
             },
             "The federated model has RMSE 1.4.");
 
@@ -262,7 +262,7 @@ public sealed partial class ReportTests
     [Test]
     public void Of_a_thousand_hospitals_the_table_shows_the_best_and_the_worst()
     {
-        ImmutableArray<AloneMetrics> alone = [.. Enumerable.Range(1, 1000).Select(i =>
+        ImmutableArray<ComparedMetrics> alone = [.. Enumerable.Range(1, 1000).Select(i =>
             MadeUpRun.Summary.Alone.ByHospital[0] with { Hospital = $"site-{i}", Auroc = 0.5 + i / 2500.0 })];
         var page = Report.Of(
             MadeUpRun.Summary with { Alone = AloneSummary.Of(alone) }, MadeUpRun.Rounds, MadeUpRun.Model,
