@@ -150,16 +150,8 @@ internal static partial class JobDraft
             // Refuse instead of choosing a less likely target. For example, do not choose 'stroke' only because 'died'
             // has three values.
             var isNamed = target is not null && PlaceIn(Targets, target) < Targets.Length;
-            var unclear = free.Find(profile => profile != target
-                && (profile.Kind is "whole number" || HasUnknown(profile)
-                    || !isNamed && profile.Kind is "yes or no" or "category")
-                && (values[profile].Count is > 2 and <= MostClasses
-                    || values[profile].Count == 1 && profile.Missing > 0)
-                && ((isNamed ? Outcomes.Contains(profile.Name.ToLowerInvariant())
-                        : PlaceIn(Outcomes, profile) < Outcomes.Length)
-                    || profile.Name.ToLowerInvariant() is "status" or "vital_status"
-                    || !isNamed && ColumnChecks.IsCensoring(profile.Name)
-                    || !isNamed && HasUnknown(profile) && PlaceIn(Targets, profile) < OfClasses));
+            var unclear = free.Find(profile =>
+                profile != target && HasUnclearValues(profile, isNamed) && HasNameOfOutcome(profile, isNamed));
             if (unclear is not null)
                 throw new FaultException(new Fault(FaultNumber.ValueNotAllowed, values[unclear] is [var only]
                         ? $"'{unclear.Name}' looks like the target, but it has only the value {only}."
@@ -296,6 +288,25 @@ internal static partial class JobDraft
         bool IsClass(ColumnProfile profile) =>
             profile.Kind == "category" && !IsTwofold(profile) && values[profile].Count is > 2 and <= MostClasses
             && PlaceIn(Targets, profile) < OfClasses && !HasUnknown(profile);
+
+        bool HasUnclearValues(ColumnProfile profile, bool isTargetNamed)
+        {
+            var mayHoldCodes = profile.Kind is "whole number" || HasUnknown(profile)
+                || !isTargetNamed && profile.Kind is "yes or no" or "category";
+            var count = values[profile].Count;
+            return mayHoldCodes && (count is > 2 and <= MostClasses || count == 1 && profile.Missing > 0);
+        }
+
+        // If the chosen target has one of the usual names, only an exact name counts against it.
+        bool HasNameOfOutcome(ColumnProfile profile, bool isTargetNamed)
+        {
+            if (profile.Name.ToLowerInvariant() is "status" or "vital_status")
+                return true;
+            if (isTargetNamed)
+                return Outcomes.Contains(profile.Name.ToLowerInvariant());
+            return PlaceIn(Outcomes, profile) < Outcomes.Length || ColumnChecks.IsCensoring(profile.Name)
+                || HasUnknown(profile) && PlaceIn(Targets, profile) < OfClasses;
+        }
 
         // For example alive, dead and unknown.
         bool HasUnknown(ColumnProfile profile) =>

@@ -200,7 +200,7 @@ public sealed record SimulatedJob(
         var first = SumsOf(PreparationStatistics.Before(statistics), cohort);
         // A federation counts a patient at each of the patient's hospitals. A simulation knows who is the same person.
         var everybody = cohort.Together(cohort.OfHospitals);
-        var counting = PatientStatistics.Complete(statistics, first, everybody.HasSeveralRows);
+        var counting = CountingJob.Of(statistics, first, everybody.HasSeveralRows);
         var sums = new double[counting.Model.Sums];
         Question.Answer(Question.In(counting.Model), everybody, sums);
         var described = PatientStatistics.Of(counting.Model, sums) with

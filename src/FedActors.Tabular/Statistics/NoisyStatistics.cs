@@ -97,7 +97,7 @@ internal static class NoisyStatistics
             at += question.Length;
             var rows = question.ByTarget(counts);
             ImmutableArray<long>[] by = [.. rows.Select(row => row.Counts)];
-            var all = by.Length == 0 ? counts : PatientStatistics.SumOf(by);
+            var all = by.Length == 0 ? counts : Histogram.SumOf(by);
             // Every question counts every patient. The one with the fewest groups has the least noise.
             if (question.Length < fewest)
             {
@@ -174,7 +174,7 @@ internal static class NoisyStatistics
         var total = (double)groups.Sum(one => one.Count);
         var (mean, meanError) = MeanOf(middle => middle);
         var (variance, varianceError) = MeanOf(middle => (middle - mean) * (middle - mean));
-        var quantiles = PatientStatistics.QuantilesOf(axis, noisy);
+        var quantiles = Histogram.QuantilesOf(axis, noisy);
         var spread = quantiles[3] - quantiles[1];
         return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing,
             total > 0 && meanError < spread / 4 ? mean : double.NaN,
@@ -189,7 +189,7 @@ internal static class NoisyStatistics
             var (low, median, high) = (At(.5 - shift), At(.5), At(.5 + shift));
             return shift < .25 && Math.Max(median - low, high - median) < spread / 2 ? median : double.NaN;
 
-            double At(double share) => PatientStatistics.Quantile(axis, side, share);
+            double At(double share) => Histogram.Quantile(axis, side, share);
         }
 
         // The counts of 0 and of 1, if the column has no other values.

@@ -80,7 +80,7 @@ public static class PreparationStatistics
         if (job.Model.Kind == ModelKind.Statistics)
             return job.Model.Sums > 0 ? job
                 : job.Privacy.Mode == PrivacyMode.Off
-                    ? PatientStatistics.Complete(job, sums)
+                    ? CountingJob.Of(job, sums)
                     : NoisyStatistics.Complete(job);
         if (sums.IsEmpty)
             return job;

@@ -125,7 +125,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 : [.. Enumerable.Range(0, table.Rows).ToLookup(HospitalAt).Select(rows =>
                     (rows.Key < 0 ? "" : $"{hospitals[rows.Key]}", rows.ToArray()))], notes);
         notes.AddRange(table.Columns.AsParallel().AsOrdered()
-            .Select(column => Placeholders.FarValues(column, table.Rows) ?? NumberChecks.Doubt(column, table.Rows))
+            .Select(column => NumberChecks.FarValuesOrDoubt(column, table.Rows))
             .OfType<string>());
         var (patientOf, patients, rowKeys) = Identify(table, roles);
         if (roles.PatientColumn is null && TellApart(rowKeys!, HospitalAt) is var copies && copies > table.Rows / 50

@@ -71,7 +71,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 ? "It differs for every row, so it looks like a number of a person."
             : isWhole && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
             : !column.IsText
-                ? Placeholders.FarValues(column, rows.Length) ?? NumberChecks.Doubt(column, rows.Length) ?? ""
+                ? NumberChecks.FarValuesOrDoubt(column, rows.Length) ?? ""
             : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList()
                 is { Count: > 0 } others
                 ? $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. "

@@ -60,7 +60,7 @@ internal sealed partial class CsvFile(string path)
     /// <param name="Subtotal">How the first cell begins if the file has such a line for each group. Else empty.</param>
     public sealed record NoPatient(ImmutableArray<string> Cells, int Columns, string FirstColumn, string Subtotal);
 
-    private readonly Lazy<string> _firstPart = new(() => FirstPart(path, PartBytes));
+    private readonly Lazy<(string Text, bool IsCut)> _firstPart = new(() => FirstPart(path, PartBytes));
 
     private (bool IsDone, CsvScan? Result) _scan;
 
@@ -74,7 +74,7 @@ internal sealed partial class CsvFile(string path)
     {
         get
         {
-            var line = _firstPart.Value.Split('\n')[0].TrimEnd('\r');
+            var line = FirstText.Split('\n')[0].TrimEnd('\r');
             return Cells(line, MarkOf(line));
         }
     }
@@ -83,31 +83,31 @@ internal sealed partial class CsvFile(string path)
     public bool BeginsWithPatient => Header.Any(IsNumber);
 
     /// <summary>Whether the file has no line after the names of the columns.</summary>
-    public bool HasOnlyHeader => Header.Length > 1 && !BeginsWithPatient && _firstPart.Value.Length < PartBytes / 2
-        && !_firstPart.Value.AsSpan().Trim().ContainsAny('\r', '\n');
+    public bool HasOnlyHeader => Header.Length > 1 && !BeginsWithPatient && FirstText.Length < PartBytes / 2
+        && !FirstText.AsSpan().Trim().ContainsAny('\r', '\n');
 
     /// <summary>The marks for missing values in the first megabytes, such as NA, with their columns.</summary>
     public IEnumerable<(string Column, string Cell)> MissingMarks() =>
-        CellsIn(FirstPart(path, MarkBytes), MarkBytes, ColumnChecks.IsMissingMark);
+        CellsIn(FirstPart(path, MarkBytes), ColumnChecks.IsMissingMark);
 
     /// <summary>The columns with codes such as 0x1F in the first lines. The database would read them as numbers.
     /// </summary>
-    public IEnumerable<string> HexadecimalColumns() => Hexadecimal().IsMatch(_firstPart.Value)
-        ? CellsIn(_firstPart.Value, PartBytes, Hexadecimal().IsMatch).Select(one => one.Column)
+    public IEnumerable<string> HexadecimalColumns() => Hexadecimal().IsMatch(FirstText)
+        ? CellsIn(_firstPart.Value, Hexadecimal().IsMatch).Select(one => one.Column)
         : [];
 
-    // The text holds the file's first bytes. If the file has more, the last line of the text can be cut off.
-    private IEnumerable<(string Column, string Cell)> CellsIn(string text, int bytes, Func<string, bool> isWanted)
+    // If the part is cut, its last line can be incomplete.
+    private IEnumerable<(string Column, string Cell)> CellsIn(
+        (string Text, bool IsCut) part, Func<string, bool> isWanted)
     {
         var (header, mark) = (Header, Mark);
-        var isCut = Read(path, file => FirstBytes(file, bytes + 1))?.Length > bytes;
-        return text.Split('\n').Skip(1).SkipLast(isCut ? 1 : 0).Select(line => Cells(line, mark))
+        return part.Text.Split('\n').Skip(1).SkipLast(part.IsCut ? 1 : 0).Select(line => Cells(line, mark))
             .Where(cells => cells.Length == header.Length)
             .SelectMany(cells => header.Zip(cells).Where(one => isWanted(one.Second))).Distinct();
     }
 
     /// <summary>Whether the first lines make no sense in Western European letters.</summary>
-    public bool SuggestsOtherAlphabet => OtherAlphabet().IsMatch(_firstPart.Value);
+    public bool SuggestsOtherAlphabet => OtherAlphabet().IsMatch(FirstText);
 
     /// <summary>
     /// The options of read_csv for a header that the database does not find. Empty if it finds the header.
@@ -115,7 +115,7 @@ internal sealed partial class CsvFile(string path)
     public string HeaderOptions()
     {
         // A blank line counts as one.
-        var lines = _firstPart.Value.Split('\n').Select(line => line.TrimEnd('\r')).SkipLast(1)
+        var lines = FirstText.Split('\n').Select(line => line.TrimEnd('\r')).SkipLast(1)
             .Take(LinesWithHeader).ToList();
         if (lines.Count <= EnoughLines)
             return "";
@@ -140,7 +140,7 @@ internal sealed partial class CsvFile(string path)
     /// <summary>How the lines end, and whether the header contains line ends of another kind, in quotes.</summary>
     public (string End, bool IsMixed) LineEnd()
     {
-        var (text, isQuoted, inside) = (_firstPart.Value, false, "");
+        var (text, isQuoted, inside) = (FirstText, false, "");
         for (var i = 0; i < text.Length; i++)
         {
             if (text[i] == '"')
@@ -258,12 +258,12 @@ internal sealed partial class CsvFile(string path)
         .CountBy(form => form).MaxBy(same => same.Value).Key;
 
     /// <summary>The character between the cells of the first line.</summary>
-    public char Mark => MarkOf(_firstPart.Value.Split('\n')[0]);
+    public char Mark => MarkOf(FirstText.Split('\n')[0]);
 
     /// <summary>The character between the cells, if the first line has no other mark, and all lines have the same
     /// number of cells. Else null.</summary>
     public char? CertainMark => Scan is { IsRegular: true }
-        && Marks.Where(_firstPart.Value.Split('\n')[0].Contains).ToList() is [var mark] && mark == UsualForm.Mark
+        && Marks.Where(FirstText.Split('\n')[0].Contains).ToList() is [var mark] && mark == UsualForm.Mark
         ? mark
         : null;
 
@@ -275,10 +275,12 @@ internal sealed partial class CsvFile(string path)
         ? mark
         : null;
 
-    private IEnumerable<string> FirstLines => _firstPart.Value.Split('\n', LinesWithHeader + 1).Take(LinesWithHeader);
+    private string FirstText => _firstPart.Value.Text;
+
+    private IEnumerable<string> FirstLines => FirstText.Split('\n', LinesWithHeader + 1).Take(LinesWithHeader);
 
     /// <summary>Whether semicolons stand between the cells, and the first lines have no decimal point.</summary>
-    public bool SuggestsDecimalCommas => Mark == ';' && !_firstPart.Value.Split('\n').SkipLast(1)
+    public bool SuggestsDecimalCommas => Mark == ';' && !FirstText.Split('\n').SkipLast(1)
         .SelectMany(line => Cells(line, ';'))
         .Any(cell => cell.Contains('.', StringComparison.Ordinal) && IsNumber(cell));
 
@@ -320,7 +322,12 @@ internal sealed partial class CsvFile(string path)
         ? new GZipStream(File.OpenRead(path), CompressionMode.Decompress)
         : File.OpenRead(path);
 
-    private static string FirstPart(string path, int most) => Text(path, file => FirstBytes(file, most));
+    // One further byte shows whether the file goes on.
+    private static (string Text, bool IsCut) FirstPart(string path, int most)
+    {
+        var bytes = Read(path, file => FirstBytes(file, most + 1)) ?? [];
+        return (Text(bytes.AsSpan(0, Math.Min(most, bytes.Length))), bytes.Length > most);
+    }
 
     private static byte[] FirstBytes(Stream file, int most)
     {
@@ -329,7 +336,7 @@ internal sealed partial class CsvFile(string path)
     }
 
     // A packed file has no end to jump to.
-    private static string LastPart(string path) => Text(path, file =>
+    private static string LastPart(string path) => Text(Read<byte[]>(path, file =>
     {
         if (file.CanSeek)
             file.Position = Math.Max(0, file.Length - PartBytes);
@@ -341,11 +348,10 @@ internal sealed partial class CsvFile(string path)
         }
         while (lastCount == last.Length);
         return [.. before.AsSpan(0, beforeCount), .. last.AsSpan(0, lastCount)];
-    });
+    }) ?? []);
 
-    private static string Text(string path, Func<Stream, byte[]> read)
+    private static string Text(ReadOnlySpan<byte> bytes)
     {
-        var bytes = Read(path, read) ?? [];
         // In UTF-16, each second byte of a plain letter is 0. A part can begin or end inside a letter.
         var text = Encoding.UTF8.GetString(bytes).Trim(Strange, '\uFEFF');
         return (text.Contains(Strange, StringComparison.Ordinal) ? Encoding.Latin1.GetString(bytes) : text)

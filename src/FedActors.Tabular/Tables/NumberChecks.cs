@@ -29,9 +29,17 @@ internal static partial class NumberChecks
     [GeneratedRegex(@"(?i)^\S+/\S*(l|h|min|kg)$|^(kg|lbs?|cm|in|°[CF])$")]
     private static partial Regex Unit();
 
+    /// <summary>The sentence of <see cref="Placeholders.FarValues"/>, or else of <see cref="Doubt"/>.</summary>
+    public static string? FarValuesOrDoubt(Column column, int rows)
+    {
+        var sample = column.HoldsWords || PatientRoles.IsRole(column.Name) ? null : column.SortedSample(rows);
+        return Placeholders.FarValues(column, rows, sample) ?? Doubt(column, rows, sample);
+    }
+
     /// <summary>A sentence about such a column, or about a column that names several units. Else null. Of a large
     /// table, only some rows are checked.</summary>
-    public static string? Doubt(Column column, int rows)
+    /// <param name="sample">The column's <see cref="Column.SortedSample"/>, if the caller already has it.</param>
+    public static string? Doubt(Column column, int rows, List<double>? sample = null)
     {
         var name = Sql.Name(column.Name);
         if (PatientRoles.IsRole(column.Name))
@@ -42,7 +50,7 @@ internal static partial class NumberChecks
                 ? $"'{column.Name}' names several units. Convert the values to one unit in the query: "
                     + $"CASE {name} WHEN ... THEN ... END."
                 : null;
-        var values = column.SortedSample(rows);
+        var values = sample ?? column.SortedSample(rows);
         var bins = values.CountBy(value => value).Select(same => (same.Key, same.Key, (long)same.Value)).ToList();
         var areWhole = bins.Count > 2 && values.TrueForAll(double.IsInteger);
         return areWhole && values.Count >= Enough && values.TrueForAll(IsDate)

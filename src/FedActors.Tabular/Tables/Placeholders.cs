@@ -208,7 +208,8 @@ public static class Placeholders
 
     /// <summary>A sentence about a largest or smallest value that no measurement explains; null if there is none. Of a
     /// large table, only some rows are checked.</summary>
-    internal static string? FarValues(Column column, int rows)
+    /// <param name="sample">The column's <see cref="Column.SortedSample"/>, if the caller already has it.</param>
+    internal static string? FarValues(Column column, int rows, List<double>? sample = null)
     {
         if (PatientRoles.IsRole(column.Name))
             return null;
@@ -216,7 +217,7 @@ public static class Placeholders
             return column.Words.Length > 1 && MarkAmongWords(column) is { } mark
                 ? AsAnswer(column, mark, Sql.Text(mark))
                 : null;
-        var values = column.SortedSample(rows);
+        var values = sample ?? column.SortedSample(rows);
         var code = values is [-1, ..] && (IsShortScale(values) || values.TrueForAll(value => value is -1 or 1)) ? -1
             : values is [< 8, .., 9] && values.TrueForAll(value => value is 0 or 1 or 2 or 3 or 4 or 8 or 9) ? 9
             : HasFarZeros(values) ? 0

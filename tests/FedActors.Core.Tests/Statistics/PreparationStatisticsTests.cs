@@ -434,7 +434,7 @@ public class PreparationStatisticsTests
         Records[] hospitals = [.. new[] { factor, 1, 1, 1 }.Select(unit =>
             RecordsOf([.. Enumerable.Range(0, 40).Select(i => unit * (0.6 + i / 40.0))]))];
         var open = StatisticsJob.Of(Plan, "s", new Preparation([new InputPlan("x")], Ill).In(Plan.Model).Meaning, 0);
-        var job = PatientStatistics.Complete(open, SumOf(PreparationStatistics.Before(open), hospitals));
+        var job = CountingJob.Of(open, SumOf(PreparationStatistics.Before(open), hospitals));
 
         foreach (var (place, records) in hospitals.Index())
         {
