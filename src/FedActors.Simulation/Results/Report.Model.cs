@@ -25,7 +25,8 @@ internal sealed partial class Report
             <figcaption>Each dot is a group of held-out {Tested} with similar predictions. On the dashed line, predictions are
             right on average.</figcaption></figure>
             """),
-        _ => Html.Empty,
+        OutcomeKind.Binary => Html.Empty,
+        _ => throw new InvalidOperationException($"An outcome of kind {_outcome} has no predictions."),
     };
 
     private Html QualityOfProbabilities(Predictions heldOut)
@@ -68,7 +69,7 @@ internal sealed partial class Report
             <p class="small">This report uses {FigureText.Choice(chosen)} for all models{(extras.IsThresholdGiven
                 ? ", as the job says"
                 : $": about the share of “{_words.Positive}” among the training {_words.Case}")}. Choose another number with
-            evaluation.threshold.{(summary.Federated.ByHospital.IsEmpty
+            evaluation.threshold.{(summary.Federated.ByHospital is null or []
                 ? $" The held-out {_words.Case} belong to no hospital that trains, so there are no results for single hospitals."
                 : "")}</p>
             """);
@@ -117,7 +118,7 @@ internal sealed partial class Report
 
     private Html AtEachHospital()
     {
-        var hospitals = summary.Federated.ByHospital.OrderByDescending(one => one.N).ToList();
+        var hospitals = (summary.Federated.ByHospital ?? []).OrderByDescending(one => one.N).ToList();
         if (hospitals.Count == 0)
             return Html.Empty;
         // If there are many hospitals, most are small, and their results are largely chance.
@@ -298,8 +299,10 @@ internal sealed partial class Report
     {
         MissingRule.Drop => "the record is left out",
         MissingRule.Refuse => "is refused",
-        _ when input.Kind == ColumnKind.Category =>
+        MissingRule.Mean when input.Kind == ColumnKind.Category =>
             input.MarksMissing ? "has an input of its own" : "counts as the first value",
-        _ => $"becomes {FigureText.Short(input.Fill, 4)}{(input.MarksMissing ? ", and an input marks it" : "")}",
+        MissingRule.Mean =>
+            $"becomes {FigureText.Short(input.Fill, 4)}{(input.MarksMissing ? ", and an input marks it" : "")}",
+        _ => throw new InvalidOperationException($"Unknown rule for missing values: {input.Missing}."),
     };
 }

@@ -92,13 +92,14 @@ internal sealed partial class Report(
                 The federated model names the right class for <strong>{FigureText.Percent(federated.Accuracy)}</strong> of the
                 {Tested}.{MostFrequentClass()}
                 """),
-            _ => Html.Of($"""
+            OutcomeKind.Real => Html.Of($"""
                 The federated model predicts “{Target}” with a typical error of
                 <strong>{FigureText.Short(federated.Rmse ?? double.NaN)}</strong>.{(federated.RSquared is < 1 and var explained
                     ? " The same guess for everybody has an error of "
                         + $"{FigureText.Short(federated.Rmse!.Value / Math.Sqrt(1 - explained))}."
                     : "")}
                 """),
+            _ => throw new InvalidOperationException($"An outcome of kind {_outcome} has no predictions."),
         };
     }
 
@@ -183,8 +184,8 @@ internal sealed partial class Report(
             {Row("pooled", "All data pooled in one place", all, summary.Pooled)}
             {Row("ensemble", "Mean of the hospitals’ predictions", "", summary.Ensemble)}
             </tbody><tbody>
-            {Html.Join(alone.Select(one => Row("alone", $"{one.Hospital} alone", isCounted && positives.Contains(one.Hospital)
-                ? $"{one.TrainedOn:#,0} ({positives[one.Hospital].First():#,0})"
+            {Html.Join(alone.Select(one => Row("alone", $"{one.Hospital} alone", isCounted && positives.Contains(one.Hospital!)
+                ? $"{one.TrainedOn:#,0} ({positives[one.Hospital!].First():#,0})"
                 : $"{one.TrainedOn:#,0}", one)))}
             {Row("alone mean", $"Mean of {(summary.Alone.ByHospital.Length == alone.Count ? "these" : "all")} {summary.Alone.ByHospital.Length:#,0}",
                 "", summary.Alone.Mean)}

@@ -80,7 +80,7 @@ public static class PreparationStatistics
         if (job.Model.Kind == ModelKind.Statistics)
             return job.Model.Sums > 0 ? job
                 : job.Privacy.Mode == PrivacyMode.Off
-                    ? PatientStatistics.Complete(job, sums)
+                    ? CountingJob.Of(job, sums)
                     : NoisyStatistics.Complete(job);
         if (sums.IsEmpty)
             return job;
@@ -337,7 +337,8 @@ public static class PreparationStatistics
                 Centre = target.Centre ?? summary.Mean,
                 Scale = target.Scale ?? summary.Deviation,
             },
-            _ => target with { Kind = kind },
+            OutcomeKind.Binary or OutcomeKind.Survival or OutcomeKind.Nothing => target with { Kind = kind },
+            _ => throw new InvalidOperationException($"Unknown kind of outcome: {kind}."),
         };
     }
 }
