@@ -51,7 +51,7 @@ public sealed partial class JobScheduler
                     LookFromNowOn(Rhythm);
                 });
                 break;
-            default:
+            case Decision<SchedulerEvent>.Accepted:
                 Sender.Tell(new Accepted(job, WasNew: false));
                 break;
         }
@@ -94,8 +94,8 @@ public sealed partial class JobScheduler
                 : InvitationTo(ShownPlanOf(job)!) switch
                 {
                     Invitation.Blocked blocked => blocked.Reason,
-                    Invitation.Ready { LeftOut: { Length: > 0 } leftOut } => leftOut,
-                    _ => null,
+                    Invitation.Ready ready => ready.LeftOut.Length > 0 ? ready.LeftOut : null,
+                    var other => throw new InvalidOperationException($"Unknown invitation: {other.GetType().Name}."),
                 };
             asker.Tell(new Accepted(name, WasNew: true) { Notice = notice });
         }

@@ -374,8 +374,10 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 _log.Warning(
                     "{Hospital} starts a new session with its hub: {Reason}", _settings.Hospital, broken.Reason);
                 return false;
-            default:
+            case SessionStep.Known:
                 return true;
+            case var other:
+                throw new InvalidOperationException($"Unknown step of a session: {other.GetType().Name}.");
         }
     }
 }
