@@ -3,6 +3,7 @@
 //      left out.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1.
 //  Size:     in place.
+//  Speed:    the vector form serves GeneralizedLinearModel.cs, which gives the measurement.
 //  Error:    the exact norm of the result is at most the clip, even with rounding errors in the computed norm. A scaled
 //            contribution ends at most a relative (d + 8) 2^-52 below the clip.
 
