@@ -25,8 +25,8 @@ internal static class Comparison
             { ResumedAfterRound: > 0 } =>
                 $"{summary.Job}: {summary.Rounds:#,0} rounds, resumed after round {outcome.ResumedAfterRound:#,0}.",
             _ =>
-                $"{summary.Job}: {FigureText.Plural(summary.Rounds, "round")} in "
-                    + $"{FigureText.Duration(TimeSpan.FromSeconds(Math.Max(0, summary.DurationSeconds)))}.",
+                $"{summary.Job}: {ResultText.Plural(summary.Rounds, "round")} in "
+                    + $"{ResultText.Duration(TimeSpan.FromSeconds(Math.Max(0, summary.DurationSeconds)))}.",
         });
         console.WriteLine();
         if (summary.Federated.Failed is { } untested)
@@ -99,13 +99,13 @@ internal static class Comparison
         foreach (var reason in summary.NotCompared())
             yield return reason;
         var main = ComparisonColumns.MetricsOf(summary.Federated.Outcome)[0];
-        if (FigureText.Between(summary.Federated.MainInterval, value => FigureText.Of(main, value))
+        if (ResultText.Between(summary.Federated.MainInterval, value => ResultText.Of(main, value))
             is { Length: > 0 } between)
             yield return $"95 % interval of the federated model's {MetricInfo.Of(main).Name}: {between}.";
         if (summary.Federated.Outcome == OutcomeKind.Binary)
             yield return "AUROC: 1 means that every positive case ranks above every negative case; 0.5 means chance. "
                 + "The other metrics count a probability of at least "
-                + $"{FigureText.Choice(summary.Threshold ?? 0.5)} as positive.";
+                + $"{ResultText.Choice(summary.Threshold ?? 0.5)} as positive.";
         else
             foreach (var figure in ComparisonColumns.MetricsOf(summary.Federated.Outcome).Select(MetricInfo.Of))
                 yield return $"{figure.Name}: {figure.Meaning}";
@@ -119,11 +119,11 @@ internal static class Comparison
             yield break;
         }
         var shown = privacy.EpsilonPld > 0
-            ? $" ({FigureText.Bound(privacy.EpsilonPld)} by privacy-loss distributions)"
+            ? $" ({ResultText.Bound(privacy.EpsilonPld)} by privacy-loss distributions)"
             : "";
         yield return $"Differential privacy: {privacy.Mode}, "
-            + $"epsilon at most {FigureText.Bound(privacy.Epsilon)}{shown} "
-            + $"at delta {FigureText.Bound(privacy.Delta)} for one {privacy.Unit}, added or removed.";
+            + $"epsilon at most {ResultText.Bound(privacy.Epsilon)}{shown} "
+            + $"at delta {ResultText.Bound(privacy.Delta)} for one {privacy.Unit}, added or removed.";
         if (privacy.Caveat.Length > 0)
             yield return privacy.Caveat;
         // Hospitals with the same policy and the same jobs have spent the same budget. They share one line.
@@ -133,8 +133,8 @@ internal static class Comparison
             var who = group.Count() == privacy.ByHospital.Length ? $"each of the {group.Count():#,0} hospitals"
                 : group.Count() <= 5 ? string.Join(", ", group.Select(one => one.Hospital))
                 : $"{group.First().Hospital} and {group.Count() - 1:#,0} more";
-            yield return $"Spent in all jobs by {who}: epsilon {FigureText.Bound(group.Key.Epsilon)} "
-                + $"of {FigureText.Bound(group.Key.Budget)} at delta {FigureText.Bound(group.Key.Delta)}; "
+            yield return $"Spent in all jobs by {who}: epsilon {ResultText.Bound(group.Key.Epsilon)} "
+                + $"of {ResultText.Bound(group.Key.Budget)} at delta {ResultText.Bound(group.Key.Delta)}; "
                 + $"{NumberText.Of(group.First().Left, 4)} left.";
         }
     }

@@ -171,7 +171,7 @@ internal static class PrivacyCommands
                 foreach (var (key, value) in result)
                     terminal.OutputText.WriteLine($"{key,-16} {value?.GetValueKind() switch
                     {
-                        null => FigureText.None,
+                        null => ResultText.None,
                         JsonValueKind.Number => NumberText.Of(value.GetValue<double>()),
                         _ => value.ToString(),
                     }}");

@@ -7,7 +7,7 @@ using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Simulation.Results;
-using static FedActors.Simulation.Results.FigureText;
+using static FedActors.Simulation.Results.ResultText;
 
 namespace FedActors.Cli;
 
@@ -98,11 +98,11 @@ internal static class PrivacyPlanCommand
                 + $"{Text(plan.Privacy.Clip)}, "
                 + $"at a sampling rate of {Text(plan.Privacy.SamplingRate)}");
         Line("epsilon",
-            $"{FigureText.Bound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} is "
-                + $"charged to each hospital; the tightest known bound is {FigureText.Bound(forecast.Shown)}"
+            $"{ResultText.Bound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} is "
+                + $"charged to each hospital; the tightest known bound is {ResultText.Bound(forecast.Shown)}"
                 + (plan.Privacy.Declared ? $"; {DpEvent.DeclaredGaussian.Caveat}" : ""));
         foreach (var (rounds, epsilon) in forecast.Course)
-            Line($"  after {Plural(rounds, "round")}", FigureText.Bound(epsilon));
+            Line($"  after {Plural(rounds, "round")}", ResultText.Bound(epsilon));
         if (size is { } known && forecast.SignalToNoise is { } ratio)
         {
             Line("signal to noise",

@@ -57,7 +57,7 @@ internal sealed class RoundProgress : IRunObserver
             _started = _terminal.Clock.GetTimestamp();
             _figure = header.Figure;
             _title = $"{header.Job}: {header.Algorithm}, {header.Hospitals:#,0} hospitals, "
-                + Simulation.Results.FigureText.Plural(header.Rounds, "round");
+                + Simulation.Results.ResultText.Plural(header.Rounds, "round");
             if (header.CommittedRounds > 0 && header.CommittedRounds < header.Rounds)
                 _title += $", continuing after round {header.CommittedRounds:#,0}";
             if (_live is null)
@@ -73,23 +73,23 @@ internal sealed class RoundProgress : IRunObserver
         {
             _closed++;
             var round = $"{line.Round:#,0}/{totalRounds:#,0}";
-            var epsilon = line.Epsilon > 0 ? FigureText.Bound(line.Epsilon) : "none";
-            var sent = FigureText.Bytes(line.BytesUp + line.BytesDown);
-            var left = FigureText.Duration(TimeLeft(totalRounds - line.Round));
+            var epsilon = line.Epsilon > 0 ? ResultText.Bound(line.Epsilon) : "none";
+            var sent = ResultText.Bytes(line.BytesUp + line.BytesDown);
+            var left = ResultText.Duration(TimeLeft(totalRounds - line.Round));
             if (_live is null)
             {
                 _terminal.ProgressText.WriteLine(string.Create(CultureInfo.InvariantCulture,
                     $"round {round}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; loss "
-                        + $"{FigureText.Number(line.Loss)}, "
-                    + $"{_figure} {FigureText.Number(line.Main)}, epsilon {epsilon}, sent {sent}, {left} "
+                        + $"{ResultText.Number(line.Loss)}, "
+                    + $"{_figure} {ResultText.Number(line.Main)}, epsilon {epsilon}, sent {sent}, {left} "
                     + $"left{Without(line)}{ByHospitals(line)}"));
                 return;
             }
             _rows.Enqueue(
             [
-                round, $"{line.Included.Length:#,0}", Out(line), FigureText.Number(line.Loss),
-                FigureText.Number(line.Main),
-                line.ByHospitals is { } figures ? FigureText.Number(figures.Main) : "", epsilon, sent, left,
+                round, $"{line.Included.Length:#,0}", Out(line), ResultText.Number(line.Loss),
+                ResultText.Number(line.Main),
+                line.ByHospitals is { } figures ? ResultText.Number(figures.Main) : "", epsilon, sent, left,
             ]);
             if (_rows.Count > RowsShown)
                 _rows.Dequeue();
@@ -139,7 +139,7 @@ internal sealed class RoundProgress : IRunObserver
     private string ByHospitals(RoundLine line) => line.ByHospitals is not { } figures
         ? ""
         : string.Create(CultureInfo.InvariantCulture,
-            $"; {_figure} measured by the hospitals for round {line.Round - 1:#,0}: {FigureText.Number(figures.Main)}");
+            $"; {_figure} measured by the hospitals for round {line.Round - 1:#,0}: {ResultText.Number(figures.Main)}");
 
     private static string Out(RoundLine line) => line.Dropped.Length switch
     {

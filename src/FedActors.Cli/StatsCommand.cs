@@ -136,11 +136,11 @@ internal static class StatsCommand
             if (column.IsBinary || !column.Quantiles.IsEmpty)
             {
                 Row(column.Column + unit, column.IsBinary
-                        ? FigureText.Percent(column.Mean)
+                        ? ResultText.Percent(column.Mean)
                         : $"{Text(column.Mean)} ± {Text(column.Deviation)}; median {Text(column.Quantiles[2])} "
                             + $"({Text(column.Quantiles[1])} to {Text(column.Quantiles[3])})",
                     [.. column.MediansByTarget.Select(median => column.IsBinary
-                        ? FigureText.Percent(median) : $"median {Text(median)}")], missing);
+                        ? ResultText.Percent(median) : $"median {Text(median)}")], missing);
                 continue;
             }
             Row(column.Column + unit, "", [], missing);
@@ -152,7 +152,7 @@ internal static class StatsCommand
             console.Write(table);
         if (statistics.Survival is { } curve)
             console.WriteLine($"Survival: {string.Join(", ", patients.SurvivalTimes.Select(time =>
-                $"{FigureText.Percent(curve.ShareAt(time.At))} after {time.Text}"))} (times as in '{curve.Time}').");
+                $"{ResultText.Percent(curve.ShareAt(time.At))} after {time.Text}"))} (times as in '{curve.Time}').");
         if (patients.HiddenSurvival is { Length: > 0 } hidden)
             console.WriteLine(hidden);
         if (!statistics.Columns.IsEmpty && patients.SeveralRecords is { Length: > 0 } several)
@@ -173,7 +173,7 @@ internal static class StatsCommand
                 new Text(missing)]);
     }
 
-    private static string Share(long count, long of) => count < 0 ? FigureText.None : string.Create(
+    private static string Share(long count, long of) => count < 0 ? ResultText.None : string.Create(
         CultureInfo.InvariantCulture, $"{count:#,0} ({(of > 0 ? 100.0 * count / of : 0):0.#} %)");
 
     private static string Text(double value) => double.IsNaN(value) ? "–" : NumberText.Of(value, 4);

@@ -196,8 +196,8 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
     private string TextOf(Metric metric, List<Metrics> runs)
     {
         var (mean, interval) = IntervalOf(metric, runs);
-        return FigureText.Of(metric, mean)
-            + (interval is var (low, high) ? $" ({FigureText.Of(metric, low)} to {FigureText.Of(metric, high)})" : "")
+        return ResultText.Of(metric, mean)
+            + (interval is var (low, high) ? $" ({ResultText.Of(metric, low)} to {ResultText.Of(metric, high)})" : "")
             + (IsPartial(metric, runs) ? $" from {ValuesOf(metric, runs).Length}" : "");
     }
 

@@ -45,10 +45,10 @@ public static class ImagePage
         return ReportStyle.Page($"{model.Job}: your images", Html.Of($"""
             <header>
             <h1>{model.Job}: your images</h1>
-            <p class="answer">The model is right for <strong>{FigureText.Percent(metrics.Accuracy)}</strong> of
+            <p class="answer">The model is right for <strong>{ResultText.Percent(metrics.Accuracy)}</strong> of
             {patients.Rows:#,0} images.{(metrics.AurocInterval is { Low: >= 0 } interval
-                ? $" Its AUROC is {FigureText.Score(metrics.Auroc)} (95 % interval "
-                    + $"{FigureText.Score(interval.Low)} to {FigureText.Score(interval.High)}). 0.5 means chance."
+                ? $" Its AUROC is {ResultText.Score(metrics.Auroc)} (95 % interval "
+                    + $"{ResultText.Score(interval.Low)} to {ResultText.Score(interval.High)}). 0.5 means chance."
                 : "")}</p>
             <p>If the model has learnt from these images, it will do worse on new ones.</p>
             </header>

@@ -88,7 +88,7 @@ public static class SimulationRun
             records = await await Task.WhenAny(failure.Task, federation.RunAsync(
                 unhurriedPlan, IdentityOf(plan, data), roster, Watch, cancel, initial));
         }
-        var lines = RunFigures.LinesOf(plan, data.Hospitals.Length, records);
+        var lines = RunMetrics.LinesOf(plan, data.Hospitals.Length, records);
         var finishedBefore = committedBefore == records.Length;
         var words = WordsOf(story, plan.Model);
         if (records.Length > plan.LastRound)
@@ -118,7 +118,7 @@ public static class SimulationRun
             : Baselines.LeftOut(data);
         // Noise keeps a model away from the best fit on purpose.
         var warnings = plan.Privacy.Mode == PrivacyMode.Off ? new List<string>() : null;
-        var summary = RunFigures.SummaryOf(job, file, answers, threshold, records, model!, others, privacy) with
+        var summary = RunMetrics.SummaryOf(job, file, answers, threshold, records, model!, others, privacy) with
         {
             Coefficients = Coefficient.Of(file, data, job.Cohort.Table, plan.Training.L2, warnings),
         };
@@ -162,7 +162,7 @@ public static class SimulationRun
             {
                 case JobProtocol.JobStarted started:
                     committedBefore = started.Committed.Length;
-                    linesBefore = RunFigures.LinesOf(plan, data.Hospitals.Length, started.Committed);
+                    linesBefore = RunMetrics.LinesOf(plan, data.Hospitals.Length, started.Committed);
                     observer.Started(new RunHeader(
                         plan.Name, Names.Of(plan.Training.Algorithm), data.Hospitals.Length, plan.LastRound,
                         committedBefore, folder.Path, MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name));
@@ -183,7 +183,7 @@ public static class SimulationRun
                     break;
                 case JobProtocol.RoundReported reported:
                     releases += reported.Record.Id.Attempt;
-                    var line = RunFigures.LineOf(plan, data.Hospitals.Length, reported.Record, releases);
+                    var line = RunMetrics.LineOf(plan, data.Hospitals.Length, reported.Record, releases);
                     var isFirst = reported.Record.Id.Round == committedBefore + 1;
                     results.AppendRounds(isFirst ? [.. linesBefore, line] : [line], isFirst);
                     observer.RoundClosed(line, plan.LastRound);

@@ -26,7 +26,7 @@ namespace FedActors.Simulation.Benchmarks;
 /// <param name="BytesUpPerHospital">Payload of all messages and chunks, mean over the hospitals that stayed.</param>
 /// <param name="SumVerified">Whether the opened sum equals the integer sum over the survivors in every
 /// coordinate.</param>
-public sealed record SecureAggregationFigures(
+public sealed record SecureAggregationCost(
     int Hospitals, int Parameters, double Dropout, double ClientCpuMs, double ServerCpuMs, double UploadCpuMs,
     long BytesUpPerHospital, bool SumVerified);
 
@@ -59,7 +59,7 @@ public static class SecureAggregationBench
     /// <param name="mostRounds">The most rounds. Slow rounds are repeated less often.</param>
     /// <exception cref="ArgumentOutOfRangeException">An argument is out of its range, or more hospitals drop out than a
     /// round tolerates.</exception>
-    public static SecureAggregationFigures Run(
+    public static SecureAggregationCost Run(
         int hospitals, int parameters, double dropout, long seed, int mostRounds = MostRounds)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(hospitals, Thresholds.LeastHospitals);
@@ -74,7 +74,7 @@ public static class SecureAggregationBench
         for (var i = 0; i < WarmUpRounds; i++)
             using (var warm = new Round(12, 20_000, 3, seed))
                 warm.Play();
-        var rounds = new List<SecureAggregationFigures>();
+        var rounds = new List<SecureAggregationCost>();
         var watch = Stopwatch.StartNew();
         do
         {
@@ -135,7 +135,7 @@ public static class SecureAggregationBench
                     MaskingLedger.Empty), number));
         }
 
-        public SecureAggregationFigures Play()
+        public SecureAggregationCost Play()
         {
             while (_hub.Phase is AggregationPhase.Advertising or AggregationPhase.Sharing)
                 Phase(_members.Keys, Answer);
@@ -160,7 +160,7 @@ public static class SecureAggregationBench
 
             var verified = _hub.Sum is { } sum && sum.Survivors.SequenceEqual(staying)
                 && sum.Residues.AsSpan().SequenceEqual(_expected);
-            return new SecureAggregationFigures(
+            return new SecureAggregationCost(
                 _spec.Cohort.Length, _parameters, 0, staying.Average(id => _members[id].CpuMs), _serverMs, _uploadMs,
                 (long)staying.Average(id => _members[id].BytesUp), verified);
         }

@@ -36,7 +36,7 @@ internal sealed record Characteristics(
         Records[] together = [.. groups.Select(group => cohort.Together(group.Records))];
         var lines = new List<CharacteristicsLine>
         {
-            new(cases, [.. together.Select(records => FigureText.Count(records.Count))]),
+            new(cases, [.. together.Select(records => ResultText.Count(records.Count))]),
         };
         foreach (var name in preparation.Target.Columns)
         {
@@ -123,9 +123,9 @@ internal sealed record Characteristics(
     }
 
     private static string CountText(int count, int of) =>
-        of == 0 ? FigureText.None
-        : count > 0 && count < of / 200.0 ? $"{FigureText.Count(count)} (< 1 %)"
-        : $"{FigureText.Count(count)} ({(100.0 * count / of).ToString("0", CultureInfo.InvariantCulture)} %)";
+        of == 0 ? ResultText.None
+        : count > 0 && count < of / 200.0 ? $"{ResultText.Count(count)} (< 1 %)"
+        : $"{ResultText.Count(count)} ({(100.0 * count / of).ToString("0", CultureInfo.InvariantCulture)} %)";
 
     // The deviation with two digits, and the mean with as many decimals.
     private static string MeanText(int[] rows, Func<int, double> number)
@@ -141,10 +141,10 @@ internal sealed record Characteristics(
             squares += change * (value - mean);
         }
         if (count == 0)
-            return FigureText.None;
+            return ResultText.None;
         var deviation = Math.Sqrt(squares / Math.Max(1, count - 1));
         if (deviation == 0)
-            return FigureText.Short(mean);
+            return ResultText.Short(mean);
         var format = $"N{Math.Clamp(1 - (int)Math.Floor(Math.Log10(deviation)), 0, 9)}";
         string Text(double value) => value.ToString(format, CultureInfo.InvariantCulture);
         return $"{Text(mean)} ± {Text(deviation)}";

@@ -166,9 +166,9 @@ public sealed record Coefficient(
         var scale = column.Scale!.Value;
         var unit = column.Unit.Length > 0 ? $" {column.Unit}" : "";
         return column.Transform == Transform.Log
-            ? (scale, "2.718 times the value", $"{FigureText.Short(Math.Exp(Math.Abs(scale)))} times the value")
+            ? (scale, "2.718 times the value", $"{ResultText.Short(Math.Exp(Math.Abs(scale)))} times the value")
             : (scale, column.Unit.Length > 0 ? $"1 ({column.Unit})" : "1",
-                $"{FigureText.Short(Math.Abs(scale))}{unit} more");
+                $"{ResultText.Short(Math.Abs(scale))}{unit} more");
     }
 
     internal static bool IsYesOrNo(Column column, int rows)

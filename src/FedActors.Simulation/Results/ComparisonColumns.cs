@@ -16,8 +16,8 @@ public static class ComparisonColumns
         [
             ColumnOf(Metric.Auroc),
             ColumnOf(Metric.Accuracy),
-            ($"{words.Plural} missed", test.Positives, metrics => FigureText.Count(metrics.Missed)),
-            ("False alarms", test.N - test.Positives, metrics => FigureText.Count(metrics.FalseAlarms)),
+            ($"{words.Plural} missed", test.Positives, metrics => ResultText.Count(metrics.Missed)),
+            ("False alarms", test.N - test.Positives, metrics => ResultText.Count(metrics.FalseAlarms)),
         ]
         : [.. MetricsOf(outcome).Select(ColumnOf)];
 
@@ -27,5 +27,5 @@ public static class ComparisonColumns
         ModelRules.MetricsOf(outcome).Remove(Metric.PartialLogLoss);
 
     private static (string Name, int? OutOf, Func<Metrics, string> Text) ColumnOf(Metric metric) =>
-        (MetricInfo.Of(metric).Name, null, metrics => FigureText.Of(metric, metrics.Of(metric)));
+        (MetricInfo.Of(metric).Name, null, metrics => ResultText.Of(metric, metrics.Of(metric)));
 }

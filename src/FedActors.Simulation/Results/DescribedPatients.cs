@@ -65,11 +65,11 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
     public string Noise => Plan.Privacy.Mode == PrivacyMode.Off ? ""
         : "Random noise was added to all counts, so no number is exact. The noise hides whether any one patient is "
             + "among the data (differential privacy"
-            + (Plan.Privacy.Epsilon is { } epsilon ? $", ε ≤ {FigureText.Bound(epsilon)}" : "")
+            + (Plan.Privacy.Epsilon is { } epsilon ? $", ε ≤ {ResultText.Bound(epsilon)}" : "")
             + ")."
             + (Statistics.Noise > 0 ? $" One count is off by roughly {Statistics.Noise:#,0}, a total by more." : "")
             + (Plan.Privacy.SamplingRate < 1
-                ? $" Only {FigureText.Choice(Plan.Privacy.SamplingRate)} of the patients were drawn, so large counts "
+                ? $" Only {ResultText.Choice(Plan.Privacy.SamplingRate)} of the patients were drawn, so large counts "
                     + "are off by more."
                 : "")
             + " With noise, a hospital counts only its training patients, about four of five."

@@ -80,8 +80,8 @@ internal sealed class ImageGallery
         var ((name, image, marked), (said, probability, _)) = (_images[row], AnswerOf(row));
         var truth = (int)_answers.Truth.Labels[row];
         var caption = _classes.IsEmpty
-            ? $"Model: {FigureText.Percent(probability)}. Truth: {(truth == 1 ? "yes" : "no")}."
-            : $"Model: {_classes[said]}, {FigureText.Percent(probability)}. Truth: {_classes[truth]}.";
+            ? $"Model: {ResultText.Percent(probability)}. Truth: {(truth == 1 ? "yes" : "no")}."
+            : $"Model: {_classes[said]}, {ResultText.Percent(probability)}. Truth: {_classes[truth]}.";
         return Html.Of($"""
             <figure><span>{Image(image)}{Image(marked)}</span>
             <figcaption>{caption}<br>{name}</figcaption></figure>

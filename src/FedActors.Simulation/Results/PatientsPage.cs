@@ -61,13 +61,13 @@ internal sealed class PatientsPage(DescribedPatients patients)
 
     private Html Answer()
     {
-        var records = _shown.Records == _shown.Patients ? "" : $" with {FigureText.Count(_shown.Records)} records";
+        var records = _shown.Records == _shown.Patients ? "" : $" with {ResultText.Count(_shown.Records)} records";
         // Noisy counts do not tell the number of hospitals.
         var hospitals = _shown.Hospitals switch
         {
             0 => "",
             1 => " of one hospital",
-            _ => $" of {FigureText.Count(_shown.Hospitals)} hospitals",
+            _ => $" of {ResultText.Count(_shown.Hospitals)} hospitals",
         };
         return Html.Of($"""<strong>{patients.Count} {Cases}</strong>{records}{hospitals}{Groups()}.""");
     }
@@ -78,7 +78,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
             return _shown.Groups.IsEmpty ? "" : $", in {_shown.Groups.Length} groups by “{_shown.Target}”";
         if (positives < 0)
             return "";
-        var (some, others) = (FigureText.Count(positives), FigureText.Count(_shown.Patients - positives));
+        var (some, others) = (ResultText.Count(positives), ResultText.Count(_shown.Patients - positives));
         var share = Share(ShareOf(positives, _shown.Patients));
         return _story.Plural.Length > 0
             ? $": {some} {_story.Plural} ({share}) and {others} others"
@@ -97,7 +97,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
         _shown.Groups.IsEmpty || _shown.Positives is not null && !patients.GroupsOverlap ? Html.Empty
         : Row("", Cases, Html.Of($"<b>{_shown.Patients:#,0}</b>"),
             [.. _shown.Groups.Select(group => (double)group.Patients)],
-            count => count < 0 ? FigureText.None : FigureText.Count(count),
+            count => count < 0 ? ResultText.None : ResultText.Count(count),
             NotDrawn, hasMissing ? Html.Of($"<td></td>") : Html.Empty);
 
     private Html Description()
@@ -152,7 +152,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
                 : Html.Of($"""<span class="ends">mean {Number(column.Mean)} ± {Number(column.Deviation)}</span>""");
             var plot = new RowPlot(new Axis("", least, most, []), double.NaN);
             yield return Row("", name, Html.Of($"""
-                <b>{Number(median)}</b><span class="ends">{FigureText.Between(middle, Number)}</span>{mean}
+                <b>{Number(median)}</b><span class="ends">{ResultText.Between(middle, Number)}</span>{mean}
                 """), column.MediansByTarget, Number, most > least
                     ? plot.Cell(middle, "half", HasDots ? Dots(column.MediansByTarget) : [(median, "federated")])
                     : NotDrawn, missing);
@@ -174,9 +174,9 @@ internal sealed class PatientsPage(DescribedPatients patients)
             var spread = column.Quantiles is [_, var low, _, var high, _] && high > low
                 ? Math.Min(column.Deviation, high - low)
                 : column.Deviation;
-            return !double.IsFinite(value) ? FigureText.None
-                : spread > 0 ? FigureText.Fixed(value, (int)Math.Ceiling(-Math.Log10(spread / 5)))
-                : FigureText.Short(value);
+            return !double.IsFinite(value) ? ResultText.None
+                : spread > 0 ? ResultText.Fixed(value, (int)Math.Ceiling(-Math.Log10(spread / 5)))
+                : ResultText.Short(value);
         }
     }
 
@@ -187,7 +187,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
     private Html ShareRow(
         string style, string name, double all, double count, IReadOnlyList<double> byTarget, Html missing) => Row(
         style, name, all >= 0 && count >= 0 && _shown.Noise == 0
-            ? Html.Of($"""<b>{Share(all)}</b><span class="ends">{FigureText.Count(Math.Round(count))}</span>""")
+            ? Html.Of($"""<b>{Share(all)}</b><span class="ends">{ResultText.Count(Math.Round(count))}</span>""")
             : Html.Of($"<b>{Share(all)}</b>"), byTarget, Share,
         new RowPlot(Shares, double.NaN).Cell(new Interval(0, all), "half", Dots(byTarget)), missing);
 
@@ -214,14 +214,14 @@ internal sealed class PatientsPage(DescribedPatients patients)
         return Html.Of($"""
             <section id="survival">
             <h2>Time until {@event}</h2>
-            <p>Still without {@event}: {string.Join(", ", later.Select((tick, i) => FigureText.Fixed(100 * curve.ShareAt(tick.At), 0)
+            <p>Still without {@event}: {string.Join(", ", later.Select((tick, i) => ResultText.Fixed(100 * curve.ShareAt(tick.At), 0)
                 + (i == 0 ? $" of 100 {Cases}" : "") + $" at time {tick.Text}"))}. The times are those of the column
             “{curve.Time}”.</p>
             <figure class="one">{new Plot($"Share without {@event} over time.", axis,
                     Axis.Between($"Without {@event}", 0, 1, isShare: true), below: 2)
                 .Line([(0, 1), .. curve.Times.Zip(curve.Survival)], "federated")
                 .Heading("Still observed")
-                .Below(1, "", at => FigureText.Count(curve.AtRiskAt(at)))
+                .Below(1, "", at => ResultText.Count(curve.AtRiskAt(at)))
                 .ToHtml()}
             <figcaption>Not everybody was observed to the end. Those who left earlier count for as long as they were observed
             (survival curve). The line ends where fewer than {patients.Minimum:#,0} are left. The line and the numbers
@@ -269,9 +269,9 @@ internal sealed class PatientsPage(DescribedPatients patients)
     // Whole percentages are exact enough for readers.
     private static string Share(double share) => share switch
     {
-        double.NaN => FigureText.None,
+        double.NaN => ResultText.None,
         > 0 and < 0.005 => "< 1 %",
         < 1 and > 0.995 => "> 99 %",
-        _ => $"{FigureText.Fixed(100 * share, 0)} %",
+        _ => $"{ResultText.Fixed(100 * share, 0)} %",
     };
 }

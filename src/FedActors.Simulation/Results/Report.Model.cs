@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Tabular.Tables;
-using static FedActors.Simulation.Results.FigureText;
+using static FedActors.Simulation.Results.ResultText;
 
 namespace FedActors.Simulation.Results;
 
@@ -45,7 +45,7 @@ internal sealed partial class Report
         ];
         if (summary.AtSpecificity is { } at && double.IsFinite(at.Threshold))
             choices.Add((new RocPoint(at.Threshold, at.Sensitivity, at.Specificity), $"the most {_words.Plural} with "
-                + $"at least {FigureText.Choice(extras.Specificity)} of the others cleared"));
+                + $"at least {ResultText.Choice(extras.Specificity)} of the others cleared"));
         return Html.Of($"""
             <div class="pair">
             <figure>{ReportPlots.Roc(curve, point, _words)}
@@ -62,11 +62,11 @@ internal sealed partial class Report
             <th scope="col">Others cleared<br>(specificity)</th><th scope="col">Right alarms<br>(positive predictive value)</th><th scope="col" class="words minor">Why</th></tr></thead>
             <tbody>
             {Html.Join(choices.DistinctBy(choice => choice.Point.Threshold).Select(choice => Html.Of($"""
-                <tr><th scope="row">{FigureText.Choice(choice.Point.Threshold)}</th><td>{FigureText.Percent(choice.Point.Sensitivity)}</td><td>{FigureText.Percent(choice.Point.Specificity)}</td><td>{FigureText.Percent(RightAlarms(choice.Point))}</td><td class="words minor">{choice.Why}</td></tr>
+                <tr><th scope="row">{ResultText.Choice(choice.Point.Threshold)}</th><td>{ResultText.Percent(choice.Point.Sensitivity)}</td><td>{ResultText.Percent(choice.Point.Specificity)}</td><td>{ResultText.Percent(RightAlarms(choice.Point))}</td><td class="words minor">{choice.Why}</td></tr>
 
                 """)))}
             </tbody></table></div>
-            <p class="small">This report uses {FigureText.Choice(chosen)} for all models{(extras.IsThresholdGiven
+            <p class="small">This report uses {ResultText.Choice(chosen)} for all models{(extras.IsThresholdGiven
                 ? ", as the job says"
                 : $": about the share of “{_words.Positive}” among the training {_words.Case}")}. Choose another number with
             evaluation.threshold.{(summary.Federated.ByHospital is null or []
@@ -108,7 +108,7 @@ internal sealed partial class Report
             <tbody>
             {Html.Join(all.Select(truth => Html.Of($"""
                 <tr><th scope="row">{names[truth]}</th>{Html.Join(all.Select(said => Html.Of(
-                    $"""<td{(said == truth ? new Html(" class=\"hit\"") : Html.Empty)}>{counts[truth, said]:#,0}</td>""")))}<td>{FigureText.Percent(
+                    $"""<td{(said == truth ? new Html(" class=\"hit\"") : Html.Empty)}>{counts[truth, said]:#,0}</td>""")))}<td>{ResultText.Percent(
                     (double)counts[truth, truth] / all.Sum(said => counts[truth, said]))}</td></tr>
 
                 """)))}
@@ -195,7 +195,7 @@ internal sealed partial class Report
                 </details>
                 """))}
             <p class="small">{(extras.L2 > 0
-                ? $"The penalty (l2 = {FigureText.Short(extras.L2, 1)}) pulls all "
+                ? $"The penalty (l2 = {ResultText.Short(extras.L2, 1)}) pulls all "
                     + $"{(hasRatio ? "ratios towards 1" : "changes towards 0")}, so the intervals are approximate. With many more patients than inputs, exact ones are possible: "
                     + $"{(summary.Algorithm == "newton" ? "" : "--set job.training.algorithm=newton ")}--set job.training.l2=0. "
                 : "")}{(ranked.FindAll(one => one.LeansOnPenalty) is [_, ..] weak
@@ -216,13 +216,13 @@ internal sealed partial class Report
             <tbody>
             {Html.Join(inputs.Select(one => Html.Of($"""
                 <tr><th scope="row">{one.Input.Replace("=", " = ")}<span class="ends">{one.StepText}</span></th><td><b>{Number(one.Effect.Value)}</b>{InBrackets(
-                    one.Effect.Interval, Number)}</td>{plot.Cell(one.Effect.Value, one.Effect.Interval, "federated")}<td>{FigureText.Chance(one.P)}</td></tr>
+                    one.Effect.Interval, Number)}</td>{plot.Cell(one.Effect.Value, one.Effect.Interval, "federated")}<td>{ResultText.Chance(one.P)}</td></tr>
 
                 """)))}
             </tbody></table></div>
             """);
 
-        string Number(double value) => hasRatio ? FigureText.Ratio(value) : FigureText.Short(value).Replace('-', '−');
+        string Number(double value) => hasRatio ? ResultText.Ratio(value) : ResultText.Short(value).Replace('-', '−');
     }
 
     private Html Patients()
@@ -292,7 +292,7 @@ internal sealed partial class Report
         var value = input.Transform == Transform.Log ? "logarithm" : "value";
         return (input.Centre, input.Scale) == (0, 1)
             ? $"the {value} itself"
-            : $"({value} − {FigureText.Short(input.Centre ?? 0, 4)}) / {FigureText.Short(input.Scale ?? 1, 4)}";
+            : $"({value} − {ResultText.Short(input.Centre ?? 0, 4)}) / {ResultText.Short(input.Scale ?? 1, 4)}";
     }
 
     private static string MissingOf(InputPlan input) => input.Missing switch
@@ -302,7 +302,7 @@ internal sealed partial class Report
         MissingRule.Mean when input.Kind == ColumnKind.Category =>
             input.MarksMissing ? "has an input of its own" : "counts as the first value",
         MissingRule.Mean =>
-            $"becomes {FigureText.Short(input.Fill, 4)}{(input.MarksMissing ? ", and an input marks it" : "")}",
+            $"becomes {ResultText.Short(input.Fill, 4)}{(input.MarksMissing ? ", and an input marks it" : "")}",
         _ => throw new InvalidOperationException($"Unknown rule for missing values: {input.Missing}."),
     };
 }

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using static FedActors.Simulation.Results.FigureText;
+using static FedActors.Simulation.Results.ResultText;
 
 namespace FedActors.Simulation.Results;
 
@@ -54,20 +54,20 @@ internal sealed partial class Report
         return Html.Of($"""
             <h3>What the model may reveal about one {unit} is limited</h3>
             <p>Differential privacy was <strong>on</strong> (mode {privacy.Mode}, noise multiplier
-            {FigureText.Number(privacy.NoiseMultiplier)}). It limits what anyone can learn about one {unit} from
+            {ResultText.Number(privacy.NoiseMultiplier)}). It limits what anyone can learn about one {unit} from
             {(privacy.Shares == 1 ? "what a hospital sent" : "the sums of the rounds")}, and so from the model. Any
             conclusion is at most e<sup>ε</sup> times as likely as it would be without that {unit}’s data, except for a
-            chance of δ. For this job, ε ≤ {FigureText.Bound(privacy.Epsilon)} and δ ≤
-            {FigureText.Bound(privacy.Delta)}. A smaller ε protects better: up to 1 is strong, up to 4 moderate and up
+            chance of δ. For this job, ε ≤ {ResultText.Bound(privacy.Epsilon)} and δ ≤
+            {ResultText.Bound(privacy.Delta)}. A smaller ε protects better: up to 1 is strong, up to 4 moderate and up
             to 8 weak. Above 8 there is hardly any protection. <strong>{privacy.Caveat}</strong></p>
             <div class="wide"><table class="facts"><tbody>
             <tr><th scope="row">Protected unit</th><td>one {unit}: all its records in one hospital</td></tr>
             <tr><th scope="row">Neighbours</th><td>{(unit == "hospital"
                 ? "two data sets, with and without all records of one hospital; the fact that the hospital took part is not hidden"
                 : "two data sets, with and without all records of one patient")}</td></tr>
-            <tr><th scope="row">δ</th><td>{FigureText.Bound(privacy.Delta)}</td></tr>
-            <tr><th scope="row">ε {(privacy.Caveat.Length == 0 ? "enforced" : "charged")}</th><td>{FigureText.Bound(privacy.Epsilon)} (Rényi divergence at integer orders, proven for whole-number noise)</td></tr>
-            <tr><th scope="row">ε for comparison, not enforced</th><td>{(privacy.EpsilonPld > 0 ? FigureText.Bound(privacy.EpsilonPld) : FigureText.None)} (privacy-loss distributions, for continuous noise)</td></tr>
+            <tr><th scope="row">δ</th><td>{ResultText.Bound(privacy.Delta)}</td></tr>
+            <tr><th scope="row">ε {(privacy.Caveat.Length == 0 ? "enforced" : "charged")}</th><td>{ResultText.Bound(privacy.Epsilon)} (Rényi divergence at integer orders, proven for whole-number noise)</td></tr>
+            <tr><th scope="row">ε for comparison, not enforced</th><td>{(privacy.EpsilonPld > 0 ? ResultText.Bound(privacy.EpsilonPld) : ResultText.None)} (privacy-loss distributions, for continuous noise)</td></tr>
             <tr><th scope="row">Releases accounted for</th><td>{privacy.Releases:#,0}, including spare attempts</td></tr>
             {(privacy.Shares == 1 ? Html.Empty : Html.Of($"""
                 <tr><th scope="row">Noise</th><td>shared by the hospitals; the bound relies on the noise of {Plural(privacy.Shares,
@@ -79,8 +79,8 @@ internal sealed partial class Report
             <div class="wide"><table><thead><tr><th scope="col">Hospital</th><th scope="col">ε spent</th><th scope="col">δ</th><th scope="col">ε allowed</th>
             <th scope="col">ε left</th></tr></thead><tbody>
             {Html.Join(privacy.ByHospital.OrderByDescending(one => one.Epsilon).Take(LongestList).Select(one => Html.Of($"""
-                <tr><th scope="row">{one.Hospital}</th><td>{FigureText.Bound(one.Epsilon)}</td><td>{FigureText.Bound(
-                    one.Delta)}</td><td>{FigureText.Bound(one.Budget)}</td><td>{FigureText.Number(one.Left)}</td></tr>
+                <tr><th scope="row">{one.Hospital}</th><td>{ResultText.Bound(one.Epsilon)}</td><td>{ResultText.Bound(
+                    one.Delta)}</td><td>{ResultText.Bound(one.Budget)}</td><td>{ResultText.Number(one.Left)}</td></tr>
 
                 """)))}
             </tbody></table></div>
@@ -126,24 +126,24 @@ internal sealed partial class Report
 
     private static string CountedText(Metrics counted)
     {
-        var shares = $"accuracy {FigureText.Percent(counted.Accuracy)}, log loss {FigureText.Score(counted.LogLoss)}, "
-            + $"calibration error {FigureText.Score(counted.CalibrationError)}";
+        var shares = $"accuracy {ResultText.Percent(counted.Accuracy)}, log loss {ResultText.Score(counted.LogLoss)}, "
+            + $"calibration error {ResultText.Score(counted.CalibrationError)}";
         return counted.Outcome switch
         {
             OutcomeKind.Class => $"macro AUROC {Within(counted.MacroAuroc, counted.AurocError)}, {shares}",
-            OutcomeKind.Real when counted.Beyond > 0 => $"RMSE at least {FigureText.Number(counted.Rmse)}, "
-                + $"because {FigureText.Count(counted.Beyond)} cases had values too large to count exactly",
+            OutcomeKind.Real when counted.Beyond > 0 => $"RMSE at least {ResultText.Number(counted.Rmse)}, "
+                + $"because {ResultText.Count(counted.Beyond)} cases had values too large to count exactly",
             OutcomeKind.Real => $"RMSE {Within(counted.Rmse, counted.RmseError)}, "
                 + $"R² {Within(counted.RSquared, counted.RSquaredError)}",
-            OutcomeKind.Survival => $"C-index {FigureText.Score(counted.CIndex)} (comparing cases of the same hospital "
-                + $"only), partial log loss {FigureText.Score(counted.PartialLogLoss)}",
+            OutcomeKind.Survival => $"C-index {ResultText.Score(counted.CIndex)} (comparing cases of the same hospital "
+                + $"only), partial log loss {ResultText.Score(counted.PartialLogLoss)}",
             OutcomeKind.Binary => $"AUROC {Within(counted.Auroc, counted.AurocError)}, {shares}",
             _ => throw new ArgumentOutOfRangeException(nameof(counted), counted.Outcome, "There is no such outcome."),
         };
 
         // The bound is rounded up to the four decimals that are shown.
-        static string Within(double? value, double? error) => $"{FigureText.Number(value)} (exact to within "
-            + $"{FigureText.Number(Math.Max(1, Math.Ceiling((error ?? double.NaN) * 1e4)) / 1e4)})";
+        static string Within(double? value, double? error) => $"{ResultText.Number(value)} (exact to within "
+            + $"{ResultText.Number(Math.Max(1, Math.Ceiling((error ?? double.NaN) * 1e4)) / 1e4)})";
     }
 
     private Html Participation()
@@ -206,8 +206,8 @@ internal sealed partial class Report
             <tr><th scope="row">SHA-256</th><td><code>{summary.ModelSha256}</code></td></tr>
             <tr><th scope="row">Job, seed</th><td>{summary.Job}, {summary.Seed}</td></tr>
             <tr><th scope="row">Algorithm</th><td>{summary.Algorithm}, {Plural(summary.Rounds, "round")}</td></tr>
-            <tr><th scope="row">Duration</th><td>{FigureText.Duration(TimeSpan.FromSeconds(Math.Max(0, summary.DurationSeconds)))}</td></tr>
-            <tr><th scope="row">Data sent</th><td>{FigureText.Bytes(summary.Traffic.BytesUp)} by hospitals and {FigureText.Bytes(summary.Traffic.BytesDown)} to hospitals</td></tr>
+            <tr><th scope="row">Duration</th><td>{ResultText.Duration(TimeSpan.FromSeconds(Math.Max(0, summary.DurationSeconds)))}</td></tr>
+            <tr><th scope="row">Data sent</th><td>{ResultText.Bytes(summary.Traffic.BytesUp)} by hospitals and {ResultText.Bytes(summary.Traffic.BytesDown)} to hospitals</td></tr>
             <tr><th scope="row">Versions</th><td>FedActors {version}, {RuntimeInformation.FrameworkDescription}, {RuntimeInformation.RuntimeIdentifier}</td></tr>
             {(extras.Attribution.Length == 0 ? Html.Empty : Html.Of($"""
                 <tr><th scope="row">Data</th><td>{extras.Attribution}</td></tr>
@@ -231,7 +231,7 @@ internal sealed partial class Report
 
     private Html BinaryWords()
     {
-        var threshold = FigureText.Choice(summary.Threshold ?? 0.5);
+        var threshold = ResultText.Choice(summary.Threshold ?? 0.5);
         return Html.Of($"""
             <dt>AUROC</dt><dd>The chance that the model ranks a case with “{_words.Positive}” above a case without it. 1 is
             perfect, 0.5 is a coin toss.</dd>

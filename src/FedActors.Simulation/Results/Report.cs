@@ -85,18 +85,18 @@ internal sealed partial class Report(
                 {Tested}.
                 """),
             OutcomeKind.Survival => Html.Of($"""
-                In <strong>{FigureText.Percent(federated.CIndex)}</strong> of the comparable pairs of {Tested}, the federated model gives
+                In <strong>{ResultText.Percent(federated.CIndex)}</strong> of the comparable pairs of {Tested}, the federated model gives
                 the higher risk to the one with the earlier {_words.Positive}.
                 """),
             OutcomeKind.Class => Html.Of($"""
-                The federated model names the right class for <strong>{FigureText.Percent(federated.Accuracy)}</strong> of the
+                The federated model names the right class for <strong>{ResultText.Percent(federated.Accuracy)}</strong> of the
                 {Tested}.{MostFrequentClass()}
                 """),
             OutcomeKind.Real => Html.Of($"""
                 The federated model predicts “{Target}” with a typical error of
-                <strong>{FigureText.Short(federated.Rmse ?? double.NaN)}</strong>.{(federated.RSquared is < 1 and var explained
+                <strong>{ResultText.Short(federated.Rmse ?? double.NaN)}</strong>.{(federated.RSquared is < 1 and var explained
                     ? " The same guess for everybody has an error of "
-                        + $"{FigureText.Short(federated.Rmse!.Value / Math.Sqrt(1 - explained))}."
+                        + $"{ResultText.Short(federated.Rmse!.Value / Math.Sqrt(1 - explained))}."
                     : "")}
                 """),
             _ => throw new InvalidOperationException($"An outcome of kind {_outcome} has no predictions."),
@@ -108,7 +108,7 @@ internal sealed partial class Report(
         if (extras.HeldOut is not { } heldOut)
             return "";
         var most = heldOut.Truth.Labels.ToArray().CountBy(label => label).Max(pair => pair.Value);
-        return $" The most frequent class is right for {FigureText.Percent((double)most / heldOut.Truth.Rows)}.";
+        return $" The most frequent class is right for {ResultText.Percent((double)most / heldOut.Truth.Rows)}.";
     }
 
     private IEnumerable<(string Name, string Value, string Note)> Tiles()
@@ -120,24 +120,24 @@ internal sealed partial class Report(
             Likely(federated.MainInterval, value => Text(_main, value)));
         if (_outcome == OutcomeKind.Binary)
         {
-            yield return ($"{Capital(_words.Plural)} found (sensitivity)", FigureText.Percent(federated.Sensitivity),
-                Likely(federated.SensitivityInterval, FigureText.Percent));
-            yield return ("Others cleared (specificity)", FigureText.Percent(federated.Specificity),
-                Likely(federated.SpecificityInterval, FigureText.Percent));
+            yield return ($"{Capital(_words.Plural)} found (sensitivity)", ResultText.Percent(federated.Sensitivity),
+                Likely(federated.SensitivityInterval, ResultText.Percent));
+            yield return ("Others cleared (specificity)", ResultText.Percent(federated.Specificity),
+                Likely(federated.SpecificityInterval, ResultText.Percent));
         }
         if (_outcome == OutcomeKind.Class)
-            yield return ("Accuracy", FigureText.Percent(federated.Accuracy),
-                Likely(federated.AccuracyInterval, FigureText.Percent));
+            yield return ("Accuracy", ResultText.Percent(federated.Accuracy),
+                Likely(federated.AccuracyInterval, ResultText.Percent));
         if (_outcome == OutcomeKind.Real)
-            yield return ("R²", FigureText.Score(federated.RSquared), "1 is perfect, 0 is a guess");
+            yield return ("R²", ResultText.Score(federated.RSquared), "1 is perfect, 0 is a guess");
         if (_outcome == OutcomeKind.Survival && extras.HeldOut is { } heldOut
             && model.Baseline is { Horizon: var horizon }
             && ReportPlots.Thirds(heldOut) is [var low, .., var high])
         {
-            var after = $"until time {FigureText.Short(horizon, 1)} ({model.Preparation.Target.Time})";
+            var after = $"until time {ResultText.Short(horizon, 1)} ({model.Preparation.Target.Time})";
             foreach (var (third, risk) in ((KaplanMeier, string)[])[(low, "lowest"), (high, "highest")])
                 yield return ($"No {_words.Positive}, {risk} risk group",
-                    FigureText.Percent(third.At(horizon)), after);
+                    ResultText.Percent(third.At(horizon)), after);
         }
     }
 
@@ -173,7 +173,7 @@ internal sealed partial class Report(
             """);
 
         return Html.Of($"""
-            <p>{(_outcome == OutcomeKind.Binary ? MissedSentence() : FigureSentence())}</p>
+            <p>{(_outcome == OutcomeKind.Binary ? MissedSentence() : MetricSentence())}</p>
             <div class="wide"><table>
             <thead><tr><th scope="col">Model</th><th scope="col" class="minor">Trained on<br>{_words.Case}{(isCounted ? $" ({_words.Plural})" : "")}</th>{Html.Join(
                 columns.Select(column => Html.Of($"""<th scope="col" class="{Importance(column.OutOf)}">{Capital(column.Name)}{(column.OutOf is { } outOf
@@ -201,12 +201,12 @@ internal sealed partial class Report(
             “Mean of the hospitals’ predictions” is the average answer of the models that the hospitals trained alone. It is a fair
             comparison, because it moves no patient records either.{(summary.Pooled is { Failed: null, MaxWeightDifference: { } difference }
                 ? " The largest difference between a weight of the federated and of the pooled model is "
-                    + $"{FigureText.Short(difference)}."
+                    + $"{ResultText.Short(difference)}."
                 : "")}</p>
             """);
     }
 
-    private string FigureSentence()
+    private string MetricSentence()
     {
         var alone = summary.Alone.ByHospital.Select(one => one.Of(_main)).Where(double.IsFinite).ToList();
         var pooled = summary.Pooled.Failed is null
@@ -223,14 +223,14 @@ internal sealed partial class Report(
     {
         var alone = summary.Alone.ByHospital.Where(one => one.Failed is null).ToList();
         var pooled = summary.Pooled.Failed is null
-            ? $" A model trained on all data in one place misses {FigureText.Count(summary.Pooled.Missed)} and gives "
+            ? $" A model trained on all data in one place misses {ResultText.Count(summary.Pooled.Missed)} and gives "
                 + $"{FalseAlarmsOf(summary.Pooled)}."
             : "";
         var hospitalsAlone = alone.Count > 0
             ? $" The hospitals alone miss {Range(one => one.Missed)} and give "
                 + $"{Range(one => one.FalseAlarms)} false alarms."
             : "";
-        return $"The federated model misses {FigureText.Count(summary.Federated.Missed)} of "
+        return $"The federated model misses {ResultText.Count(summary.Federated.Missed)} of "
             + $"{summary.Test.Positives:#,0} {_words.Plural} and gives "
             + $"{FalseAlarmsOf(summary.Federated)}.{pooled}{hospitalsAlone}";
 
@@ -238,8 +238,8 @@ internal sealed partial class Report(
         {
             var (least, most) = (alone.Min(figure), alone.Max(figure));
             return least == most
-                ? FigureText.Count(least)
-                : $"between {FigureText.Count(least)} and {FigureText.Count(most)}";
+                ? ResultText.Count(least)
+                : $"between {ResultText.Count(least)} and {ResultText.Count(most)}";
         }
     }
 
@@ -252,24 +252,24 @@ internal sealed partial class Report(
         $"""<td><b>{Text(_main, figures)}</b>{InBrackets(figures.MainInterval, value => Text(_main, value))}</td>""");
 
     private static Html InBrackets(Interval? interval, Func<double, string> text) =>
-        FigureText.Between(interval, text) is { Length: > 0 } between
+        ResultText.Between(interval, text) is { Length: > 0 } between
             ? Html.Of($"""<span class="ends">{between}</span>""")
             : Html.Empty;
 
     private static string Likely(Interval? interval, Func<double, string> text) =>
-        FigureText.Between(interval, text) is { Length: > 0 } between ? $"95 % interval: {between}" : "";
+        ResultText.Between(interval, text) is { Length: > 0 } between ? $"95 % interval: {between}" : "";
 
     private static string FalseAlarmsOf(Metrics metrics) =>
-        $"{FigureText.Count(metrics.FalseAlarms)} false alarm{(metrics.FalseAlarms == 1 ? "" : "s")}";
+        $"{ResultText.Count(metrics.FalseAlarms)} false alarm{(metrics.FalseAlarms == 1 ? "" : "s")}";
 
     private string Target => model.Preparation.Target.Name;
 
     private static string Text(Metric metric, Metrics metrics) => Text(metric, metrics.Of(metric));
 
     private static string Text(Metric metric, double value) =>
-        MetricInfo.Of(metric).IsPercent ? FigureText.Percent(value)
-        : metric == Metric.Rmse ? FigureText.Short(value)
-        : FigureText.Score(value);
+        MetricInfo.Of(metric).IsPercent ? ResultText.Percent(value)
+        : metric == Metric.Rmse ? ResultText.Short(value)
+        : ResultText.Score(value);
 
     // People write small numbers as words, above all at the start of a sentence.
     private static string InWords(int number)

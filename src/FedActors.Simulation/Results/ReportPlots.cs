@@ -13,12 +13,12 @@ internal static class ReportPlots
     {
         var (x, y) = (Axis.Between("False alarms among the others", 0, 1, isShare: true),
             Axis.Between($"Found among the {words.Plural}", 0, 1, isShare: true));
-        return new Plot($"ROC curve of the federated model. It finds {FigureText.Percent(chosen.Sensitivity)} with "
-                + $"{FigureText.Percent(1 - chosen.Specificity)} false alarms.", x, y)
+        return new Plot($"ROC curve of the federated model. It finds {ResultText.Percent(chosen.Sensitivity)} with "
+                + $"{ResultText.Percent(1 - chosen.Specificity)} false alarms.", x, y)
             .Line([(0, 0), (1, 1)], "guess")
             .Line(curve.Points.Select(point => (1 - point.Specificity, point.Sensitivity)), "federated")
             .Dot(1 - chosen.Specificity, chosen.Sensitivity, "federated")
-            .Note(1 - chosen.Specificity, chosen.Sensitivity - 0.06, $"from {FigureText.Choice(chosen.Threshold)} on")
+            .Note(1 - chosen.Specificity, chosen.Sensitivity - 0.06, $"from {ResultText.Choice(chosen.Threshold)} on")
             .ToHtml();
     }
 
@@ -56,7 +56,7 @@ internal static class ReportPlots
             plot.Line(
                     [(0, 1), .. third.Steps.Where(step => step.Time <= end), (end, third.At(end))], style,
                     isStep: true, name)
-                .Below(i + 1, style, at => FigureText.Count(third.AtRisk(at)));
+                .Below(i + 1, style, at => ResultText.Count(third.AtRisk(at)));
         }
         return plot.Heading("Still observed").ToHtml();
     }

@@ -30,7 +30,7 @@ public static class ResultJson
             DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
             RespectRequiredConstructorParameters = true,
             RespectNullableAnnotations = true,
-            Converters = { new DoubleOrNull(), new FigureOrNull(), new IntervalAsList() },
+            Converters = { new DoubleOrNull(), new MetricOrNull(), new IntervalAsList() },
         };
         // A key that is left out for null cannot be required.
         options.TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(type =>
@@ -55,7 +55,7 @@ public static class ResultJson
     }
 
     // If the key is present, null means NaN.
-    private sealed class FigureOrNull : JsonConverter<double?>
+    private sealed class MetricOrNull : JsonConverter<double?>
     {
         public override bool HandleNull => true;
 

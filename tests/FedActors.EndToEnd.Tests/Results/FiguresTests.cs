@@ -83,14 +83,14 @@ public sealed class FiguresTests
     [TestCase(0.98765, "98.8 %")]
     [TestCase(1, "100.0 %")]
     public void A_share_is_shown_in_percent(double share, string expected) =>
-        Assert.That(FigureText.Percent(share), Is.EqualTo(expected));
+        Assert.That(ResultText.Percent(share), Is.EqualTo(expected));
 
     [TestCase(28, "28")]
     [TestCase(28.44, "28.4")]
     [TestCase(12345, "12,345")]
     [TestCase(0, "0")]
     public void A_count_has_a_decimal_only_where_it_is_a_mean(double count, string expected) =>
-        Assert.That(FigureText.Count(count), Is.EqualTo(expected));
+        Assert.That(ResultText.Count(count), Is.EqualTo(expected));
 
     [TestCase(0, "0")]
     [TestCase(0.09641, "0.0964")]
@@ -101,20 +101,20 @@ public sealed class FiguresTests
     [TestCase(0.0000123, "1.23e-5")]
     [TestCase(double.NaN, "–")]
     public void A_measurement_has_about_three_digits(double value, string expected) =>
-        Assert.That(FigureText.Short(value), Is.EqualTo(expected));
+        Assert.That(ResultText.Short(value), Is.EqualTo(expected));
 
     [TestCase(1.046, "1.05")]
     [TestCase(0.5, "0.50")]
     [TestCase(0.0123, "0.012")]
     [TestCase(23.46, "23.5")]
     public void A_ratio_near_1_has_two_decimals(double ratio, string expected) =>
-        Assert.That(FigureText.Ratio(ratio), Is.EqualTo(expected));
+        Assert.That(ResultText.Ratio(ratio), Is.EqualTo(expected));
 
     [TestCase(0.0004, "< 0.001")]
     [TestCase(0.0123, "0.012")]
     [TestCase(0.46, "0.46")]
     public void A_p_value_is_printed_in_the_style_of_medical_journals(double p, string expected) =>
-        Assert.That(FigureText.Chance(p), Is.EqualTo(expected));
+        Assert.That(ResultText.Chance(p), Is.EqualTo(expected));
 
     [TestCase(0, "0 B")]
     [TestCase(999, "999 B")]
@@ -123,7 +123,7 @@ public sealed class FiguresTests
     [TestCase(999_600, "1.0 MB")]
     [TestCase(4.2e15, "4200 TB")]
     public void Bytes_are_shown_in_the_unit_that_suits_them(double bytes, string expected) =>
-        Assert.That(FigureText.Bytes(bytes), Is.EqualTo(expected));
+        Assert.That(ResultText.Bytes(bytes), Is.EqualTo(expected));
 
     [TestCase(0.04, "0.0 s")]
     [TestCase(9.94, "9.9 s")]
@@ -133,13 +133,13 @@ public sealed class FiguresTests
     [TestCase(3599.9, "1 h 00 min")]
     [TestCase(7260, "2 h 01 min")]
     public void A_duration_is_shown_as_a_person_would_say_it(double seconds, string expected) =>
-        Assert.That(FigureText.Duration(TimeSpan.FromSeconds(seconds)), Is.EqualTo(expected));
+        Assert.That(ResultText.Duration(TimeSpan.FromSeconds(seconds)), Is.EqualTo(expected));
 
     [Test]
     public void A_printed_privacy_bound_is_never_below_the_bound_and_at_most_a_thousandth_above() =>
         Gen.Double[1e-12, 1e6].Sample(bound =>
         {
-            var printed = double.Parse(FigureText.Bound(bound), System.Globalization.CultureInfo.InvariantCulture);
+            var printed = double.Parse(ResultText.Bound(bound), System.Globalization.CultureInfo.InvariantCulture);
             Assert.That(printed, Is.GreaterThanOrEqualTo(bound).And.LessThanOrEqualTo(bound * 1.001001));
         });
 
@@ -151,5 +151,5 @@ public sealed class FiguresTests
     [TestCase(double.PositiveInfinity, "unbounded")]
     [TestCase(double.NaN, "unbounded")]
     public void A_privacy_bound_is_shown_rounded_up(double bound, string expected) =>
-        Assert.That(FigureText.Bound(bound), Is.EqualTo(expected));
+        Assert.That(ResultText.Bound(bound), Is.EqualTo(expected));
 }

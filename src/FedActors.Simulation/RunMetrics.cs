@@ -13,7 +13,7 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Simulation;
 
 /// <summary>Turns the records and models of a simulation into the figures of its result files.</summary>
-internal static class RunFigures
+internal static class RunMetrics
 {
     private const string Untested =
         "The program sent no predictions, so nobody knows how good the model is. "

@@ -7,7 +7,7 @@ namespace FedActors.Simulation.Results;
 
 /// <summary>Formats numbers for the console and the report. A number that does not exist is shown as a
 /// dash.</summary>
-public static class FigureText
+public static class ResultText
 {
     public const string None = "–";
 
