@@ -12,8 +12,7 @@ namespace FedActors.Actors.Transport;
 /// <summary>
 /// Exchanges messages with the hospitals on other nodes. Each hospital has a mailbox here. A hospital can send only
 /// messages that <see cref="IFromHospital"/> marks, signed with its own key and in its own name. The gateway passes
-/// each answer to the actor that asked this hospital. It drops the answers of a suspended hospital.
-/// Parent: the hub. Children: none.
+/// each answer to the actor that asked this hospital. Parent: the hub. Children: none.
 /// </summary>
 public sealed class HospitalGateway : ReceiveActor, IWithTimers
 {
@@ -73,7 +72,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     private readonly Dictionary<HospitalId, Mailbox> _boxes = [];
     private readonly Dictionary<IActorRef, long> _conversations = [];
     private readonly Dictionary<long, (IActorRef Actor, HashSet<HospitalId> Asked)> _askers = [];
-    private readonly Mailbox _strangers = new();                // only limits the lines in the log
+    private readonly LogLimit _strangers = new(), _errors = new();
     private long _lastConversation;
     private Open? _open;
     private SessionAcceptor? _acceptor;
@@ -127,7 +126,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         }
         catch (Exception e)
         {
-            Log(_strangers, LogLevel.ErrorLevel, "{Number}: the hub cannot handle {Message} {Hospital}: {Place}",
+            Log(_errors, LogLevel.ErrorLevel, "{Number}: the hub cannot handle {Message} {Hospital}: {Place}",
                 FaultNumber.Unexpected.Code(), message.GetType().Name,
                 $"{(message as SessionProtocol.IQuestion)?.Hospital}", Unforeseen.PlaceOf(e));
             return true;
@@ -187,7 +186,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
                     LogRefusal(posted.Hospital, refused.Reason);
                     return;
                 case SessionStep.Broken broken:
-                    Log(box, LogLevel.InfoLevel, "{Hospital} must start a new session: {Reason}",
+                    Log(box.Lines, LogLevel.InfoLevel, "{Hospital} must start a new session: {Reason}",
                         posted.Hospital, broken.Reason);
                     box.Outbox.Restart(null);
                     Sender.Tell(new SessionProtocol.Broken(piece.Session));
@@ -207,7 +206,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         box.Outbox.Restart(end);
         box.IsAway = false;
         Hospitals.Hear(piece.Hospital);
-        Log(box, LogLevel.InfoLevel, "{Hospital} is attached", piece.Hospital);
+        Log(box.Lines, LogLevel.InfoLevel, "{Hospital} is attached", piece.Hospital);
         return true;
     }
 
@@ -217,21 +216,17 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             LogRefusal(hospital, $"It cannot be read: {reason}");
         else if (message is not IFromHospital from || from.Hospital != hospital)
             LogRefusal(hospital, $"{hospital} may not send {message.GetType().Name}.");
-        else if (_askers.TryGetValue(whole.Conversation, out var asker) && asker.Asked.Contains(hospital)
-            && !Hospitals.Suspended.Contains(hospital))
+        else if (_askers.TryGetValue(whole.Conversation, out var asker) && asker.Asked.Contains(hospital))
             asker.Actor.Tell(message);
     }
 
     // A peer can cause these lines as often as it likes. They must not fill the disk.
-    private void Log(Mailbox box, LogLevel level, string format, params object[] values)
+    private void Log(LogLimit limit, LogLevel level, string format, params object[] values)
     {
-        var now = _clock.GetUtcNow();
-        box.Logged = (now - box.Logged.Since).Duration() < TimeSpan.FromMinutes(1)
-            ? (box.Logged.Since, box.Logged.Lines + 1)
-            : (now, 1);
-        if (box.Logged.Lines < LinesPerMinute)
+        var lines = limit.Count(_clock.GetUtcNow());
+        if (lines < LinesPerMinute)
             _log.Log(level, format, values);
-        else if (box.Logged.Lines == LinesPerMinute)
+        else if (lines == LinesPerMinute)
             _log.Log(level, $"{format}. The log leaves out similar lines for up to a minute", values);
     }
 
@@ -310,7 +305,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     {
         Hospitals.Hear(hospital);
         if (box.IsAway)
-            Log(box, LogLevel.InfoLevel, "{Hospital} is back", hospital);
+            Log(box.Lines, LogLevel.InfoLevel, "{Hospital} is back", hospital);
         (box.IsAway, box.LostAt) = (false, null);
     }
 
@@ -322,7 +317,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         Hospitals.HearKit(hospital, roster.Value, version.Value);
         var difference = Hospitals.OtherKitOf(hospital);
         if (difference is not null && difference != box.KitLogged)
-            Log(box, LogLevel.WarningLevel, "{Difference}", difference);
+            Log(box.Lines, LogLevel.WarningLevel, "{Difference}", difference);
         box.KitLogged = difference;
     }
 
@@ -351,8 +346,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
                 continue;
             box.IsAway = true;
             Hospitals.Lose(hospital);
-            _log.Warning("{Hospital} is away: {Reason}", hospital, isCut ? "its connection has ended"
-                : $"the hub has not heard it for {Hospitals.Patience}");
+            Log(box.Lines, LogLevel.WarningLevel, "{Hospital} is away: {Reason}", hospital,
+                isCut ? "its connection has ended" : $"the hub has not heard it for {Hospitals.Patience}");
         }
     }
 
@@ -405,6 +400,20 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
     private Mailbox BoxOf(HospitalId hospital) => _boxes.GetValueOrDefault(hospital) ?? (_boxes[hospital] = new());
 
+    private sealed class LogLimit
+    {
+        private DateTimeOffset _since;
+        private int _lines;
+
+        /// <summary>Counts one more line, and returns the number of lines in the current minute.</summary>
+        public int Count(DateTimeOffset now)
+        {
+            if ((now - _since).Duration() >= TimeSpan.FromMinutes(1))
+                (_since, _lines) = (now, 0);
+            return ++_lines;
+        }
+    }
+
     /// <summary>The messages to one hospital, and its open question.</summary>
     private sealed class Mailbox
     {
@@ -437,7 +446,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
         public DateTimeOffset RefusalLogged { get; set; }
 
-        public (DateTimeOffset Since, int Lines) Logged { get; set; }
+        public LogLimit Lines { get; } = new();
 
         /// <summary>Answers the open question, if there is one.</summary>
         public void Reply(IWireMessage answer)

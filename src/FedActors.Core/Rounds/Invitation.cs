@@ -42,8 +42,7 @@ public abstract record Invitation
         var sets = bound.Select(SetOf).DistinctBy(set => string.Join(' ', set)).OrderByDescending(set => set.Length);
         var complete = sets.FirstOrDefault(set => set.All(present.Contains)
             && set.All(hospital => MaySign(hospital, set)) && Suffices(set), []);
-        if (complete.Length > 0
-            && (complete.Length >= free.Count(present.Contains) && IsCredible(complete) || !Suffices(free)))
+        if (complete.Length > 0 && (complete.Length >= free.Count(present.Contains) || !Suffices(free)))
             return new Ready(complete, NeedsAll: true)
             {
                 LeftOut = LeftOut(present.Except(complete)),
@@ -61,10 +60,6 @@ public abstract record Invitation
         // Empty if any set of hospitals is allowed.
         ImmutableArray<HospitalId> SetOf(HospitalId hospital) =>
             remembered.GetValueOrDefault(hospital) is { Rule: WithoutNoise.SameHospitals } answer ? answer.Last : [];
-
-        // The word of a single hospital must not keep another hospital out.
-        bool IsCredible(ImmutableArray<HospitalId> set) => present.Except(set).All(Refuses)
-            || remembered.Values.Where(answer => answer.Last.SequenceEqual(set)).Skip(1).Any();
 
         bool Refuses(HospitalId hospital) =>
             remembered.GetValueOrDefault(hospital) is { Rule: WithoutNoise.Refuse };

@@ -95,7 +95,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     }
 
     [Test]
-    public void A_hospital_reaches_only_an_actor_that_asked_it_and_only_while_it_is_not_suspended()
+    public void A_hospital_reaches_only_an_actor_that_asked_it()
     {
         var asker = CreateTestProbe();
         void Answer(int round) => Ask<Heard>(new Posted(Berlin,
@@ -104,12 +104,11 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         _gateway.Tell(new HospitalGateway.Say(Paris, WitnessProtocol.SurvivorsAsked.Instance), asker);
         Answer(1);
         _gateway.Tell(new HospitalGateway.Say(Berlin, WitnessProtocol.SurvivorsAsked.Instance), asker);
+        // The open round may still wait for a hospital that an operator has just suspended.
         _hospitals.Suspended = [Berlin];
         Answer(2);
-        _hospitals.Suspended = [];
-        Answer(3);
 
-        Assert.That(asker.ExpectMsg<RoundProtocol.UpdateReady>().Id.Round, Is.EqualTo(3));
+        Assert.That(asker.ExpectMsg<RoundProtocol.UpdateReady>().Id.Round, Is.EqualTo(2));
     }
 
     [Test]

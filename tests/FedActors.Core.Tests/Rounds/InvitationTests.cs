@@ -178,18 +178,6 @@ public sealed class InvitationTests
         Assert.That((string.Concat(ready.Cohort), ready.NeedsAll), Is.EqualTo(("abcdef", false)));
     }
 
-    [TestCase("abcdef", "bcdef")]
-    [TestCase("", "bcdef")]
-    [TestCase("abcde", "abcde")]
-    public void A_remembered_set_keeps_a_hospital_out_only_if_a_second_hospital_confirms_the_set(
-        string ofSecond, string invited)
-    {
-        var ready = Ready(Ask(away: "",
-            ("a", WithoutNoise.SameHospitals, "abcde"), ("b", WithoutNoise.AnyHospitals, ofSecond)));
-
-        Assert.That(string.Concat(ready.Cohort), Is.EqualTo(invited));
-    }
-
     private static Invitation Ask(string away, params (string Hospital, WithoutNoise Rule, string Last)[] answers) =>
         Ask(Plan, away, 1, answers);
 
