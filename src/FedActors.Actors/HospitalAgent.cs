@@ -19,7 +19,7 @@ namespace FedActors.Actors;
 /// </summary>
 public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
 {
-    private const string UnforeseenDetail = "Something unforeseen happened there: its own log names it.";
+    private const string UnforeseenDetail = "An unexpected error occurred at the hospital. See the hospital's log.";
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private HospitalSite _site;
@@ -342,7 +342,8 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
             ? SignedLedgerHead.By(security.Key, _site.Hospital, file.Ledger.Scope, file.Ledger.Head)
             : null;
 
-    private void LogUnforeseen(string reason) => _log.Error("{Number}: {Hospital} has to leave a step undone: {Reason}",
+    private void LogUnforeseen(string reason) => _log.Error(
+        "{Number}: an unexpected error stopped a step at {Hospital}: {Reason}",
         FaultNumber.Unexpected.Code(), _site.Hospital, reason);
 
     // Decline logs a refusal.

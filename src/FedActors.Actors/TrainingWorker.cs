@@ -223,7 +223,7 @@ public sealed class TrainingWorker : ReceiveActor
                 FaultNumber.Unexpected.Code(), _site.Hospital, id, Unforeseen.PlaceOf(cause));
         else if (_log.IsInfoEnabled)
             _log.Info(
-                "{Number}: the training of {Hospital} for {RoundId} left the finite numbers. Check its inputs' units",
+                "{Number}: the training of {Hospital} for {RoundId} gave NaN or infinity. Check its inputs' units",
                 FaultNumber.NotFinite.Code(), _site.Hospital, id);
     }
 

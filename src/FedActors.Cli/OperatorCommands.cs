@@ -41,7 +41,8 @@ internal static class OperatorCommands
                 "rounds" => "At a hub: shows a job's rounds.",
                 "hospitals" => "At a hub: shows, suspends and resumes hospitals.",
                 "audit" => "At a hub: checks whether a job's journal was altered.",
-                _ => "At a hub: shows the hub's own nodes.",
+                "cluster" => "At a hub: shows the hub's own nodes.",
+                var other => throw new InvalidOperationException($"The command group {other} has no description."),
             });
             foreach (var command in group)
                 commands.Add(Create(command, terminal, json));
@@ -167,7 +168,7 @@ internal static class OperatorCommands
     /// they are those of a simulation on this machine. Without data here, the hub says what is missing.</summary>
     /// <param name="text">The text of the job file.</param>
     /// <param name="path">Its path.</param>
-    /// <param name="terminal">Hears how many inputs there are.</param>
+    /// <param name="terminal">Shows the number of inputs.</param>
     /// <param name="cancel">Stops the job's query.</param>
     internal static string WithInputs(string text, string path, Terminal terminal, CancellationToken cancel)
     {

@@ -51,7 +51,7 @@ internal static class ProvisionCommands
         };
         var port = new Option<int>("--port")
         {
-            Description = "The hub's port.",
+            Description = "The hub's port. Many hospital firewalls and proxies allow only 443.",
             HelpName = "N",
             DefaultValueFactory = _ => 7071,
         };

@@ -11,8 +11,8 @@ namespace FedActors.Images;
 internal sealed record EncodedFile(Digest Content, IReadOnlyList<float[]> Frames);
 
 /// <summary>
-/// The table of images and their numbers. Until the table is complete, a database beside it keeps what is done, by the
-/// files' contents. An interrupted command continues from there.
+/// The table of images and their numbers. Until the table is complete, a database stores the finished numbers under
+/// each image's hash. An interrupted command continues from there.
 /// </summary>
 internal sealed class FeatureTable : IDisposable
 {
@@ -23,7 +23,7 @@ internal sealed class FeatureTable : IDisposable
     private readonly DuckDBConnection _database;
 
     /// <param name="path">The Parquet file.</param>
-    /// <param name="settings">What the numbers depend on. What was made with other settings is dropped.</param>
+    /// <param name="settings">The settings of the encoding. Results of other settings are discarded.</param>
     /// <exception cref="FaultException">FA-3001, FA-3002: the file cannot be written, or another command writes
     /// it.</exception>
     public FeatureTable(string path, Encoder encoder, string settings)

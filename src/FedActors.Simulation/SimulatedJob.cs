@@ -38,8 +38,8 @@ public sealed record SimulatedJob(
 
     /// <summary>The job's <see cref="Program"/> as a trainer for each hospital.</summary>
     /// <param name="folder">Where the programs work.</param>
-    /// <param name="log">Hears what happens to the programs.</param>
-    /// <param name="failed">Hears of a program that has failed.</param>
+    /// <param name="log">Receives log messages about the programs.</param>
+    /// <param name="failed">Is called when a program fails.</param>
     public ImmutableArray<KeyValuePair<HospitalId, ITrainer>> ProgramsIn(
         string folder, Action<string> log, Action<FaultException> failed) =>
     [

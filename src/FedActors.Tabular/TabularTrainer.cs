@@ -146,7 +146,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         // Else a single patient could decide whether the whole answer fails. No noise would hide that.
         if (questions.Sum(question => question.Length) != job.Model.Sums)
             return new Fault(FaultNumber.HospitalUnfit,
-                "The answers to the job's questions have another length than its sums.", "job",
+                "The hospital's answers do not have the length that the job expects.", "job",
                 "Use the same version of FedActors at the hub and at the hospital.");
         // A table of many columns would hold the rows of single patients.
         if (questions.Any(question => question is GroupsQuestion { Axes.Length: > 2 }

@@ -49,7 +49,7 @@ internal sealed class ClippedGradients
 
     /// <param name="patients">For each patient, the numbers of the images.</param>
     /// <param name="load">Returns the images with these numbers, and their labels.</param>
-    /// <param name="onStep">Hears how many patients are done.</param>
+    /// <param name="onStep">Receives the number of finished patients.</param>
     public double[] Sum(
         int[][] patients, double clip, Func<int[], (Tensor Images, Tensor Labels)> load, Action<int> onStep)
     {

@@ -26,7 +26,7 @@ internal sealed class ImageTable : IDisposable
     /// <param name="folder">Contains patients.csv and the images.</param>
     /// <param name="target">The column with the outcome: 0 or 1.</param>
     /// <param name="known">The images that were read before, by name. Receives the new ones.</param>
-    /// <param name="say">Hears what is wrong with files.</param>
+    /// <param name="say">Receives warnings about files.</param>
     public ImageTable(
         string folder, NetworkPlan plan, string target, ConcurrentDictionary<string, byte[]?> known, Device device,
         Action<string> say)

@@ -27,7 +27,7 @@ internal static class Training
     private const int MostAtOnce = 64;                                          // images in memory as activations
 
     /// <returns>The mean loss.</returns>
-    /// <param name="onStep">Hears how many steps are done.</param>
+    /// <param name="onStep">Receives the number of finished steps.</param>
     public static double Run(
         Network network, ImageTable images, StepPlan plan, int round, ulong seed, Action<int> onStep)
     {

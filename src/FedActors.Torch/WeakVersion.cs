@@ -25,7 +25,7 @@ public sealed class WeakVersion : Microsoft.Build.Utilities.Task
         var library = System.IO.File.ReadAllBytes(File);
         if (!Mark(library, Version))
             return true;
-        // The file can be a second name of the one in NuGet's cache. So it is replaced, not changed. With the same
+        // The file can be a hard link to the one in NuGet's cache. So it is replaced, not changed. With the same
         // time, the next build does not copy it again.
         var time = System.IO.File.GetLastWriteTimeUtc(File);
         System.IO.File.Delete(File);

@@ -11,7 +11,7 @@ namespace FedActors.Actors.Configuration;
 /// </summary>
 public static class NodeFile
 {
-    /// <param name="logsAs">Hears the format of the log, also if the file has faults.</param>
+    /// <param name="logsAs">Receives the format of the log, also if the file has faults.</param>
     /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
     public static NodePlan Read(string path, Action<LogFormat>? logsAs = null)
     {

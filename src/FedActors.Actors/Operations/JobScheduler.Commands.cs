@@ -79,7 +79,7 @@ public sealed partial class JobScheduler
             : first;
     }
 
-    // Compares what the two job files say. What the files leave open must be decided already.
+    // Compares the two job files. If the new job needs statistics, the earlier job must already be prepared.
     private bool CanStartFrom(string earlier, JobPlan plan) =>
         _state.Find(earlier) is { } known && ViewOf(known).Plan?.Model.Kind == plan.Model.Kind
         && (known.Prepared is not null || _hub.Trainers?.Needed(plan) is null)

@@ -28,7 +28,7 @@ public sealed class HospitalPatients
     /// <param name="isOnScreen">Whether a person reads the faults, so that they may quote the hospital's own
     /// data.</param>
     /// <param name="open">Opens the hospital's trainer.</param>
-    /// <param name="log">Hears what happens to the hospital's own programs.</param>
+    /// <param name="log">Receives log messages about the hospital's own programs.</param>
     /// <exception cref="FaultException">FA-20nn: the query, its result or the holdout key has a fault.</exception>
     public static HospitalPatients Load(
         NodePlan plan, TrainerFactory open, bool isOnScreen = false, Action<string>? log = null)

@@ -84,7 +84,7 @@ public sealed class FileSpool(string folder, bool isFlushed, string extension = 
     private string PathOf(Digest name) => Path.Combine(folder, $"{name}.{extension}");
 }
 
-/// <summary>A spool in memory, for benchmarks and tests that resume nothing.</summary>
+/// <summary>A spool in memory. Its content does not survive a restart.</summary>
 public sealed class MemorySpool : ISpool
 {
     private readonly System.Collections.Concurrent.ConcurrentDictionary<Digest, byte[]> _kept = new();

@@ -63,7 +63,7 @@ internal static class MetricsCodec
     {
         // Journals from before there were other outcomes do not say that one is binary.
         "Outcome" => metrics.Outcome == OutcomeKind.Binary ? 0 : (int)metrics.Outcome,
-        // Journals from before hospitals counted it do not have it.
+        // Older journals have no calibration error.
         "CalibrationError" when metrics.CalibrationError is double.NaN => 0,
         _ => Convert.ToDouble(typeof(Metrics).GetProperty(name)!.GetValue(metrics), null),
     };

@@ -209,7 +209,7 @@ public sealed partial class HubClient : IHubClient
             HttpStatusCode.NotFound or HttpStatusCode.RequestedRangeNotSatisfiable =>
                 new HubException(new Fault(FaultNumber.FileNotOffered,
                 "The hub does not offer or expect this file.", $"{_hub}",
-                "Nothing, if this happens once: the round may be over."), isFinal: true),
+                "Ignore this error if it happens once. The round may be over."), isFinal: true),
             var status => Unreadable($"The answer has the status {(int)status}."),
         };
     }

@@ -26,7 +26,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         /// <summary>A file whose time of change says when the hub last answered; null if nobody asks for it.</summary>
         public string? Mark { get; init; }
 
-        /// <summary>Hears how the hospital's kit differs from the hub's. Null means that they agree.</summary>
+        /// <summary>Receives the difference between the two kits. Null means that they agree.</summary>
         public Action<Fault?>? KitsCompared { get; init; }
     }
 

@@ -5,8 +5,7 @@
 //  Repeats:  every processor gives the same bits. Coordinate k belongs to lane k mod 64 of its block (for distances
 //            from a point: lane k mod 8), and the lanes are added in a fixed order.
 //  Error:    relative, at most 90 · 2^-24 for a pair: 2 for a difference, 1 for its square, 22 additions in the lanes,
-//            and 63 for coordinates that do not fill all lanes, which are added in binary64. The blocks are added in
-//            binary64.
+//            and 63 for coordinates that do not fill all lanes. The blocks are added in binary64.
 
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;

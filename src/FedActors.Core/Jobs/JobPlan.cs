@@ -125,7 +125,7 @@ public sealed record CohortPlan(
     [Setting("Smallest share of all training patients that a round needs, 0 to 1.", Default = "0", Maximum = 1)]
     double MinimumSampleShare,
     [Setting("Attempts at one round before the job fails. They are counted since the job was last submitted. Waiting "
-        + "for absent hospitals is no attempt.", Default = "3", Minimum = 1, Maximum = 1000)]
+        + "for absent hospitals does not count as an attempt.", Default = "3", Minimum = 1, Maximum = 1000)]
     int Attempts);
 
 public sealed record SecureAggregationPlan(
@@ -170,10 +170,10 @@ public sealed record EvaluationPlan(
     [Setting("Number of rounds between two evaluations. The last model is always evaluated.",
         Default = "5", Minimum = 1, Maximum = 1_000_000)]
     int Every,
-    [Setting("The metric that tables and plots show, and by which the best model is chosen. Of two: auroc, accuracy, "
-        + "log-loss, sensitivity, specificity. Of classes: macro-auroc, accuracy, log-loss. Of a number: rmse, "
-        + "r-squared. Of survival: c-index, partial-log-loss (stratified by hospital). auto is the first of the "
-        + "target's.", Default = "auto")]
+    [Setting("The metric that tables and plots show, and by which the best model is chosen. For yes or no: auroc, "
+        + "accuracy, log-loss, sensitivity, specificity. For classes: macro-auroc, accuracy, log-loss. For a number: "
+        + "rmse, r-squared. For survival: c-index, partial-log-loss (stratified by hospital). auto chooses the first "
+        + "metric in the list for the job's target.", Default = "auto")]
     Metric Metric,
     [Setting("Hospitals also evaluate the model on their own patients, inside the secure sum. A hospital uses its "
         + "test patients. If it has none, it uses its training patients. They evaluate the models that rounds "

@@ -41,9 +41,9 @@ public sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasH
 
 /// <param name="Features">Names of the inputs, in order.</param>
 public sealed record ModelPlan(
-    [Setting("The kind of model. logistic-regression: one of two. softmax: one of several classes. linear-regression: "
+    [Setting("The kind of model. logistic-regression: yes or no. softmax: one of several classes. linear-regression: "
         + "a number. cox: a time of survival, compared within each hospital only. mlp: a network with hidden "
-        + "layers, for any of these but survival. cnn and resnet-18: networks for images, for one of two. See "
+        + "layers, for any of these but survival. cnn and resnet-18: networks for images, for yes or no. See "
         + "docs/images.md. external: a program of the hospitals, for example in PyTorch. See docs/trainers.md.",
         Default = "logistic-regression")]
     ModelKind Kind,

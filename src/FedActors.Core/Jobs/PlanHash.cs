@@ -99,8 +99,7 @@ public static class PlanHash
         if (plan.HospitalsEvaluate)
         {
             Line("evaluation-every", plan.Evaluation.Every);
-            // Does not change a sum, but changes what is published about it. A policy that allows a hash allows this
-            // too.
+            // This setting decides which metrics are published. So a policy that allows a hash also fixes it.
             Line("evaluation-minimum-patients", plan.Evaluation.MinimumPatients);
         }
         if (plan.Privacy is { Mode: not PrivacyMode.Off } privacy)

@@ -102,7 +102,7 @@ public sealed record HospitalPolicy(
         if (Modes.Any(mode => mode is PrivacyMode.PatientDistributed or PrivacyMode.Hospital)
             && AssumedColluders >= MinimumSurvivors)
             yield return Contradiction(
-                "assumed-colluders", "All survivors may collude: nobody's noise is left.", "minimum-survivors - 1");
+                "assumed-colluders", "So many colluders could remove all noise.", "minimum-survivors - 1");
         if (WithoutNoise == WithoutNoise.Refuse && Modes.IsEmpty)
             yield return new Fault(FaultNumber.PolicyContradicts,
                 "Jobs without noise are refused, and no mode with noise is allowed: every job is refused.",

@@ -51,7 +51,7 @@ public static class JobEnd
             _ => "",
         }, Again);
 
-        // The first refusal stands for all.
+        // Reports only the first hospital's reason.
         Fault Refused(ImmutableArray<Dropout> refused, string fix) => new(
             PrivacyRefusal.NumberIn(refused[0].Detail) ?? failed.Number,
             $"{round} too few hospitals are left, since {Names(refused)} refused. {refused[0].Detail}", "", fix);

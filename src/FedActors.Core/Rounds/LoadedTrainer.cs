@@ -46,5 +46,5 @@ public sealed record TrainerKind(
 public delegate LoadedTrainer TrainerFactory(PatientSource patients, HospitalPrograms programs, byte[] holdoutKey);
 
 /// <param name="Folder">Where the programs work, below the node's data folder.</param>
-/// <param name="Log">Hears what happens to the programs.</param>
+/// <param name="Log">Receives log messages about the programs.</param>
 public sealed record HospitalPrograms(ImmutableArray<TrainerProgram> All, string Folder, Action<string> Log);

@@ -90,7 +90,7 @@ public readonly record struct ParticipationState
         if (!HospitalSet.Holds(offer.Cohort, Hospital))
             return new OfferAnswer.NotInvited($"{offer.Id} does not invite {Hospital}.");
         if (offer.PlanHash != PlanHash.Of(offer.Plan))
-            return Refuse(FaultNumber.SecaggPlanMismatch, "The plan is not the one its hash names.");
+            return Refuse(FaultNumber.SecaggPlanMismatch, "The plan does not match its hash.");
         // The policy checks only the number of rounds in the plan. In a job without noise, no ledger counts the rounds.
         // So this check stops a hub that offers more rounds than it planned.
         if (offer.Id.Round > offer.Plan.LastRound)
@@ -132,7 +132,7 @@ public readonly record struct ParticipationState
                 "Without noise, this hospital takes part only with the hospitals of its last sum. Missing: "
                     + $"{string.Join(", ", missing)}.");
         if (facts.Model is not { } model)
-            return new OfferAnswer.Decline(DropReason.ModelUnavailable, $"The model {offer.Model} could not be had.");
+            return new OfferAnswer.Decline(DropReason.ModelUnavailable, $"The model {offer.Model} did not arrive.");
         return model.IsBounded
             ? OfferAnswer.Train.Instance
             : Refuse(FaultNumber.ModelOutOfBounds,

@@ -17,7 +17,7 @@ namespace FedActors.Core.Rounds;
 ///      │                     │ ◀─ UpdateChunk ─ │   ×n: plain sums only; masked vectors go as MaskedChunk
 ///      │                     │ UploadRequested▶ │   credit for so many pieces, from an offset
 ///      │                     │ ─ SumPublished ▶ │   secure sums only: the hospital computes the next model
-///      │ ◀───────────────────┼───── SumFollowed │   and has journaled the model's hash
+///      │ ◀── SumFollowed ─── │ ◀─ SumFollowed ─ │   and has journaled the model's hash
 ///      │ ── RoundClosed ─────┼────────────────▶ │
 /// </code>
 /// With secure sums, a hospital that was absent does not know the round's model. It asks the other hospitals to sign

@@ -141,7 +141,7 @@ public sealed class ResultFolder(string path)
         }
         catch (JsonException failure)
         {
-            throw Unreadable(name, $"line {failure.LineNumber + 1} is not what was written");
+            throw Unreadable(name, $"line {failure.LineNumber + 1} has invalid or unexpected JSON");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -2,7 +2,7 @@
 //      patients.csv: all columns of the hospital's query but hospital and patient, then held_out (0 or 1). Missing
 //      values are empty. If the query has a column 'file', the folder also has these files, under the same relative
 //      names.
-//  Size:     a file is a second name of the same bytes where the disk allows it. Else it is a copy.
+//  Size:     each file is a hard link if the file system allows it. Otherwise the file is a copy.
 
 using System.Collections.Immutable;
 using System.Globalization;

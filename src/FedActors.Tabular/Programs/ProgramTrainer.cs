@@ -50,7 +50,7 @@ public sealed partial class ProgramTrainer : ITrainer
 
     /// <param name="folder">For the program, its tasks and the patients. No other trainer uses it. Ignored if the
     /// hospital starts the program itself: then <see cref="TrainerProgram.Meets"/> is the folder.</param>
-    /// <param name="log">Hears what happens to the program, in sentences without a value of a patient.</param>
+    /// <param name="log">Receives log messages about the program. They contain no patient value.</param>
     /// <param name="clock">Ends an idle program, and later deletes its patients. Null: the system's clock.</param>
     public ProgramTrainer(
         TrainerProgram program, PatientFolder patients, string folder, Action<string> log, TimeProvider? clock = null)
@@ -290,7 +290,7 @@ public sealed partial class ProgramTrainer : ITrainer
         }
         finally
         {
-            // The hub may repeat the round, or begin the next one. Else the program would hold its memory for nothing.
+            // The hub may repeat the round, or begin the next one. If no task follows, stop the program.
             _idle.Change(_program.Patience, Timeout.InfiniteTimeSpan);
             _unused.Change(Unused, Timeout.InfiniteTimeSpan);
             _turn.Release();

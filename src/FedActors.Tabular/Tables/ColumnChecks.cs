@@ -1,6 +1,6 @@
 //  Columns that look right and are not
 //      copy:         a column that alone tells the target without an error. Most often the target was made from it.
-//      number of a person: whole numbers, all different, though chance would repeat some of them in their range. That
+//      patient id:   whole numbers, all different, though chance would repeat some of them in their range. That
 //                    is the birthday problem: n numbers out of R have about n*n / 2R equal pairs. A few repeated or
 //                    missing numbers are allowed, because real exports have them.
 //      thousands:    numbers such as 1.234 in a table with decimal commas. The point probably separates thousands.
@@ -54,7 +54,7 @@ public static partial class ColumnChecks
     private const int Glance = 1000;
 
     private const string NumberOfPerson =
-        "has another whole number for almost every patient, so it looks like a number of a person";
+        "has a different whole number for almost every patient, so it looks like a patient id";
 
     private const string NamesOfPeople = "looks like the names of people";
 

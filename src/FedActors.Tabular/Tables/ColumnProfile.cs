@@ -68,7 +68,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             : Placeholders.Find(column, rows, rows.Length) is { } placeholder
                 ? $"{NumberText.Of(placeholder)} lies far from all other values. It probably means a missing value."
             : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)
-                ? "It differs for every row, so it looks like a number of a person."
+                ? "Every row has a different value, so the column looks like a patient id."
             : isWhole && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
             : !column.IsText
                 ? NumberChecks.FarValuesOrDoubt(column, rows.Length) ?? ""

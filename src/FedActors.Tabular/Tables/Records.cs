@@ -54,7 +54,7 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     /// <param name="group">From 0.</param>
     public Records GroupOf(int group, int groups)
     {
-        var lots = Table.Lots?.Value ?? throw new InvalidOperationException("Nobody said whose the rows are.");
+        var lots = Table.Lots?.Value ?? throw new InvalidOperationException("The rows have no patient ids.");
         return Where(row => KeyedHoldout.PartOf(lots[row], groups) == group);
     }
 
@@ -147,7 +147,7 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
                 Array.Sort(Rows, Places);
                 return;
             }
-            // Many of the table's rows are put in order faster by looking at all of them. 0 stands for the others.
+            // For a large selection, one scan is faster than sorting. 0 marks rows that are not selected.
             var placeOf = new int[all];
             for (var i = 0; i < rows.Length; i++)
                 placeOf[rows[i]] = i + 1;

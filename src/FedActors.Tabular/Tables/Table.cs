@@ -12,7 +12,7 @@ namespace FedActors.Tabular.Tables;
 public sealed record Table(ImmutableArray<Column> Columns, int Rows)
 {
     /// <summary>For each row, its patient's <see cref="KeyedHoldout.LotsOf(IReadOnlyList{string})">lot</see>. Null if
-    /// nobody said whose the rows are.</summary>
+    /// the rows have not been assigned to patients.</summary>
     public Lazy<ulong[]>? Lots { get; init; }
 
     /// <summary>For a job's name: the <see cref="KeyedHoldout.PseudonymsOf">pseudonym</see> of the empty id, and that

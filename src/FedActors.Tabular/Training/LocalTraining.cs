@@ -1,7 +1,7 @@
 //  What a hospital computes in a round
 //      fedavg:  E steps w -= rate * (gradient of the mean log loss of the batch + (l2 / N) w, bias free); update = w -
 //               w0.
-//      fedprox: the gradient has mu (w - w0) beside it.   scaffold: it has c - c_i beside it (Scaffold.cs).
+//      fedprox: adds mu (w - w0) to the gradient.   scaffold: adds c - c_i (Scaffold.cs).
 //      newton:  update = gradient, then packed Hessian, of the mean log loss over all its patients; the hub adds l2.
 //  Source:   McMahan et al., AISTATS 2017 (FedAvg); Li et al., MLSys 2020, section 3 (FedProx).
 //  Penalty:  each step adds (l2 / 2N)|w|² to the batch's mean loss. N is the number of training patients at all

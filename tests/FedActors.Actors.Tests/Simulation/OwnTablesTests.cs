@@ -219,7 +219,7 @@ public sealed class OwnTablesTests
             Is.EquivalentTo(patients.Select(count => $"{count}")));
     }
 
-    [TestCase("5000 + range % 300 AS insured", "'insured' has another whole number for almost every patient")]
+    [TestCase("5000 + range % 300 AS insured", "'insured' has a different whole number for almost every patient")]
     [TestCase("'Family ' || range % 15 AS surname", "'surname' looks like the names of people")]
     public void A_column_that_identifies_patients_with_several_records_is_not_an_input(string column, string note)
     {

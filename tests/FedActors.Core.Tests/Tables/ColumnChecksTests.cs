@@ -214,7 +214,7 @@ public class ColumnChecksTests
         int[][] hospitals = [[.. Enumerable.Range(0, 30)], [.. Enumerable.Range(30, 30)]];
         var table = new Table([new Column("nr", [.. Enumerable.Range(0, Rows).Select(i => i % 30 + 1.0)]), new Column("ill", Ill)], Rows);
         Assert.That(ColumnChecks.Suspicion(table.Columns[0], new TargetPlan { Column = "ill" }, table, [.. hospitals.SelectMany(own => own)],
-            hospitals), Does.Contain("a number of a person"));
+            hospitals), Does.Contain("a patient id"));
     }
 
     [TestCase("45 y,51 y,38 y,60 y,72 y,55 y", "TRY_CAST")]
@@ -282,8 +282,8 @@ public class ColumnChecksTests
 
     private static IEnumerable<TestCaseData> BadInputs()
     {
-        yield return Case("number of a person", i => 17 * i % Rows + 1, "a number of a person");
-        yield return Case("number of a person with gaps", i => 4100 + 7 * i % 179, "a number of a person");
+        yield return Case("patient id", i => 17 * i % Rows + 1, "a patient id");
+        yield return Case("patient id with gaps", i => 4100 + 7 * i % 179, "a patient id");
         yield return Case("a copy of the target", i => Ill[i], "repeats the target");
         yield return Case("the target's score", i => 100 * Ill[i] + i % 7, "repeats the target");
         yield return Case("the opposite of the target", i => 1 - Ill[i], "repeats the target");
