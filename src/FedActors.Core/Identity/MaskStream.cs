@@ -57,7 +57,7 @@ public static class MaskStream
             schedules.Span.Slice(key * AesCounterMode.ScheduleSize, AesCounterMode.ScheduleSize);
     }
 
-    /// <summary>vector += other, mod 2^<paramref name="wordBits"/>. The hub sums masked uploads with it.</summary>
+    /// <summary>vector += other, mod 2^<paramref name="wordBits"/>. The hub sums uploads with it.</summary>
     /// <param name="vector">Little-endian words; changed in place.</param>
     /// <param name="other">As long as <paramref name="vector"/>.</param>
     /// <exception cref="ArgumentException">The lengths differ, or are not whole words.</exception>
@@ -66,7 +66,14 @@ public static class MaskStream
         CheckWords(vector, wordBits);
         if (vector.Length != other.Length)
             throw new ArgumentException($"Cannot add {other.Length} bytes to {vector.Length}.", nameof(other));
-        Add(vector, other, wordBits, subtract: false);
+        // TensorPrimitives writes long results past the cache. The next update would have to load them again.
+        const int PartBytes = 1 << 16;
+        for (var at = 0; at < vector.Length;)
+        {
+            var length = Math.Min(PartBytes, vector.Length - at);
+            Add(vector.Slice(at, length), other.Slice(at, length), wordBits, subtract: false);
+            at += length;
+        }
     }
 
     private static void Add(Span<byte> vector, ReadOnlySpan<byte> other, int wordBits, bool subtract)
