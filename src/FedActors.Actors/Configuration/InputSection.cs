@@ -62,21 +62,14 @@ internal static class InputSection
             return target with { Column = ColumnOf(job, "target") };
         }
         var section = job.Section("target");
-        if (section.Has("time") || section.Has("event") || kind == ModelKind.Cox)
-            target = target with
-            {
-                Time = ColumnOf(section, "time"),
-                Event = ColumnOf(section, "event"),
-                Kind = OutcomeKind.Survival,
-            };
-        else
-            target = target with
-            {
-                Column = ColumnOf(section, "column"),
-                Classes = [.. section.Texts("classes")],
-                Centre = section.Has("centre") ? section.Number("centre", double.MinValue, double.MaxValue) : null,
-                Scale = section.Has("scale") ? section.Number("scale", 1e-300, double.MaxValue) : null,
-            };
+        var isSurvival = section.Has("time") || section.Has("event") || kind == ModelKind.Cox;
+        target = SettingReader.Read<TargetPlan>(section, (_, setting) => setting.Of == ModelKind.Cox == isSurvival) with
+        {
+            Kind = isSurvival ? OutcomeKind.Survival : target.Kind,
+        };
+        string[] required = isSurvival ? ["time", "event"] : ["column"];
+        foreach (var key in required.Where(key => !section.IsFaulty(key)))
+            ColumnOf(section, key);
         section.Done();
         if (!target.Classes.IsEmpty)
             target = target with { Kind = OutcomeKind.Class };

@@ -128,25 +128,27 @@ public sealed record InputPlan(string Column)
 /// <summary>What the model learns to predict. Column names are empty if they do not apply.</summary>
 public sealed record TargetPlan
 {
-    /// <summary>The column of a label, a class or a number.</summary>
+    [Setting("The column of a label, a class or a number.", Example = "stage")]
     public string Column { get; init; } = "";
 
-    /// <summary>Survival: the column of the time until the event, or until the end of observation.</summary>
+    [Setting("cox: the column of the time until the event, or until the end of observation.",
+        Example = "days", Of = ModelKind.Cox)]
     public string Time { get; init; } = "";
 
-    /// <summary>Survival: the column that tells whether the event happened.</summary>
+    [Setting("cox: the column that tells whether the event happened.", Example = "died", Of = ModelKind.Cox)]
     public string Event { get; init; } = "";
 
     /// <summary>Null until the target's column is known. Only a perceptron has a choice.</summary>
     public OutcomeKind? Kind { get; init; }
 
-    /// <summary>Names of the classes, in the order of their numbers.</summary>
+    [Setting("Names of the classes, in the order of their numbers.", Example = "[early, late]")]
     public ImmutableArray<string> Classes { get; init; } = [];
 
-    /// <summary>A number as target: the value that becomes 0. Null until statistics decide.</summary>
+    [Setting("For a number: the value that becomes 0.", Example = "120", Minimum = double.MinValue)]
     public double? Centre { get; init; }
 
-    /// <summary>A number as target: the distance from <see cref="Centre"/> that becomes 1.</summary>
+    [Setting("For a number: the distance from centre that becomes 1. Left out: statistics decide.",
+        Example = "20", Minimum = 1e-300)]
     public double? Scale { get; init; }
 
     /// <summary>A target of yes and no: the share of positive training records, to two digits. Null if no statistics

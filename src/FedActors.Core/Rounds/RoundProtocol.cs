@@ -151,7 +151,7 @@ public static class RoundProtocol
     }
 
     /// <summary>Akka silently drops frames over 128,000 bytes. This size leaves room for the envelope.</summary>
-    public const int ChunkBytes = SecureAggregationProtocol.ChunkSize;
+    public const int ChunkBytes = ChunkSize;
 
     /// <summary>More bytes than this are large: they do not travel in messages.</summary>
     public const int LargeBytes = 32 * ChunkBytes;

@@ -19,6 +19,7 @@ internal static class ReferenceFile
         ("  secure-aggregation {", [typeof(SecureAggregationPlan)]),
         ("  privacy {", [typeof(PrivacyPlan)]),
         ("  evaluation {", [typeof(EvaluationPlan)]),
+        ("  # target {", [typeof(TargetPlan)]),
         ("  # inputs { age {", [typeof(InputPlan)]),
     ];
 
