@@ -59,7 +59,7 @@ internal static class ProvisionCommands
         var command = new CommandWithExample(
             "init",
             "At the office: creates a federation with two root certificates, one for hubs and one for hospitals.",
-            "fedactors provision init --office office --federation breast-tumour --host hub.example.org")
+            "fedactors provision init --office office --federation breast-tumour --host hub.example.org --port 443")
         { office, federation, hub, host, port };
         command.SetAction(parsed =>
         {

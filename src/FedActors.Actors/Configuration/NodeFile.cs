@@ -65,11 +65,13 @@ public static class NodeFile
         HubPlan ReadHub(HoconReader reader)
         {
             var job = reader.Text("job", "");
+            // Earlier versions called this key door. Their files stay valid.
+            var key = reader.Text("address", "").Length == 0 && reader.Has("door") ? "door" : "address";
             var hub = new HubPlan(
                 ReadListen(reader), job.Length == 0 ? null : Resolve(path, job),
                 reader.Duration("patience", TimeSpan.FromSeconds(5), TimeSpan.FromDays(1)),
                 ReadManagement(reader.Section("management")),
-                reader.Text("door", "") is { Length: > 0 } address ? HostPort.Read(reader, "door", address) : null,
+                reader.Text(key, "") is { Length: > 0 } address ? HostPort.Read(reader, key, address) : null,
                 ReadCluster(reader.Section("cluster")),
                 (int)reader.Integer("petabridge-port", 1, 65_535));
             reader.Done();

@@ -53,7 +53,7 @@ public sealed record HubPlan(
     {
         (int Port, string Key)[] ports =
         [
-            (address.Port, "door"), (ManagementPortBeside(address), "management.port"),
+            (address.Port, "address"), (ManagementPortBeside(address), "management.port"),
             (Cluster?.Self.Port ?? 0, "cluster.self"),
         ];
         var taken = ports.GroupBy(one => one.Port, one => one.Key)

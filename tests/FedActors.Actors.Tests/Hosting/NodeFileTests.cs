@@ -102,8 +102,8 @@ public sealed class NodeFileTests
         yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"a:1\", stable-after = 0s"),
             FaultNumber.ValueOutOfRange, "node.hub.cluster.stable-after");
         yield return Case(Hub("strategy = static-quorum"), FaultNumber.UnknownKey, "node.hub.cluster.strategy");
-        yield return Case("node { role = hub, hub { door = \"hub.example.org\" } }", FaultNumber.AddressMalformed,
-            "node.hub.door");
+        yield return Case("node { role = hub, hub { address = \"hub.example.org\" } }", FaultNumber.AddressMalformed,
+            "node.hub.address");
         yield return Case(Hospital("", "hub = [\"a b:1\"]"), FaultNumber.AddressMalformed, "node.hospital.hub");
         yield return Case("node { role = hub, hub { listen = \"1.2.3.4:7071\" } }", FaultNumber.AddressMalformed,
             "node.hub.listen");
@@ -129,8 +129,9 @@ public sealed class NodeFileTests
             "node.hub.petabridge-port");
         // 7072 is the default port for operators.
         foreach (var port in (int[])[7071, 7072])
-            yield return Case($"node {{ role = hub, hub {{ door = \"a:7071\", cluster {{ nodes = [\"a:{port}\"], "
+            yield return Case($"node {{ role = hub, hub {{ address = \"a:7071\", cluster {{ nodes = [\"a:{port}\"], "
                 + $"self = \"a:{port}\" }} }} }}", FaultNumber.PortTakenTwice, "node.hub.cluster.self");
+        // Earlier versions called the key door.
         yield return Case("node { role = hub, hub { door = \"a:7071\", management.port = 7071 } }",
             FaultNumber.PortTakenTwice, "node.hub.management.port");
         yield return Case("node { role = hub, hub { job = [a] } }", FaultNumber.WrongType, "node.hub.job");

@@ -89,7 +89,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
                   identity { kit = "kit", key = "hub.key" }
                   hub {
                     {{section}}
-                    door = "{{gateways[i]}}"
+                    address = "{{gateways[i]}}"
                     cluster { nodes = [{{List(nodes)}}], self = "{{nodes[i]}}"
                       {{cluster}} }
                   }
