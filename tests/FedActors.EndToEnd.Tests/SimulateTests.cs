@@ -133,13 +133,11 @@ public sealed class SimulateTests
     {
         // The job has many spare rounds, because it keeps running until this busy process has read its output. If a run
         // first reports a later round than the chosen one, it is killed in that round.
-        string[] command = ["simulate", Job, "--rounds", "200", "--set", strategy, "--out"];
-        Assert.That(Fedactors.Run([.. command, Out("undisturbed")]).ExitCode, Is.Zero);
-
+        string[] command = ["simulate", Job, "--no-comparison", "--set", strategy, "--out"];
         var kills = 0;
         foreach (var round in rounds)
         {
-            using var run = Fedactors.Start([.. command, Out("killed")]);
+            using var run = Fedactors.Start([.. command, Out("killed"), "--rounds", "1000"]);
             run.Said += line =>
             {
                 if (line.Split(' ', '/') is ["round", var number, ..] && int.Parse(number) >= round)
@@ -149,7 +147,9 @@ public sealed class SimulateTests
                 kills++;
             Assert.That(Models("killed"), Has.Count.GreaterThanOrEqualTo(round), "committed rounds can be read");
         }
-        var (exit, _, error) = Fedactors.Run([.. command, Out("killed")]);
+        string[] fewMore = ["--rounds", $"{Models("killed").Count + 10}"];
+        Assert.That(Fedactors.Run([.. command, Out("undisturbed"), .. fewMore]).ExitCode, Is.Zero);
+        var (exit, _, error) = Fedactors.Run([.. command, Out("killed"), .. fewMore]);
 
         Assert.That(exit, Is.Zero, error);
         Assert.That(kills, Is.EqualTo(rounds.Length), "the process ended before it could be killed");

@@ -26,7 +26,6 @@ internal static class BareFederation
         Func<int, IAggregationStrategy>? server = null)
     {
         var model = other ?? new LogisticRegression(data.Test.Features);
-        var scratch = new TrainingScratch();
         long patients = data.Hospitals.Sum(hospital => hospital.Train.Rows);
         var planned = AggregationStrategies.Create(plan, model.Layout, patients);
         server ??= _ => planned;
@@ -44,7 +43,9 @@ internal static class BareFederation
             {
                 var outcome = LocalRound.Train(plan, patients, model, parameters, state, own[hospital.Hospital],
                     hospital.Train, RoundSeed.Of(seed, hospital.Hospital, round), update);
-                Assert.That(outcome, Is.InstanceOf<LocalOutcome.Trained>());
+                // A constraint would take longer than a small round.
+                if (outcome is not LocalOutcome.Trained)
+                    Assert.Fail($"The training of {hospital.Hospital} failed in round {round}.");
                 TensorPrimitives.MultiplyAdd(update, (double)hospital.Train.Rows / patients, mean, mean);
             }
             parameters = server(round).Next(

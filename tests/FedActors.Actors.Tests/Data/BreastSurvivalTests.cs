@@ -10,6 +10,7 @@ using FedActors.Tabular.Training;
 namespace FedActors.Actors.Tests.Data;
 
 /// <summary>Compares six regions of TCGA-BRCA with concordances computed independently by the same rules.</summary>
+[Parallelizable(ParallelScope.Self)]
 public class BreastSurvivalTests
 {
     // In the order of the reference's clients.

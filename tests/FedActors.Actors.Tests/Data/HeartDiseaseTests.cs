@@ -9,8 +9,11 @@ using MathNet.Numerics.Statistics;
 namespace FedActors.Actors.Tests.Data;
 
 /// <summary>The four heart disease hospitals against reference numbers made elsewhere from the same rules.</summary>
+[Parallelizable(ParallelScope.Self)]
 public class HeartDiseaseTests
 {
+    private static FederatedData? _patients;
+
     [Test]
     public void The_published_split_is_taken_row_by_row()
     {
@@ -216,5 +219,5 @@ public class HeartDiseaseTests
         return new PatientTable(patients.FeatureNames, values, patients.Outcomes);
     }
 
-    private static FederatedData Load() => SampleData.HeartDisease();
+    private static FederatedData Load() => _patients ??= SampleData.HeartDisease();
 }

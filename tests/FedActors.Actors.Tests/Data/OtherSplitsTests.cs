@@ -10,6 +10,7 @@ namespace FedActors.Actors.Tests.Data;
 /// Splits the samples' patients among hospitals in other ways, using lists that the queries join. The results are
 /// compared with independent reference numbers.
 /// </summary>
+[Parallelizable(ParallelScope.Self)]
 public class OtherSplitsTests
 {
     private static readonly string[] HeartHospitals = ["cleveland", "hungarian", "switzerland", "va"];

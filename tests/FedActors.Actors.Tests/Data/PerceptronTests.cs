@@ -13,6 +13,7 @@ namespace FedActors.Actors.Tests.Data;
 /// Trains a perceptron with one hidden layer of 16 units on real patients. The reference draws its initial weights
 /// differently, so single results cannot match. The tests allow for the spread over initial weights.
 /// </summary>
+[Parallelizable(ParallelScope.Self)]
 public class PerceptronTests
 {
     [Test]

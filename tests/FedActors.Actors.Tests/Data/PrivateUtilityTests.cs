@@ -16,6 +16,7 @@ namespace FedActors.Actors.Tests.Data;
 /// Measures how well models learn from real patients under differential privacy. The tests skip the actors and the
 /// masks, which do not change a sum.
 /// </summary>
+[Parallelizable(ParallelScope.Self)]
 public sealed class PrivateUtilityTests
 {
     private const string Shared = """

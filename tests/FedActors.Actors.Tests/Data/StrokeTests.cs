@@ -7,8 +7,12 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Actors.Tests.Data;
 
 /// <summary>The International Stroke Trial against reference numbers made elsewhere from the same rules.</summary>
+[Parallelizable(ParallelScope.Self)]
 public class StrokeTests
 {
+    private static FederatedData? _patients;
+    private static PatientTable? _others;
+
     private static readonly Dictionary<string, string> Networks = new()
     {
         ["UK"] = "uk",
@@ -153,10 +157,11 @@ public class StrokeTests
         Assert.That(names[..4], Is.EqualTo(new[] { "h001", "h002", "h003", "h004" }));
     }
 
-    private static FederatedData Load() => SampleData.StrokeNetworks();
+    private static FederatedData Load() => _patients ??= SampleData.StrokeNetworks();
 
     // Patients of other countries.
-    private static PatientTable Others() => SampleData.OfNoHospital(SampleData.StrokeNetworks(change: WithOthers));
+    private static PatientTable Others() =>
+        _others ??= SampleData.OfNoHospital(SampleData.StrokeNetworks(change: WithOthers));
 
     private static string WithOthers(string query) => query.Replace("JOIN networks", "LEFT JOIN networks");
 

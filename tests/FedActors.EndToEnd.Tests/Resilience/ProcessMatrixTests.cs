@@ -144,7 +144,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
     public async Task An_aggregator_that_is_killed_at_any_event_of_a_round_loses_nothing_and_changes_no_byte(
         string storage)
     {
-        const int Rounds = 150;
+        const int Rounds = 45;                          // the kills take about 11 rounds
         string[] events = [.. OfARound, .. OfAFailedRound, .. OfAHospital];
         var stops = events.Select((name, index) =>
             $"{(index % 2 == 0 == (storage == "sqlite") ? "before" : "after")}:{name}=stop").ToArray();

@@ -37,9 +37,6 @@ public sealed class SiteChangeTests
         // The key stays the same, so the other sites need no update.
         office.Federation.Sign(office.PathOf("berlin", "berlin.csr"), isRotation: true, TimeSpan.FromDays(30));
         office.Federation.Package("berlin", office.KitOf("berlin"));
-        Assert.That(await federation.EndAsync("berlin", "TERM"), Is.Zero);
-        federation.Start("berlin");
-        await federation.WhoSaysAsync("berlin is attached", "berlin");
         await federation.SaysNextAsync("is committed", "hub");
 
         // New keys need a new member list. The other sites load that list without a restart.

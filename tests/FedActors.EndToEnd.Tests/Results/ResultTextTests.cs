@@ -4,7 +4,7 @@ using FedActors.Simulation.Results;
 
 namespace FedActors.EndToEnd.Tests.Results;
 
-public sealed class FiguresTests
+public sealed class ResultTextTests
 {
     [TestCase(.7, 100, .4, true)]
     [TestCase(.7, 100, .5, false)]
