@@ -18,27 +18,27 @@ public sealed partial class HospitalAgent
         if (published.Id == _offer?.Id && last.Training == RoundCode.TrainingOf(_offer.PlanHash)
             && _models.TryGet(_offer.Model, out var model))
         {
-            _isFollowing = true;
+            _isApplyingSum = true;
             _masker.Value.Tell(
                 new MaskingWorker.ComputeNextModel(_offer, model, published.Residues, last.Sum, _survivors, _models));
         }
         // After a restart, the hospital repeats what its journal says.
         else if (_ledger.Models.ModelOf(last.Training, last.Round + 1) is not null)
-            Sender.Tell(new RoundProtocol.SumFollowed(published.Id, _site.Hospital));
+            Sender.Tell(new RoundProtocol.SumApplied(published.Id, _site.Hospital));
     }
 
-    private void OnFollowed(MaskingWorker.Followed followed)
+    private void OnNextModel(MaskingWorker.NextModelComputed applied)
     {
         var training = _lastSum!.Value.Training;
-        var round = followed.Id.Round + 1;
-        Record(followed.Next is { } next
+        var round = applied.Id.Round + 1;
+        Record(applied.Next is { } next
             ? [new MaskingEvent.ModelKnown(training, round, next.Model, next.Parameters, IsComputed: true)]
             : [], () =>
         {
-            if (followed.Next is { } known)
+            if (applied.Next is { } known)
                 _models.Trust(new ModelClaim(training, round, known.Model));
-            _isFollowing = false;
-            _aggregator.Tell(new RoundProtocol.SumFollowed(followed.Id, _site.Hospital));
+            _isApplyingSum = false;
+            _aggregator.Tell(new RoundProtocol.SumApplied(applied.Id, _site.Hospital));
             Stash.UnstashAll();
         });
     }
@@ -88,7 +88,7 @@ public sealed partial class HospitalAgent
 
     private void SignModel(RoundProtocol.SignatureWanted wanted)
     {
-        if (_isFollowing)
+        if (_isApplyingSum)
             Stash.Stash();
         else if (_site.Security is { Key: var key })
             Sender.Tell(new RoundProtocol.ModelSigned(wanted.Id, _site.Hospital, wanted.Claim,

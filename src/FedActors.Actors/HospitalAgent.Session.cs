@@ -163,7 +163,7 @@ public sealed partial class HospitalAgent
         switch (failed.Task)
         {
             case MaskingWorker.ComputeNextModel follow:
-                OnFollowed(new MaskingWorker.Followed(follow.Offer.Id, null));
+                OnNextModel(new MaskingWorker.NextModelComputed(follow.Offer.Id, null));
                 break;
             case MaskingWorker.CheckStart check:
                 OnStartChecked(new MaskingWorker.StartChecked(check.Offer, check.Model, IsRight: false));

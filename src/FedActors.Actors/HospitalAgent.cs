@@ -44,7 +44,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
     // The last open sum that the hub published.
     private (Digest Training, long Round, Digest Sum)? _lastSum;
     private int _survivors;
-    private bool _isFollowing;
+    private bool _isApplyingSum;
     private RoundProtocol.RoundOffered? _unchecked;                             // the masker checks the first model
     private RoundProtocol.RoundOffered? _unproven;                              // other hospitals must sign its model
 
@@ -72,7 +72,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         });
         Command<MaskingWorker.Failed>(OnFailed);
         Command<RoundProtocol.SumPublished>(OnSumPublished);
-        Command<MaskingWorker.Followed>(OnFollowed);
+        Command<MaskingWorker.NextModelComputed>(OnNextModel);
         Command<MaskingWorker.StartChecked>(OnStartChecked);
         Command<RoundProtocol.SignatureWanted>(SignModel);
         Command<RoundProtocol.ModelProven>(OnModelProven);
@@ -111,7 +111,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
 
     private void Answer(RoundProtocol.RoundOffered offer)
     {
-        if (_isFollowing)
+        if (_isApplyingSum)
         {
             Stash.Stash();
             return;

@@ -45,7 +45,7 @@ public sealed class MaskingWorker : ReceiveActor
         ModelCache Models) : INoSerializationVerificationNeeded;
 
     /// <summary>Worker → agent. The next model; null if the sum leads to none.</summary>
-    public sealed record Followed(RoundId Id, GlobalModelName? Next) : INoSerializationVerificationNeeded;
+    public sealed record NextModelComputed(RoundId Id, GlobalModelName? Next) : INoSerializationVerificationNeeded;
 
     /// <summary>Agent → worker. May the job start from this model?</summary>
     public sealed record CheckStart(RoundProtocol.RoundOffered Offer, GlobalModel Model, ModelCache Models)
@@ -68,7 +68,7 @@ public sealed class MaskingWorker : ReceiveActor
             task.Models.Trusts(ClaimOf(task.Offer)) || NextGlobalModel.IsStartOf(task.Offer.Plan, task.Model))));
         Receive<ComputeNextModel>(task =>
         {
-            Sender.Tell(new Followed(task.Offer.Id, NextOf(task)));
+            Sender.Tell(new NextModelComputed(task.Offer.Id, NextOf(task)));
             UpdateBuffers.Settle(task.Sum.Length);
         });
     }

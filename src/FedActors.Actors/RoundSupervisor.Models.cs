@@ -13,7 +13,7 @@ public sealed partial class RoundSupervisor
     {
         if (_opened is not { } opened || _state.Phase.IsDecided())
             return;
-        if (!IsSecure || _followed.Count >= ToldByHonest)
+        if (!IsSecure || _applied.Count >= ToldByHonest)
         {
             Timers.Cancel(nameof(NotFollowed));
             Finish(opened);

@@ -54,7 +54,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
     private LedgerWitness _shown = LedgerWitness.Empty;
     private RoundState _state;
     private ImmutableDictionary<ModelClaim, ModelProof> _proofs = ImmutableDictionary<ModelClaim, ModelProof>.Empty;
-    private ImmutableHashSet<HospitalId> _followed = [];                        // know the next model
+    private ImmutableHashSet<HospitalId> _applied = [];                        // know the next model
     private SupervisionProtocol.SumOpened? _opened;
     private (RoundPhase Phase, DateTimeOffset Since) _measured;                 // as last told to the metrics
 
@@ -93,13 +93,13 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
             _opened = opened;
             FinishIfFollowed();
         });
-        Command<RoundProtocol.SumFollowed>(followed => followed.Id == _id, followed =>
+        Command<RoundProtocol.SumApplied>(applied => applied.Id == _id, applied =>
         {
-            _followed = _followed.Add(followed.Hospital);
+            _applied = _applied.Add(applied.Hospital);
             FinishIfFollowed();
         });
         Command<NotFollowed>(_ => Abort(FaultNumber.SecaggTooFew,
-            $"The sum is open, but only {_followed.Count} hospitals confirmed the next model."));
+            $"The sum is open, but only {_applied.Count} hospitals confirmed the next model."));
         Command<RoundProtocol.ModelUnknown>(OnModelUnknown);
         Command<RoundProtocol.ModelSigned>(signed => _proofs.ContainsKey(signed.Claim), signed =>
             Pass(_proofs[signed.Claim].Receive(signed, _hub.Identity!.Roster)));

@@ -65,7 +65,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
             _absent = _absent.Add(message.Hospital);
             Step();
         });
-        Receive<RoundProtocol.SumFollowed>(_supervisor.Forward);
+        Receive<RoundProtocol.SumApplied>(_supervisor.Forward);
         Receive<Masked>(OnMasked);
         Receive<MaskedChunk>(OnChunk);
         Receive<FromHospital>(OnAnswer);

@@ -55,7 +55,7 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
             if (isUp)
                 Timers.CancelAll();
             if (!_cluster.SelfRoles.Contains(ClusterRole.Coordinating))
-                Follow(change);
+                OnMemberEvent(change);
             else if (isUp)
                 Context.Stop(Self);
         });
@@ -78,7 +78,7 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
     }
 
     // Without a coordinating node, this node would stay in a cluster of its own. A restarted hub could not remove it.
-    private void Follow(ClusterEvent.IMemberEvent change)
+    private void OnMemberEvent(ClusterEvent.IMemberEvent change)
     {
         if (!change.Member.HasRole(ClusterRole.Coordinating))
             return;

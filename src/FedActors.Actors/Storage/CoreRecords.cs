@@ -24,7 +24,7 @@ internal static class CoreRecords
         Message<UpdateChunk>("update-chunk/1", "Id", "Hospital", "Offset", "Total", "Content", "Bytes", "Ledger"),
         Message<SumPublished>("sum-published/1", "Id", "Residues", "Fetched"),
         Message<RoundClosed>("round-closed/1", "Id", "Committed", "Ledgers"),
-        Message<SumFollowed>("sum-followed/1", "Id", "Hospital"),
+        Message<SumApplied>("sum-followed/1", "Id", "Hospital"),
         Message<ModelUnknown>("model-unknown/1", "Id", "Hospital", "Claim"),
         Message<SignatureWanted>("signature-wanted/1", "Id", "Claim"),
         Message<ModelSigned>("model-signed/1", "Id", "Hospital", "Claim", "Signature"),

@@ -60,7 +60,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
         Receive<Tick>(_ => Beat());
         Receive<SupervisionProtocol.OpenSum>(open => Say(new SupervisionProtocol.SessionDurable(open.Id)));
         Receive<SupervisionProtocol.ISessionMessage>(Say);
-        Receive<RoundProtocol.SumFollowed>(_supervisor.Forward);
+        Receive<RoundProtocol.SumApplied>(_supervisor.Forward);
         Receive<IFromHospital>(Forward);
     }
 

@@ -17,7 +17,7 @@ namespace FedActors.Core.Rounds;
 ///      │                     │ ◀─ UpdateChunk ─ │   ×n: plain sums only; masked vectors go as MaskedChunk
 ///      │                     │ UploadRequested▶ │   credit for so many pieces, from an offset
 ///      │                     │ ─ SumPublished ▶ │   secure sums only: the hospital computes the next model
-///      │ ◀── SumFollowed ─── │ ◀─ SumFollowed ─ │   and has journaled the model's hash
+///      │ ◀─── SumApplied ─── │ ◀── SumApplied ─ │   and has journaled the model's hash
 ///      │ ── RoundClosed ─────┼────────────────▶ │
 /// </code>
 /// With secure sums, a hospital that was absent does not know the round's model. It asks the other hospitals to sign
@@ -121,7 +121,7 @@ public static class RoundProtocol
     /// <summary>Hospital → aggregator → supervisor. The hospital has journaled which model follows from the sum. The
     /// hub commits the round after n_c + 1 of these, so that hospitals that were absent can learn the next
     /// model.</summary>
-    public sealed record SumFollowed(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
+    public sealed record SumApplied(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
 
     /// <summary>Hospital → supervisor. The hospital does not know this model and needs others to sign
     /// <paramref name="Claim"/>.</summary>

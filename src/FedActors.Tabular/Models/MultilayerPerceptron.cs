@@ -4,6 +4,8 @@
 //  Computes: in single precision but for the loss and the softmax. Batches are taken in chunks of 256 rows.
 //  Starts:   weights normal with variance 1 / inputs, drawn layer by layer in the order of the parameters from
 //            SplitMix64 seeded with the job's seed; biases 0.
+//  Speed:    without RunSgd, a whole secure round of a perceptron 784-256-1 takes 1.7 times as long with 100 local
+//            steps, and 1.15 times as long with 13.
 //  Error:    gradients to about sqrt(rows) 2^-24 of their largest summand.
 //  Clips:    MultilayerPerceptron.Clipping.cs.
 //  Repeats:  the same bits with every form of the kernels, on every number of threads.
