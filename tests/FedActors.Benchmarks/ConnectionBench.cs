@@ -121,7 +121,8 @@ internal static class ConnectionBench
         var identity = new HubIdentity(hubKey, hubKit.Roster);
         var gateway = hub.ActorOf(HospitalGateway.Props(identity, TimeProvider.System, files));
         await using var port = await federation.ListenAsync(gateway, files, hub);
-        var directory = new RemoteHospitals([.. ids], TimeSpan.FromMinutes(10), TimeProvider.System);
+        var members = System.Collections.Immutable.ImmutableArray.CreateRange(ids);
+        var directory = new RemoteHospitals(() => members, TimeSpan.FromMinutes(10), TimeProvider.System);
         var models = new ModelCache();
         directory.Open(gateway);
         gateway.Tell(new HospitalGateway.Open(directory, models, Digest.Of("crowd"u8), 0));

@@ -6,7 +6,6 @@ using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
-using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
 
@@ -240,10 +239,9 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         {
             Identity = identity,
         };
-        Span<byte> nonce = stackalloc byte[Digest.Size];
-        SecureRandomSource.Instance.Fill(nonce);
+        var nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
         hospitals.Open(_settings.Gateway);
-        _settings.Gateway.Tell(new HospitalGateway.Open(hospitals, models, new Digest(nonce), claimed.Epoch));
+        _settings.Gateway.Tell(new HospitalGateway.Open(hospitals, models, nonce, claimed.Epoch));
         _blobs = Context.ActorOf(BlobStore.Props(claimed.Database), "blobs");
         var services = new HubServices(hospitals, _blobs, models, clock, ActorRefs.Nobody, identity)
         {
@@ -268,7 +266,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         _isLeading = false;
         var children = ((IActorRef[])[_scheduler, _blobs]).Where(actor => !actor.IsNobody());
         await Task.WhenAll(children.Select(actor => actor.GracefulStop(Patience)));
-        await _settings.Gateway.Ask<HospitalGateway.Closed>(HospitalGateway.Close.Instance, Patience);
+        await _settings.Gateway.Ask<HospitalGateway.Closed>(new HospitalGateway.Close(), Patience);
         (_scheduler, _blobs, _claimed) = (ActorRefs.Nobody, ActorRefs.Nobody, null);
         Stash.UnstashAll();
         sender.Tell(Resigned.Instance);

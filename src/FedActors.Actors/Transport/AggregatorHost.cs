@@ -30,9 +30,8 @@ public sealed class AggregatorHost : ReceiveActor
 
     public AggregatorHost(HubIdentity identity)
     {
-        Span<byte> nonce = stackalloc byte[Digest.Size];
-        SecureRandomSource.Instance.Fill(nonce);
-        var acceptor = new SessionAcceptor(identity.Key, new Digest(nonce), epoch: 0);
+        var nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
+        var acceptor = new SessionAcceptor(identity.Key, nonce, epoch: 0);
         Receive<SessionProtocol.Hello>(
             hello => hello.Hospital == LineName, hello => Sender.Tell(acceptor.Answer(hello)));
         Receive<SessionProtocol.Envelope>(piece =>
@@ -51,10 +50,7 @@ public sealed class AggregatorHost : ReceiveActor
     /// </summary>
     private sealed class Seat : ReceiveActor, IWithTimers
     {
-        private sealed record Tick : INoSerializationVerificationNeeded
-        {
-            public static Tick Instance { get; } = new();
-        }
+        private sealed record Tick : INoSerializationVerificationNeeded;
 
         private readonly ILoggingAdapter _log = Context.GetLogger();
         private readonly HubIdentity _identity;
@@ -98,7 +94,7 @@ public sealed class AggregatorHost : ReceiveActor
         protected override void PreStart()
         {
             _line.Pulse();
-            Timers.StartPeriodicTimer(nameof(Tick), Tick.Instance, Rhythm);
+            Timers.StartPeriodicTimer(nameof(Tick), new Tick(), Rhythm);
         }
 
         private void Take(SessionProtocol.Envelope piece)

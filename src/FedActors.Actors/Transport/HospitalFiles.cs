@@ -90,22 +90,10 @@ public sealed class HospitalFiles
     /// <exception cref="IOException">The connection failed. The hospital can continue from the first missing
     /// byte.</exception>
     public async Task<long?> TakeAsync(
-        HospitalId hospital, Digest name, long from, Stream body, CancellationToken stop)
-    {
-        if (!_requested.TryGetValue(hospital, out var file) || file.Name != name)
-            return -1;
-        using var mine = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        if (file.Begin(from, mine) is { } expected)
-            return expected;
-        while (await file.WhenWantedAsync(mine.Token) is > 0 and var length)
-        {
-            var piece = GC.AllocateUninitializedArray<byte>(length);
-            await body.ReadExactlyAsync(piece, mine.Token);
-            if (!file.Pass(piece, mine))
-                return -1;
-        }
-        return null;
-    }
+        HospitalId hospital, Digest name, long from, Stream body, CancellationToken stop) =>
+        _requested.TryGetValue(hospital, out var file) && file.Name == name
+            ? await file.TakeAsync(from, body, stop)
+            : -1;
 
     private sealed record OpenSum(Digest Hash, ImmutableArray<byte> Residues, ImmutableHashSet<HospitalId> Hospitals);
 
@@ -115,7 +103,8 @@ public sealed class HospitalFiles
         private readonly Lock _lock = new();
         private long _received = first.FromOffset;
         private long _granted = EndOf(first);
-        private TaskCompletionSource _more = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        // Pending while all granted bytes have arrived and the aggregator has not requested more.
+        private TaskCompletionSource? _more;
         private CancellationTokenSource? _transfer;
 
         public Digest Name => first.File!.Value;
@@ -129,81 +118,52 @@ public sealed class HospitalFiles
                     || next.Id != first.Id || next.FromOffset != _received)
                     return false;
                 _granted = EndOf(next);
-                _more.TrySetResult();
+                _more?.TrySetResult();
                 return true;
             }
         }
 
-        /// <summary>Starts a transfer. It replaces an older one, whose connection may have failed unnoticed.</summary>
-        /// <returns>Null, or the first missing byte if the transfer would start at another one.</returns>
-        public long? Begin(long from, CancellationTokenSource transfer)
+        /// <summary>Runs a transfer. It replaces an older one, whose connection may have failed unnoticed.</summary>
+        public async Task<long?> TakeAsync(long offset, Stream body, CancellationToken stop)
         {
+            var (transfer, total) = (new CancellationTokenSource(), first.Total!.Value);
+            using var link = stop.Register(transfer.Cancel);
             lock (_lock)
             {
-                if (from != _received)
+                if (offset != _received)
                     return _received;
-                Cancel(_transfer);
+                _transfer?.Cancel();
                 _transfer = transfer;
-                return null;
             }
-        }
-
-        /// <summary>
-        /// Returns the length of the next piece, when the aggregator wants it. 0 at the end of the file.
-        /// </summary>
-        public async ValueTask<int> WhenWantedAsync(CancellationToken stop)
-        {
-            while (true)
+            while (offset < total)
             {
-                Task more;
+                if (_more is { } more)
+                    await more.Task.WaitAsync(transfer.Token);
+                var length = (int)Math.Min(RoundProtocol.ChunkBytes, total - offset);
+                var piece = GC.AllocateUninitializedArray<byte>(length);
+                await body.ReadExactlyAsync(piece, transfer.Token);
+                var bytes = ByteString.Own(piece);
                 lock (_lock)
                 {
-                    if (_received == first.Total)
-                        return 0;
-                    if (_received < _granted)
-                        return (int)Math.Min(RoundProtocol.ChunkBytes, first.Total!.Value - _received);
-                    if (_more.Task.IsCompleted)
+                    if (_transfer != transfer)
+                        return -1;
+                    // Count the piece before the aggregator gets it and requests the next one.
+                    _received += length;
+                    if (_received >= _granted)
                         _more = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                    more = _more.Task;
+                    aggregator.Tell(first.Session is { } session
+                        ? new MaskedChunk(session, hospital, (int)(offset / ChunkSize), bytes)
+                        : new RoundProtocol.UpdateChunk(first.Id, hospital, offset, total, Name, bytes));
                 }
-                await more.WaitAsync(stop);
+                offset += length;
             }
-        }
-
-        /// <summary>Passes a piece on. False if a newer transfer has replaced this one.</summary>
-        public bool Pass(byte[] piece, CancellationTokenSource transfer)
-        {
-            lock (_lock)
-            {
-                if (_transfer != transfer)
-                    return false;
-                var bytes = ByteString.Own(piece);
-                // Before the aggregator gets the piece and requests the next one.
-                var offset = _received;
-                _received += piece.Length;
-                aggregator.Tell(first.Session is { } session
-                    ? new MaskedChunk(session, hospital, (int)(offset / ChunkSize), bytes)
-                    : new RoundProtocol.UpdateChunk(first.Id, hospital, offset, first.Total!.Value, Name, bytes));
-                return true;
-            }
+            return null;
         }
 
         public void End()
         {
             lock (_lock)
-                Cancel(_transfer);
-        }
-
-        private static void Cancel(CancellationTokenSource? transfer)
-        {
-            try
-            {
-                transfer?.Cancel();
-            }
-            catch (ObjectDisposedException)
-            {
-                // The transfer is over.
-            }
+                _transfer?.Cancel();
         }
 
         private static long EndOf(RoundProtocol.UploadRequested request) =>

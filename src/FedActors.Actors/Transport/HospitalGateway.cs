@@ -29,26 +29,17 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         : INoSerializationVerificationNeeded;
 
     /// <summary>Hub → gateway. This node no longer leads the hub. The answer is <see cref="Closed"/>.</summary>
-    public sealed record Close : INoSerializationVerificationNeeded
-    {
-        public static Close Instance { get; } = new();
-    }
+    public sealed record Close : INoSerializationVerificationNeeded;
 
     /// <summary>Gateway → hub.</summary>
-    public sealed record Closed : INoSerializationVerificationNeeded
-    {
-        public static Closed Instance { get; } = new();
-    }
+    public sealed record Closed : INoSerializationVerificationNeeded;
 
     /// <summary>Hospitals' port → gateway. A connection of this hospital has ended.</summary>
     /// <param name="Question">The question that can no longer be answered; null if there is none.</param>
     internal sealed record Disconnected(HospitalId Hospital, SessionProtocol.IQuestion? Question)
         : INoSerializationVerificationNeeded;
 
-    private sealed record Look : INoSerializationVerificationNeeded
-    {
-        public static Look Instance { get; } = new();
-    }
+    private sealed record Look : INoSerializationVerificationNeeded;
 
     /// <summary>The size limit of a message from a hospital. Its shares for many thousand hospitals fit.</summary>
     public const int MessageBytes = 2 << 20;
@@ -93,7 +84,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
                 box.Reply(new SessionProtocol.NotLeading(leader()));
             Forget();
             (_open, _acceptor) = (null, null);
-            Sender.Tell(Closed.Instance);
+            Sender.Tell(new Closed());
         });
         Receive<KitWatch.Changed>(OnMembersChanged);
         Receive<Disconnected>(OnDisconnected);
@@ -115,7 +106,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
     private RemoteHospitals Hospitals => _open!.Hospitals;
 
-    protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Look), Look.Instance, Rhythm);
+    protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Look), new Look(), Rhythm);
 
     // A restart would forget that this node leads, and so shut out all hospitals. No message may cause one.
     protected override bool AroundReceive(Receive receive, object message)
@@ -176,7 +167,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             {
                 case SessionStep.Whole whole:
                     Hear(posted.Hospital, box);
-                    HearKit(posted.Hospital, box, posted.Roster, posted.Kit);
+                    HearKit(posted.Hospital, box, posted);
                     Read(posted.Hospital, whole);
                     break;
                 case SessionStep.Known:
@@ -212,7 +203,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
     private void Read(HospitalId hospital, SessionStep.Whole whole)
     {
-        if (!WireSerializer.TryRead(whole, out var message, out var reason))
+        if (!WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))
             LogRefusal(hospital, $"It cannot be read: {reason}");
         else if (message is not IFromHospital from || from.Hospital != hospital)
             LogRefusal(hospital, $"{hospital} may not send {message.GetType().Name}.");
@@ -256,20 +247,20 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             return;
         }
         Hear(wanted.Hospital, box);
-        HearKit(wanted.Hospital, box, wanted.Roster, wanted.Kit);
+        HearKit(wanted.Hospital, box, wanted);
         if (wanted.Version.Length > 0)
             Hospitals.HearVersion(wanted.Hospital, wanted.Version);
         box.Outbox.Heard(wanted.Heard);
         // The newest question counts. An older one belongs to a connection that failed.
         box.Reply(new SessionProtocol.Mail([]));
         var wait = TimeSpan.FromTicks(Math.Clamp(wanted.Wait.Ticks, 0, Hospitals.Patience.Ticks / 2));
-        (box.Reader, box.Question, box.Until) = (Sender, wanted, _clock.GetUtcNow() + wait);
+        box.Poll = new Poll(Sender, wanted, _clock.GetUtcNow() + wait);
         SendReady(box);
     }
 
     private void SendReady(Mailbox box)
     {
-        if (box.Reader is not null && box.Outbox.Batch() is { IsEmpty: false } messages)
+        if (box.Poll is not null && box.Outbox.Batch() is { IsEmpty: false } messages)
             SendMail(box, messages);
     }
 
@@ -310,11 +301,11 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     }
 
     // A difference stays until one of the two kits is replaced. The log mentions each difference once.
-    private void HearKit(HospitalId hospital, Mailbox box, Digest? roster, int? version)
+    private void HearKit(HospitalId hospital, Mailbox box, SessionProtocol.WithKit message)
     {
-        if (roster is null || version is null)
+        if (message is not { Roster: { } roster, Kit: { } version })
             return;
-        Hospitals.HearKit(hospital, roster.Value, version.Value);
+        Hospitals.HearKit(hospital, roster, version);
         var difference = Hospitals.OtherKitOf(hospital);
         if (difference is not null && difference != box.KitLogged)
             Log(box.Lines, LogLevel.WarningLevel, "{Difference}", difference);
@@ -326,9 +317,9 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     {
         if (!_boxes.TryGetValue(ended.Hospital, out var box))
             return;
-        if (ended.Question is not null && ReferenceEquals(ended.Question, box.Question))
-            (box.Reader, box.Question) = (null, null);
-        if (box.Reader is null)
+        if (ReferenceEquals(ended.Question, box.Poll?.Question))
+            box.Poll = null;
+        if (box.Poll is null)
             box.LostAt ??= _clock.GetUtcNow();
     }
 
@@ -337,7 +328,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         var now = _clock.GetUtcNow();
         foreach (var (hospital, box) in _boxes)
         {
-            if (box.Reader is not null && now >= box.Until)
+            if (now >= box.Poll?.Until)
                 SendMail(box, []);
             if (box.End is null || box.IsAway)
                 continue;
@@ -414,6 +405,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         }
     }
 
+    private sealed record Poll(IActorRef Reader, SessionProtocol.MailWanted Question, DateTimeOffset Until);
+
     /// <summary>The messages to one hospital, and its open question.</summary>
     private sealed class Mailbox
     {
@@ -423,13 +416,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
         public SessionLosses Losses { get; } = new();
 
-        /// <summary>Waits for the next messages, until <see cref="Until"/>. Null if the hospital does not ask at the
-        /// moment.</summary>
-        public IActorRef? Reader { get; set; }
-
-        public SessionProtocol.MailWanted? Question { get; set; }
-
-        public DateTimeOffset Until { get; set; }
+        /// <summary>Null if the hospital does not wait for messages at the moment.</summary>
+        public Poll? Poll { get; set; }
 
         /// <summary>The cluster node from which the hospital last asked. Null if it has asked only over
         /// HTTPS.</summary>
@@ -451,9 +439,9 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         /// <summary>Answers the open question, if there is one.</summary>
         public void Reply(IWireMessage answer)
         {
-            Address = Reader?.Path.Address is { HasGlobalScope: true } node ? node : Address;
-            Reader?.Tell(answer);
-            (Reader, Question) = (null, null);
+            Address = Poll?.Reader.Path.Address is { HasGlobalScope: true } node ? node : Address;
+            Poll?.Reader.Tell(answer);
+            Poll = null;
         }
     }
 }

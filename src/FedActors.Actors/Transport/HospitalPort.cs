@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Runtime.Serialization;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -20,7 +19,6 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace FedActors.Actors.Transport;
 
@@ -81,7 +79,6 @@ public sealed class HospitalPort : IAsyncDisposable
         (_kit, _own, _gateway, _files, _log) = (kit, new OwnCertificate(kit, key), gateway, files, log);
         _admission = new Admission(kit, IsHubWelcome: false, () => kit.Roster.Hospitals, clock);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Logging.ClearProviders();
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
@@ -262,17 +259,8 @@ public sealed class HospitalPort : IAsyncDisposable
     {
         using var bytes = new MemoryStream();
         await context.Request.Body.CopyToAsync(bytes, context.RequestAborted);
-        SessionProtocol.IQuestion? question;
-        try
-        {
-            question = WireSerializer.Read(
-                $"{context.Request.Headers[KindHeader]}", bytes.ToArray()) as SessionProtocol.IQuestion;
-        }
-        catch (SerializationException)
-        {
-            question = null;
-        }
-        if (question is null || question.Hospital != member.Hospital)
+        if (!WireSerializer.TryRead($"{context.Request.Headers[KindHeader]}", bytes.ToArray(), out var message, out _)
+            || message is not SessionProtocol.IQuestion question || question.Hospital != member.Hospital)
             return StatusCodes.Status400BadRequest;
         try
         {

@@ -5,7 +5,6 @@ using System.Net.Security;
 using System.Runtime.Serialization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text.RegularExpressions;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
@@ -18,7 +17,7 @@ namespace FedActors.Actors.Transport;
 /// A hospital's HTTPS requests to its hub, through a proxy if there is one. <see cref="HospitalPort"/> answers them. If
 /// the hub has several nodes, the client finds the one that leads. Thread-safe.
 /// </summary>
-public sealed partial class HubClient : IHubClient
+public sealed class HubClient : IHubClient
 {
     private const int PieceBytes = 1 << 18;
 
@@ -89,24 +88,17 @@ public sealed partial class HubClient : IHubClient
             _http.Client.Dispose();
     }
 
-    [GeneratedRegex(@"status code '(\d+)'")]
-    private static partial Regex StatusInMessage();
-
     public async Task<IWireMessage> AskAsync(
         SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
     {
-        for (var asked = 0; ; asked++)
+        var answer = await ExchangeAsync(question, patience, stop);
+        if (answer is SessionProtocol.NotLeading other
+            && _hubs.FirstOrDefault(hub => $"{hub}" == other.Leader) is { } leader)
         {
-            var answer = await ExchangeAsync(question, patience, stop);
-            if (answer is not SessionProtocol.NotLeading other)
-                return answer;
-            if (asked == 0 && _hubs.FirstOrDefault(hub => $"{hub}" == other.Leader) is { } leader)
-            {
-                _hub = leader;
-                continue;
-            }
-            throw NotLeading(_hub);
+            _hub = leader;
+            answer = await ExchangeAsync(question, patience, stop);
         }
+        return answer is SessionProtocol.NotLeading ? throw NotLeading(_hub) : answer;
     }
 
     public Task FetchAsync(Download file, CancellationToken stop) => RepeatAsync(() => file.Received, async () =>
@@ -275,17 +267,17 @@ public sealed partial class HubClient : IHubClient
                     "Write http:// in the variable HTTPS_PROXY. The connection to the hub stays encrypted.",
                     isFinal: true),
             // The exception's message has the proxy's address with its password.
-            HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } =>
-                StatusInMessage().Match(failure.Message).Groups[1].Value switch
+            HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } tunnel =>
+                (int?)tunnel.StatusCode switch
                 {
-                    "407" or "401" => Trouble(FaultNumber.ProxyLoginNeeded,
+                    407 or 401 => Trouble(FaultNumber.ProxyLoginNeeded,
                         $"The proxy {ProxyTo(hub)} demands a login, or refuses the one it got.",
                         "Set node.hospital.proxy.user and password-file.", isFinal: true),
                     var status => Trouble(FaultNumber.HubUnreachable,
                         $"The proxy {ProxyTo(hub)} does not connect to the hub."
-                            + (status.Length > 0 ? $" Its answer has the status {status}." : ""),
+                            + (status is not null ? $" Its answer has the status {status}." : ""),
                         "Check that the hub runs. Ask the proxy's administrator to allow connections to this address.",
-                        isFinal: status == "403"),
+                        isFinal: status == 403),
                 },
             HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
                 when _stranger is { } stranger => new HubException(stranger, cause: failure),

@@ -103,23 +103,22 @@ public static class HubCluster
                   port = {{plan.Self.Port}}
                   enable-ssl = on
                   connection-timeout = 5s
-                  # on: two nodes could listen at one port, and the system would deal the calls out among them.
+                  # Otherwise two nodes could listen at one port, and each would get some of the connections.
                   tcp-reuse-addr = off
                 }
               }
               cluster {
-                # All of them: a first node that knew no other would begin a hub of its own after a restart.
+                # List all nodes. Otherwise the first node would start a second cluster after a restart.
                 seed-nodes = [{{seeds}}]
                 roles = [{{roles}}]
                 app-version = "{{SoftwareVersion.Text}}"
-                # Of what a planned hand-over waits for, most is that all nodes hear of it and the first one acts.
-                # Akka's second is meant for hundreds of nodes.
+                # A planned hand-over mostly waits for these two intervals. Akka's defaults suit hundreds of nodes.
                 gossip-interval = 200ms
                 leader-actions-interval = 200ms
-                # A first handshake that was cut short may leave half of a connection, over which nobody joins: the node ends,
-                # and with the next start begins new ones.
+                # An interrupted handshake can leave a half-open connection that prevents the join. The node then
+                # stops, and its next start opens new connections.
                 shutdown-after-unsuccessful-join-seed-nodes = 60s
-                # Hospitals and aggregators neither lead nor have a say in who does.
+                # Hospitals and aggregators do not lead and do not count for the majority.
                 role.{{ClusterRole.Coordinating}}.min-nr-of-members = {{plan.Nodes.Length / 2 + 1}}
                 downing-provider-class = "Akka.Cluster.SBR.SplitBrainResolverProvider, Akka.Cluster"
                 split-brain-resolver { active-strategy = keep-majority, keep-majority.role = "{{ClusterRole.Coordinating}}",

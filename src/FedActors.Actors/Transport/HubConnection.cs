@@ -55,8 +55,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     // During a round, the hub answers many times a second.
     private static readonly TimeSpan MarkEvery = TimeSpan.FromSeconds(1);
 
-    /// <param name="Reply">Null if there is none.</param>
-    private sealed record Answered(SessionProtocol.IQuestion Question, IWireMessage? Reply, Exception? Failure)
+    /// <param name="Reply">The hub's message, or the exception that ended the request.</param>
+    private sealed record Answered(SessionProtocol.IQuestion Question, object Reply)
         : INoSerializationVerificationNeeded;
 
     private sealed record AskAgain(SessionProtocol.IQuestion Question) : INoSerializationVerificationNeeded;
@@ -87,11 +87,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         (_settings, _inboxProps) = (settings, Akka.Actor.Props.Create<HubInbox>(settings, agent, models, downloads));
         _inbox = Context.ActorOf(_inboxProps);
         Receive<Answered>(OnAnswered);
-        Receive<AskAgain>(again =>
-        {
-            if (IsOpen(again.Question))
-                Ask(again.Question);
-        });
+        Receive<AskAgain>(again => Ask(again.Question));
         Receive<HubInbox.Letter>(answer =>
         {
             _outbox.Add(answer.Conversation, answer.Message);
@@ -119,15 +115,13 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     private SessionProtocol.Hello NewSession()
     {
-        Span<byte> nonce = stackalloc byte[Digest.Size];
-        _settings.Random.Fill(nonce);
+        var nonce = SessionProtocol.NewNonce(_settings.Random);
         (_posted, _wanted) = (null, null);
         _outbox.Restart(null);
-        return _hello =
-            new SessionProtocol.Hello(_settings.Hospital, new Digest(nonce)) { Version = SoftwareVersion.Text };
+        return _hello = new SessionProtocol.Hello(_settings.Hospital, nonce) { Version = SoftwareVersion.Text };
     }
 
-    // The office may have replaced the hub's key because it was stolen. Nothing that this key has said counts any more.
+    // The office may have replaced the hub's key because it was stolen. Drop all messages that the old key signed.
     private bool LeaveFormerHub()
     {
         if (_hubKey is null || _hubKey.Equals(_settings.Roster().Coordinator))
@@ -141,9 +135,11 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     private void Ask(SessionProtocol.IQuestion question)
     {
+        if (!IsOpen(question))
+            return;
         var patience = question is SessionProtocol.MailWanted ? LongestWait + Patience : Patience;
         _settings.Hub.AskAsync(question, patience, _stopped.Token).PipeTo(Self,
-            success: reply => new Answered(question, reply, null), failure: e => new Answered(question, null, e));
+            success: reply => new Answered(question, reply), failure: e => new Answered(question, e));
     }
 
     // Answers to questions of an earlier session no longer count.
@@ -154,33 +150,29 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         if (LeaveFormerHub() || !IsOpen(answered.Question))
             return;
-        if (answered is { Question: SessionProtocol.MailWanted, Failure: HubException { WasCut: true } }
-            && _wait > ShortestWait)
+        switch (answered.Question, answered.Reply)
         {
-            _wait = _wait / 2 > ShortestWait ? _wait / 2 : ShortestWait;
-            AskForMail();
-            return;
-        }
-        if (answered.Reply is null)
-        {
-            LogTrouble(answered.Failure!);
-            AskLater(answered.Question);
-            return;
-        }
-        switch (answered.Reply)
-        {
-            case SessionProtocol.Challenge challenge when ReferenceEquals(answered.Question, _hello):
+            case (SessionProtocol.MailWanted, HubException { WasCut: true }) when _wait > ShortestWait:
+                _wait = _wait / 2 > ShortestWait ? _wait / 2 : ShortestWait;
+                AskForMail();
+                return;
+            case (_, Exception failure):
+                Log((failure as HubException)?.Fault ?? new Fault(FaultNumber.HubUnreachable,
+                    $"The hub does not answer: {failure.Message.TrimEnd('.')}.", "", "Wait."));
+                AskLater(answered.Question);
+                return;
+            case (SessionProtocol.Hello, SessionProtocol.Challenge challenge):
                 if (RefusalOf(challenge) is { } refusal)
                 {
                     Log(refusal);
                     AskLater(answered.Question);
                     return;
                 }
-                HearKit(challenge.Roster, challenge.Kit);
+                CompareKits(challenge);
                 // Anybody gets a challenge. Only the next answer shows that the hub accepts this hospital.
                 Attach(challenge);
                 return;
-            case SessionProtocol.Heard heard when ReferenceEquals(answered.Question, _posted):
+            case (SessionProtocol.Posted, SessionProtocol.Heard heard):
                 _posted = null;
                 _outbox.Heard(heard.Number);
                 Post();
@@ -189,21 +181,21 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 _log.Info("{Hospital} is attached to its hub", _settings.Hospital);
                 AskForMail();
                 break;
-            case SessionProtocol.Mail mail when ReferenceEquals(answered.Question, _wanted):
+            case (SessionProtocol.MailWanted, SessionProtocol.Mail mail):
                 _wait = _wait + ShortestWait < LongestWait ? _wait + ShortestWait : LongestWait;
-                HearKit(mail.Roster, mail.Kit);
+                CompareKits(mail);
                 if (mail.Messages.All(Take))
                     AskForMail();
                 else
                     Connect();
                 break;
-            case SessionProtocol.Broken when _wanted is null:
+            case (_, SessionProtocol.Broken) when _wanted is null:
                 Log(new Fault(FaultNumber.HubUnreachable, "The hub does not accept this hospital's new session.", "",
                     "If this continues, the hub probably has a different key for this hospital. Ask the federation's "
                         + "office for the newest kit."));
                 AskLater(NewSession());
                 return;
-            case SessionProtocol.Broken:
+            case (_, SessionProtocol.Broken):
                 Reconnect();
                 return;
             default:
@@ -242,11 +234,6 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         Timers.StartSingleTimer(question.GetType(), new AskAgain(question), pause * (0.5 + random[0] / 256.0));
         _pause = 2 * pause;
     }
-
-    private void LogTrouble(Exception failure) => Log(failure is HubException trouble
-        ? trouble.Fault
-        : new Fault(
-            FaultNumber.HubUnreachable, $"The hub does not answer: {failure.Message.TrimEnd('.')}.", "", "Wait."));
 
     // The hospital keeps trying. The log has one line until the trouble changes. FA-7101 has many causes.
     private void Log(Fault fault)
@@ -320,15 +307,10 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         Ask(_wanted = wanted with { Signature = _settings.Key.Sign(wanted.Statement()) });
     }
 
-    private void HearKit(Digest? roster, int? version)
+    private void CompareKits(SessionProtocol.WithKit? fromHub = null)
     {
-        if (roster is not null && version is not null)
-            _hubKit = (roster.Value, version.Value);
-        CompareKits();
-    }
-
-    private void CompareKits()
-    {
+        if (fromHub is { Roster: { } roster, Kit: { } version })
+            _hubKit = (roster, version);
         if (_hubKit is not { } hubKit)
             return;
         var own = _settings.Roster();
@@ -361,11 +343,11 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         switch (_outbox.End!.Open(piece))
         {
-            case SessionStep.Whole whole when WireSerializer.TryRead(whole, out var message, out var reason):
-                _inbox.Tell(new HubInbox.Letter(whole.Conversation, message));
-                return true;
-            case SessionStep.Whole:
-                _log.Warning("A message of the hub cannot be read. Does it have a newer version?");
+            case SessionStep.Whole whole:
+                if (WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out _))
+                    _inbox.Tell(new HubInbox.Letter(whole.Conversation, message));
+                else
+                    _log.Warning("A message of the hub cannot be read. Does it have a newer version?");
                 return true;
             case SessionStep.Refused refused:
                 _log.Warning("A message in the name of the hub is refused: {Reason}", refused.Reason);

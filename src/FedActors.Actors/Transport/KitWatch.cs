@@ -18,10 +18,7 @@ public sealed class KitWatch : ReceiveActor, IWithTimers
     /// <param name="Left">The members that left, or have another key now.</param>
     public sealed record Changed(ImmutableHashSet<HospitalId> Left) : INoSerializationVerificationNeeded;
 
-    private sealed record Look : INoSerializationVerificationNeeded
-    {
-        public static Look Instance { get; } = new();
-    }
+    private sealed record Look : INoSerializationVerificationNeeded;
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Kit _kit;
@@ -49,7 +46,7 @@ public sealed class KitWatch : ReceiveActor, IWithTimers
 
     public static Props Props(Kit kit, IActorRef listener) => Akka.Actor.Props.Create<KitWatch>(kit, listener);
 
-    protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Look), Look.Instance, Rhythm);
+    protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Look), new Look(), Rhythm);
 
     private void ApplyNewKit()
     {

@@ -43,7 +43,7 @@ internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRe
         [NotNullWhen(false)] out string? reason) =>
         whole.Manifest == ControlSerializer.Manifest
             ? ControlSerializer.TryRead(whole.Bytes, out message, out reason)
-            : WireSerializer.TryRead(whole, out message, out reason);
+            : WireSerializer.TryRead(whole.Manifest, whole.Bytes, out message, out reason);
 
     /// <summary>Confirms the received pieces. Not signed: a forged pulse can only speed up the sender.</summary>
     public void Pulse()

@@ -24,10 +24,7 @@ namespace FedActors.Actors.Transport;
 /// </summary>
 public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
 {
-    private sealed record Tick : INoSerializationVerificationNeeded
-    {
-        public static Tick Instance { get; } = new();
-    }
+    private sealed record Tick : INoSerializationVerificationNeeded;
 
     // A hospital sends five answers. It repeats one after each lost connection.
     private const int MostAnswers = 64;
@@ -38,7 +35,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     private readonly HubServices _hub;
     private readonly RemoteNode _node;
     private readonly SupervisionProtocol.BeginSession _task;
-    private readonly Digest _nonce;
+    private readonly Digest _nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
     private SessionEndpoint? _end;
     private PacedSession? _line;
     private ImmutableArray<HospitalId> _survivors = [];
@@ -49,9 +46,6 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     public RemoteAggregator(HubServices hub, RemoteNode node, SupervisionProtocol.BeginSession task)
     {
         (_hub, _node, _task) = (hub, node, task);
-        Span<byte> nonce = stackalloc byte[Digest.Size];
-        SecureRandomSource.Instance.Fill(nonce);
-        _nonce = new Digest(nonce);
         if (task.Journal.OfType<AggregationEvent.SurvivorSetFixed>().SingleOrDefault() is { } known)
             _survivors = known.Survivors;
         Receive<SessionProtocol.Challenge>(Attach);
@@ -74,7 +68,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     protected override void PreStart()
     {
         _node.Host.Tell(new SessionProtocol.Hello(AggregatorHost.LineName, _nonce), Self);
-        Timers.StartPeriodicTimer(nameof(Tick), Tick.Instance, AggregatorHost.Rhythm);
+        Timers.StartPeriodicTimer(nameof(Tick), new Tick(), AggregatorHost.Rhythm);
     }
 
     private void Attach(SessionProtocol.Challenge challenge)

@@ -23,11 +23,6 @@ public sealed class RemoteHospitals(
     private readonly ConcurrentDictionary<HospitalId, string> _versions = new();
     private IActorRef _gateway = ActorRefs.Nobody;
 
-    public RemoteHospitals(ImmutableArray<HospitalId> members, TimeSpan patience, TimeProvider clock)
-        : this(() => members, patience, clock)
-    {
-    }
-
     /// <summary>The hub's own list of members; null if the hub has no kit.</summary>
     public HubIdentity? Identity { get; init; }
 

@@ -1,4 +1,3 @@
-using System.Runtime.Serialization;
 using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Transport;
@@ -38,24 +37,18 @@ internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long epoch)
         var end = new SessionEndpoint(piece.Session, piece.Hospital, isHospital: false, key, peer, cap);
         if (!_used.TryGetValue(piece.Hospital, out var used))
             _used[piece.Hospital] = used = [];
-        try
-        {
-            if (WireSerializer.Read(piece.Manifest, piece.Bytes.Span.ToArray()) is not SessionProtocol.Attach attach
-                || SessionProtocol.SessionOf(piece.Hospital, attach.Nonce, NonceFor(piece.Hospital)) != piece.Session
-                || used.Contains(attach.Nonce) || end.Open(piece) is not SessionStep.Whole)
-                return null;
-            used.Add(attach.Nonce);
-            if (used.Count == NonceLimit)
-            {
-                _renewed[piece.Hospital] = Digest.Of(NonceFor(piece.Hospital).ToBytes());
-                used.Clear();
-            }
-            return end;
-        }
-        catch (SerializationException)
-        {
+        if (!WireSerializer.TryRead(piece.Manifest, piece.Bytes.Span.ToArray(), out var message, out _)
+            || message is not SessionProtocol.Attach attach
+            || SessionProtocol.SessionOf(piece.Hospital, attach.Nonce, NonceFor(piece.Hospital)) != piece.Session
+            || used.Contains(attach.Nonce) || end.Open(piece) is not SessionStep.Whole)
             return null;
+        used.Add(attach.Nonce);
+        if (used.Count == NonceLimit)
+        {
+            _renewed[piece.Hospital] = Digest.Of(NonceFor(piece.Hospital).ToBytes());
+            used.Clear();
         }
+        return end;
     }
 
     private Digest NonceFor(HospitalId caller) => _renewed.GetValueOrDefault(caller, nonce);

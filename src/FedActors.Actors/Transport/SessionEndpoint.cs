@@ -8,24 +8,15 @@ namespace FedActors.Actors.Transport;
 /// One end of a session. Splits outgoing messages into numbered, signed pieces. Checks incoming pieces and joins them.
 /// Drops every piece that the other end did not sign.
 /// </summary>
-public sealed class SessionEndpoint
+/// <param name="isHospital">Whether this end started the session, as a hospital does.</param>
+/// <param name="cap">The size limit in bytes for a message from the other end.</param>
+public sealed class SessionEndpoint(
+    Digest session, HospitalId hospital, bool isHospital, SiteKey key, SitePublicKey peer, int cap)
 {
-    private readonly Digest _session;
-    private readonly HospitalId _hospital;
-    private readonly bool _isHospital;
-    private readonly SiteKey _key;
-    private readonly SitePublicKey _peer;
-    private readonly int _cap;
     private ArrayBufferWriter<byte> _whole = new();
     private int _nextPart;
 
-    /// <param name="isHospital">Whether this end started the session, as a hospital does.</param>
-    /// <param name="cap">The size limit in bytes for a message from the other end.</param>
-    public SessionEndpoint(Digest session, HospitalId hospital, bool isHospital, SiteKey key,
-        SitePublicKey peer, int cap) =>
-        (_session, _hospital, _isHospital, _key, _peer, _cap) = (session, hospital, isHospital, key, peer, cap);
-
-    public Digest Session => _session;
+    public Digest Session => session;
 
     /// <summary>Number of the last piece that was sent.</summary>
     public long Sent { get; private set; }
@@ -44,8 +35,8 @@ public sealed class SessionEndpoint
             var from = part * PieceBytes;
             var bytes = ByteString.Own(message.AsMemory(from, Math.Min(PieceBytes, message.Length - from)));
             var piece = new Envelope(
-                _session, _hospital, _isHospital, ++Sent, conversation, manifest, part, parts, bytes);
-            pieces[part] = piece with { Signature = _key.Sign(piece.Statement()) };
+                session, hospital, isHospital, ++Sent, conversation, manifest, part, parts, bytes);
+            pieces[part] = piece with { Signature = key.Sign(piece.Statement()) };
         }
         return pieces;
     }
@@ -53,24 +44,24 @@ public sealed class SessionEndpoint
     /// <summary>Checks a received piece and adds it to the current message.</summary>
     public SessionStep Open(Envelope piece)
     {
-        if (piece.Session != _session || piece.Hospital != _hospital || piece.IsUp == _isHospital)
+        if (piece.Session != session || piece.Hospital != hospital || piece.IsUp == isHospital)
             return new SessionStep.Refused("It belongs to another session.");
-        if (!_peer.Verifies(piece.Statement(), piece.Signature))
+        if (!peer.Verifies(piece.Statement(), piece.Signature))
             return new SessionStep.Refused("The other end did not sign it.");
         if (piece.Number <= Heard)
-            return SessionStep.Known.Instance;
+            return new SessionStep.Known();
         if (piece.Number != Heard + 1)
             return new SessionStep.Broken($"Pieces {Heard + 1} to {piece.Number - 1} did not arrive.");
         Heard = piece.Number;
         if (piece.Part != _nextPart || piece.Part >= piece.Parts || piece.Bytes.Length > PieceBytes)
             return new SessionStep.Broken($"Expected piece {_nextPart}, but got {piece.Part} of {piece.Parts}.");
-        if (_whole.WrittenCount + piece.Bytes.Length > _cap)
-            return new SessionStep.Broken($"The message is longer than {_cap} bytes.");
+        if (_whole.WrittenCount + piece.Bytes.Length > cap)
+            return new SessionStep.Broken($"The message is longer than {cap} bytes.");
         if (piece.Parts == 1)
             return new SessionStep.Whole(piece.Conversation, piece.Manifest, piece.Bytes.Span.ToArray());
         _whole.Write(piece.Bytes.Span);
         if (++_nextPart < piece.Parts)
-            return SessionStep.Known.Instance;
+            return new SessionStep.Known();
         var bytes = _whole.WrittenSpan.ToArray();
         (_whole, _nextPart) = (new(), 0);
         return new SessionStep.Whole(piece.Conversation, piece.Manifest, bytes);
@@ -86,10 +77,7 @@ public abstract record SessionStep
     public sealed record Whole(long Conversation, string Manifest, byte[] Bytes) : SessionStep;
 
     /// <summary>The piece is a duplicate, or its message needs more pieces.</summary>
-    public sealed record Known : SessionStep
-    {
-        public static Known Instance { get; } = new();
-    }
+    public sealed record Known : SessionStep;
 
     /// <summary>The piece is not from the other end of this session. It is dropped and changes nothing.</summary>
     public sealed record Refused(string Reason) : SessionStep;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
 
 namespace FedActors.Actors.Transport;
 
@@ -32,6 +33,16 @@ public static class SessionProtocol
         HospitalId Hospital { get; }
     }
 
+    /// <summary>A message that names the sender's list of members. A secure sum needs one list at all sites.</summary>
+    public abstract record WithKit : IWireMessage
+    {
+        /// <summary>The hash of the list. Null without a kit.</summary>
+        public Digest? Roster { get; init; }
+
+        /// <summary>The version of the kit that holds the list.</summary>
+        public int? Kit { get; init; }
+    }
+
     /// <summary>Hospital → hub. Starts a session. Not signed, because the answer gives the sender nothing.</summary>
     /// <param name="Nonce">Random, new for each session.</param>
     public sealed record Hello(HospitalId Hospital, Digest Nonce) : IQuestion
@@ -41,14 +52,7 @@ public static class SessionProtocol
     }
 
     /// <summary>Hospital → hub. Messages, in the order of their numbers.</summary>
-    public sealed record Posted(HospitalId Hospital, ImmutableArray<Envelope> Messages) : IQuestion
-    {
-        /// <inheritdoc cref="MailWanted.Roster"/>
-        public Digest? Roster { get; init; }
-
-        /// <inheritdoc cref="MailWanted.Kit"/>
-        public int? Kit { get; init; }
-    }
+    public sealed record Posted(HospitalId Hospital, ImmutableArray<Envelope> Messages) : WithKit, IQuestion;
 
     /// <summary>Hub → hospital. All messages up to this number have arrived.</summary>
     public sealed record Heard(long Number) : IWireMessage;
@@ -58,15 +62,8 @@ public static class SessionProtocol
     /// for them if there are none.
     /// </summary>
     /// <param name="Wait">How long the hub waits at most. The hub may choose a shorter time.</param>
-    public sealed record MailWanted(HospitalId Hospital, Digest Session, long Heard, TimeSpan Wait) : IQuestion
+    public sealed record MailWanted(HospitalId Hospital, Digest Session, long Heard, TimeSpan Wait) : WithKit, IQuestion
     {
-        /// <summary>The hash of the sender's list of members. A secure sum needs the same list at hub and hospital.
-        /// Null without a kit.</summary>
-        public Digest? Roster { get; init; }
-
-        /// <summary>The version of the kit that holds the list.</summary>
-        public int? Kit { get; init; }
-
         /// <summary>The hospital's software. A hub that starts again hears no <see cref="Hello"/>.</summary>
         public string Version { get; init; } = "";
 
@@ -78,14 +75,7 @@ public static class SessionProtocol
     }
 
     /// <summary>Hub → hospital. The next messages; empty if there are none yet.</summary>
-    public sealed record Mail(ImmutableArray<Envelope> Messages) : IWireMessage
-    {
-        /// <inheritdoc cref="MailWanted.Roster"/>
-        public Digest? Roster { get; init; }
-
-        /// <inheritdoc cref="MailWanted.Kit"/>
-        public int? Kit { get; init; }
-    }
+    public sealed record Mail(ImmutableArray<Envelope> Messages) : WithKit;
 
     /// <summary>Hub → hospital. This node does not lead the hub.</summary>
     /// <param name="Leader">The host:port where the leading node accepts hospitals; empty if it is not known.</param>
@@ -94,7 +84,7 @@ public static class SessionProtocol
     /// <summary>Hub → hospital. The hub's nonce. Both nonces together identify the session.</summary>
     /// <param name="HubNonce">Random, new for each start of the hub.</param>
     /// <param name="Epoch">Grows with each change of the hub's leader. A replaced leader has a lower epoch.</param>
-    public sealed record Challenge(HospitalId Hospital, Digest Nonce, Digest HubNonce, long Epoch) : IWireMessage
+    public sealed record Challenge(HospitalId Hospital, Digest Nonce, Digest HubNonce, long Epoch) : WithKit
     {
         /// <summary>The hub's signature of <see cref="Statement"/>.</summary>
         public Signature Signature { get; init; }
@@ -106,12 +96,6 @@ public static class SessionProtocol
 
         /// <summary>The version of the hub's software.</summary>
         public string Version { get; init; } = "";
-
-        /// <inheritdoc cref="MailWanted.Roster"/>
-        public Digest? Roster { get; init; }
-
-        /// <inheritdoc cref="MailWanted.Kit"/>
-        public int? Kit { get; init; }
 
         public Digest Statement() =>
             new CanonicalWriter("FA/challenge/v2").Hospital(Hospital).Digest(Nonce).Digest(HubNonce).Int64(
@@ -149,6 +133,13 @@ public static class SessionProtocol
     /// Between two nodes of a hub, every second. All messages up to <paramref name="Heard"/> have arrived.
     /// </summary>
     public sealed record Pulse(long Heard) : IWireMessage;
+
+    public static Digest NewNonce(IRandomSource random)
+    {
+        Span<byte> nonce = stackalloc byte[Digest.Size];
+        random.Fill(nonce);
+        return new Digest(nonce);
+    }
 
     /// <summary>The session that the two nonces name.</summary>
     public static Digest SessionOf(HospitalId hospital, Digest nonce, Digest hubNonce) =>

@@ -34,9 +34,6 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
 
     public override int Identifier => 4103;
 
-    /// <summary>Every message with its manifest: the tests that freeze them read this.</summary>
-    public static IReadOnlyDictionary<string, Type> Manifests => WireSchema.Records.Manifests;
-
     public override string Manifest(object o) => ManifestOf(o);
 
     public override byte[] ToBinary(object obj)
@@ -86,11 +83,12 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
     /// <summary>Like <see cref="Read"/>, but returns false if a peer sent invalid bytes.</summary>
     /// <param name="reason">Why they cannot be read.</param>
     public static bool TryRead(
-        SessionStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message, [NotNullWhen(false)] out string? reason)
+        string manifest, byte[] bytes, [NotNullWhen(true)] out IWireMessage? message,
+        [NotNullWhen(false)] out string? reason)
     {
         try
         {
-            (message, reason) = (Read(whole.Manifest, whole.Bytes), null);
+            (message, reason) = (Read(manifest, bytes), null);
             return true;
         }
         catch (SerializationException e)

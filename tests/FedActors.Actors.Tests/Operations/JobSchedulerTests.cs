@@ -29,7 +29,7 @@ public sealed class JobSchedulerTests : ActorTest
     [SetUp]
     public void Start()
     {
-        var hospitals = new RemoteHospitals(Hospitals, TimeSpan.FromMinutes(10), TimeProvider.System);
+        var hospitals = new RemoteHospitals(() => Hospitals, TimeSpan.FromMinutes(10), TimeProvider.System);
         foreach (var hospital in Hospitals)
             hospitals.Hear(hospital);
         _blobs = CreateTestProbe();

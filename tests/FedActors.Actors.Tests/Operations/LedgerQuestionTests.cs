@@ -28,7 +28,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     public async Task BeginAJobWithNoise()
     {
         (_door, _blobs) = (CreateTestProbe(), CreateTestProbe());
-        var hospitals = new RemoteHospitals(Hospitals, TimeSpan.FromMinutes(10), Clock);
+        var hospitals = new RemoteHospitals(() => Hospitals, TimeSpan.FromMinutes(10), Clock);
         hospitals.Open(_door);
         foreach (var hospital in Hospitals)
             hospitals.Hear(hospital);

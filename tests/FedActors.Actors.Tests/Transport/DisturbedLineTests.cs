@@ -41,7 +41,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         var sites = Plans.Sites(3, features: Features);
         ImmutableArray<HospitalId> cohort = [.. sites.Select(site => site.Hospital)];
         var consortium = ThrowawayConsortium.Of(cohort);
-        var hospitals = new RemoteHospitals(cohort, Patience, Clock);
+        var hospitals = new RemoteHospitals(() => cohort, Patience, Clock);
         var files = new HospitalFiles();
         var gateway = Sys.ActorOf(HospitalGateway.Props(consortium.Hub, Clock, files), "hospitals");
         hospitals.Open(gateway);

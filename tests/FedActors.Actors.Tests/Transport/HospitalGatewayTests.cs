@@ -27,7 +27,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     public void AttachBerlin()
     {
         _gateway = Sys.ActorOf(HospitalGateway.Props(_consortium.Hub, Clock, new HospitalFiles()));
-        _hospitals = new RemoteHospitals([Berlin, Paris], TimeSpan.FromMinutes(1), Clock)
+        _hospitals = new RemoteHospitals(() => [Berlin, Paris], TimeSpan.FromMinutes(1), Clock)
         {
             Identity = _consortium.Hub,
         };

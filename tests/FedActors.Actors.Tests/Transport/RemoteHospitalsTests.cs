@@ -18,7 +18,7 @@ public sealed class RemoteHospitalsTests
     [Test]
     public void A_disconnected_hospital_is_away_at_once_and_gone_after_the_timeout()
     {
-        var hospitals = new RemoteHospitals(Members, Patience, _clock);
+        var hospitals = new RemoteHospitals(() => Members, Patience, _clock);
         hospitals.Hear(Berlin);
         Assert.That(hospitals.AbsenceOf(Berlin), Is.Null);
 
@@ -46,7 +46,7 @@ public sealed class RemoteHospitalsTests
     [Test]
     public void A_hospital_with_a_new_key_is_gone_until_it_connects_with_this_key()
     {
-        var hospitals = new RemoteHospitals(Members, Patience, _clock);
+        var hospitals = new RemoteHospitals(() => Members, Patience, _clock);
         hospitals.Hear(Berlin);
 
         hospitals.Forget(Berlin);
@@ -65,7 +65,10 @@ public sealed class RemoteHospitalsTests
         var roster = new Roster(hub.Roster.Coordinator, Members.Select(one =>
             KeyValuePair.Create(one, hub.Roster.KeyOf(one)!)))
         { Version = 8 };
-        var hospitals = new RemoteHospitals(Members, Patience, _clock) { Identity = new HubIdentity(hub.Key, roster) };
+        var hospitals = new RemoteHospitals(() => Members, Patience, _clock)
+        {
+            Identity = new HubIdentity(hub.Key, roster),
+        };
         Assert.That(hospitals.OtherKitOf(Berlin), Is.Null, "an older version of the node does not tell");
 
         hospitals.HearKit(Berlin, roster.Hash, version);

@@ -37,7 +37,7 @@ public sealed class WireSerializerTests : ActorTest
 
     [Test]
     public void Every_message_that_another_node_sends_or_gets_has_a_manifest() =>
-        Assert.That(WireSerializer.Manifests.Values, Is.EquivalentTo(Messages),
+        Assert.That(WireSchema.Records.Manifests.Values, Is.EquivalentTo(Messages),
             "A message without a line in WireSchema cannot leave its process.");
 
     [TestCaseSource(nameof(Messages))]
@@ -139,7 +139,7 @@ public sealed class WireSerializerTests : ActorTest
     [Test]
     public void Random_bytes_cause_no_exception_other_than_a_serialization_exception() =>
         Gen.Select(Gen.Int[0, Messages.Length - 1]
-            .Select(index => WireSerializer.Manifests.Keys.Order().ElementAt(index)), Gen.Byte.Array[0, 200])
+            .Select(index => WireSchema.Records.Manifests.Keys.Order().ElementAt(index)), Gen.Byte.Array[0, 200])
                 .Sample((manifest, bytes) =>
         {
             try
@@ -177,7 +177,7 @@ public sealed class WireSerializerTests : ActorTest
         Assert.Multiple(() =>
         {
             var serializer = new WireSerializer((ExtendedActorSystem)Sys);
-            foreach (var (manifest, type) in WireSerializer.Manifests)
+            foreach (var (manifest, type) in WireSchema.Records.Manifests)
             {
                 var bytes = WireSerializer.Write(Samples.Of(type).Single());
                 if (Bare.Contains(manifest))
@@ -207,7 +207,7 @@ public sealed class WireSerializerTests : ActorTest
         Assert.Multiple(() =>
         {
             // Skip messages without fields, because their payload is never read.
-            foreach (var (manifest, _) in WireSerializer.Manifests
+            foreach (var (manifest, _) in WireSchema.Records.Manifests
                 .Where(message => message.Value.GetProperties().Any(property => property.CanWrite)))
                 foreach (var hostile in (byte[][])[fakeLength, nested])
                 {
