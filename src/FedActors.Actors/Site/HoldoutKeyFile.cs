@@ -1,7 +1,7 @@
+using System.Security.Cryptography;
 using System.Text;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 
 namespace FedActors.Actors.Site;
@@ -17,12 +17,7 @@ public static class HoldoutKeyFile
     public static string BesideLedger(string ledger) => ledger + ".holdout-key";
 
     /// <summary>Draws a new key. No file holds it yet.</summary>
-    public static byte[] Draw()
-    {
-        var key = new byte[KeyedHoldout.KeyBytes];
-        SecureRandomSource.Instance.Fill(key);
-        return key;
-    }
+    public static byte[] Draw() => RandomNumberGenerator.GetBytes(KeyedHoldout.KeyBytes);
 
     /// <summary>
     /// Writes the key and returns when it is on the disk. After a crash, the file is either complete or missing.
@@ -32,14 +27,8 @@ public static class HoldoutKeyFile
     {
         if (File.Exists(path))
             throw new IOException("The file already holds a key.");
-        var temporary = path + ".tmp";
-        PrivateFile.Make(temporary);
-        using (var file = new FileStream(temporary, FileMode.Truncate, FileAccess.Write))
-        {
-            file.Write(Encoding.ASCII.GetBytes(Convert.ToHexStringLower(key) + "\n"));
-            file.Flush(flushToDisk: true);
-        }
-        File.Move(temporary, path);
+        var line = Encoding.ASCII.GetBytes(Convert.ToHexStringLower(key) + "\n");
+        PrivateFile.WriteAllBytes(path, line, isFlushed: true, overwrite: false);
         FolderFlush.Of(path);
     }
 

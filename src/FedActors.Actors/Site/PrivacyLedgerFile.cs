@@ -195,14 +195,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger, IDisposable
         var bytes = new byte[reading.WholeBytes];
         file.Position = 0;
         file.ReadExactly(bytes);
-        var temporary = path + ".tmp";
-        PrivateFile.Make(temporary);
-        using (var copy = new FileStream(temporary, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0))
-        {
-            copy.Write([.. bytes, .. mended.Records.SelectMany(LedgerCodec.Frame)]);
-            copy.Flush(flushToDisk: true);
-        }
-        File.Move(temporary, path, overwrite: true);
+        PrivateFile.WriteAllBytes(path, [.. bytes, .. mended.Records.SelectMany(LedgerCodec.Frame)], isFlushed: true);
         FolderFlush.Of(path);
         return mended.Next;
     }
@@ -228,17 +221,9 @@ public sealed class PrivacyLedgerFile : IStoredLedger, IDisposable
     internal static PrivacyLedgerFile Begin(
         Stream stream, Action flush, LedgerRecord first, string? path = null)
     {
-        try
-        {
-            stream.Write([.. LedgerCodec.Preamble, .. LedgerCodec.Frame(first)]);
-            flush();
-            return new PrivacyLedgerFile(stream, flush, PrivacyLedger.From(first), path);
-        }
-        catch
-        {
-            stream.Dispose();
-            throw;
-        }
+        stream.Write([.. LedgerCodec.Preamble, .. LedgerCodec.Frame(first)]);
+        flush();
+        return new PrivacyLedgerFile(stream, flush, PrivacyLedger.From(first), path);
     }
 
     // The ledger directly after a record. Null if there is no such record.

@@ -65,20 +65,19 @@ public sealed class BlobStore : ReceiveActor
         Receive<Put>(put => Try(put.Name, isWrite: true, connection =>
         {
             using var transaction = connection.BeginTransaction();
-            DeleteUnneeded(transaction);
-            Execute(transaction,
+            DeleteUnneeded(connection);
+            connection.Execute(
                 "INSERT INTO blobs (sha256, bytes) VALUES (@name, @bytes) ON CONFLICT (sha256) DO NOTHING",
                 ("@name", put.Name), ("@bytes", ImmutableCollectionsMarshal.AsArray(put.Bytes)!));
             if (put.Models is { } models)
-                KeepNeededModels(transaction, models, put.Name);
+                KeepNeededModels(connection, models, put.Name);
             transaction.Commit();
             _unneeded.Clear();
             return new Stored(put.Name);
         }));
         Receive<Get>(get => Try(get.Name, isWrite: false, connection =>
         {
-            using var command =
-                Command(connection, "SELECT bytes FROM blobs WHERE sha256 = @name", ("@name", get.Name));
+            using var command = connection.Command("SELECT bytes FROM blobs WHERE sha256 = @name", ("@name", get.Name));
             return command.ExecuteScalar() is byte[] bytes && Digest.Of(bytes) == get.Name
                 ? new Found(get.Name, ImmutableCollectionsMarshal.AsImmutableArray(bytes))
                 : new Missing(get.Name);
@@ -97,7 +96,7 @@ public sealed class BlobStore : ReceiveActor
         try
         {
             using var transaction = connection.BeginTransaction();
-            DeleteUnneeded(transaction);
+            DeleteUnneeded(connection);
             transaction.Commit();
         }
         catch (DbException)
@@ -106,10 +105,10 @@ public sealed class BlobStore : ReceiveActor
         }
     }
 
-    private void DeleteUnneeded(DbTransaction transaction)
+    private void DeleteUnneeded(DbConnection connection)
     {
         foreach (var name in _unneeded)
-            Execute(transaction, "DELETE FROM blobs WHERE sha256 = @name", ("@name", name));
+            connection.Execute("DELETE FROM blobs WHERE sha256 = @name", ("@name", name));
     }
 
     private void Try(Digest name, bool isWrite, Func<DbConnection, object> work)
@@ -139,47 +138,21 @@ public sealed class BlobStore : ReceiveActor
 
     // This runs in the same transaction as the write to the blobs. So a server that refuses a former leader's write
     // also refuses this one.
-    private static void KeepNeededModels(DbTransaction transaction, ModelsOf models, Digest newest)
+    private static void KeepNeededModels(DbConnection connection, ModelsOf models, Digest newest)
     {
-        Execute(transaction, "INSERT INTO models (journal, sha256) VALUES (@journal, @name) ON CONFLICT DO NOTHING",
+        connection.Execute("INSERT INTO models (journal, sha256) VALUES (@journal, @name) ON CONFLICT DO NOTHING",
             ("@journal", models.Journal), ("@name", newest));
-        var kept = new List<string>();
-        using (var command = Command(transaction.Connection!, "SELECT sha256 FROM models WHERE journal = @journal",
-            ("@journal", models.Journal)))
-        {
-            command.Transaction = transaction;
-            using var reader = command.ExecuteReader();
-            while (reader.Read())
-                kept.Add(reader.GetString(0));
-        }
+        using var command =
+            connection.Command("SELECT sha256 FROM models WHERE journal = @journal", ("@journal", models.Journal));
+        string[] kept;
+        using (var rows = command.ExecuteReader())
+            kept = [.. rows.Cast<IDataRecord>().Select(row => row.GetString(0))];
         foreach (var name in kept.Except(models.Needed.Append(newest).Select(needed => $"{needed}")))
         {
-            Execute(transaction, "DELETE FROM models WHERE journal = @journal AND sha256 = @name",
+            connection.Execute("DELETE FROM models WHERE journal = @journal AND sha256 = @name",
                 ("@journal", models.Journal), ("@name", name));
-            Execute(transaction, "DELETE FROM blobs WHERE sha256 = @name "
+            connection.Execute("DELETE FROM blobs WHERE sha256 = @name "
                 + "AND NOT EXISTS (SELECT 1 FROM models WHERE models.sha256 = blobs.sha256)", ("@name", name));
         }
-    }
-
-    private static void Execute(
-        DbTransaction transaction, string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
-    {
-        using var command = Command(transaction.Connection!, sql, parameters);
-        command.Transaction = transaction;
-        command.ExecuteNonQuery();
-    }
-
-    internal static DbCommand Command(
-        DbConnection connection, string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
-    {
-        var command = connection.CreateCommand();
-        command.CommandText = sql;
-        foreach (var (name, value) in parameters)
-        {
-            var parameter = command.CreateParameter();
-            (parameter.ParameterName, parameter.Value) = (name, value is Digest digest ? $"{digest}" : value);
-            command.Parameters.Add(parameter);
-        }
-        return command;
     }
 }

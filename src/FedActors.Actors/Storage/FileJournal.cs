@@ -51,8 +51,8 @@ public class FileJournal : AsyncWriteJournal
     public override Task<long> ReadHighestSequenceNrAsync(
         string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) => Use(connection =>
     {
-        using var command = BlobStore.Command(
-            connection, "SELECT max(sequence_number) FROM journal WHERE persistence_id = $id", ("$id", persistenceId));
+        using var command = connection.Command(
+            "SELECT max(sequence_number) FROM journal WHERE persistence_id = $id", ("$id", persistenceId));
         return Task.FromResult(command.ExecuteScalar() as long? ?? 0);
     });
 
@@ -62,7 +62,7 @@ public class FileJournal : AsyncWriteJournal
     {
         var events = await Use(connection =>
         {
-            using var command = BlobStore.Command(connection, Select,
+            using var command = connection.Command(Select,
                 ("$id", persistenceId), ("$first", fromSequenceNr), ("$last", toSequenceNr), ("$most", max));
             using var rows = command.ExecuteReader();
             var found = new List<(long Number, byte[] Message, int Serializer, string Manifest, string Writer)>();
@@ -87,10 +87,10 @@ public class FileJournal : AsyncWriteJournal
         {
             if (_written is null)
             {
-                Run(connection, "BEGIN IMMEDIATE");
+                connection.Execute("BEGIN IMMEDIATE");
                 _written = new TaskCompletionSource<IImmutableList<Exception>>();
                 // Waits behind the events that have already arrived.
-                _self.Tell(EndTransaction.Instance);
+                _self.Tell(new EndTransaction());
             }
             foreach (var row in rows)
             {
@@ -143,7 +143,7 @@ public class FileJournal : AsyncWriteJournal
                 var connection = _connection ?? Open();
                 if (!isWrite && _written is { } written)
                 {
-                    Run(connection, "COMMIT");
+                    connection.Execute("COMMIT");
                     _written = null;
                     written.SetResult(null!);
                 }
@@ -159,17 +159,11 @@ public class FileJournal : AsyncWriteJournal
         }
     }
 
-    private static void Run(SqliteConnection connection, string sql)
-    {
-        using var command = BlobStore.Command(connection, sql);
-        command.ExecuteNonQuery();
-    }
-
     private SqliteConnection Open()
     {
         _connection = new SqliteConnection(_file);
         _connection.Open();
-        Run(_connection, $"PRAGMA synchronous = {(_isFlushed ? "FULL" : "NORMAL")}; {Table}");
+        _connection.Execute($"PRAGMA synchronous = {(_isFlushed ? "FULL" : "NORMAL")}; {Table}");
         _insert = _connection.CreateCommand();
         _insert.CommandText = Insert;
         string[] names = ["$created", "$id", "$number", "$message", "$manifest", "$serializer", "$writer"];
@@ -184,8 +178,5 @@ public class FileJournal : AsyncWriteJournal
         _connection = null;
     }
 
-    private sealed record EndTransaction
-    {
-        public static EndTransaction Instance { get; } = new();
-    }
+    private sealed record EndTransaction;
 }

@@ -1,5 +1,5 @@
-using System.ComponentModel;
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 
 namespace FedActors.Actors.Storage;
 
@@ -19,29 +19,17 @@ internal static class FolderFlush
         if (OperatingSystem.IsWindows())
             return;
         var folder = Path.GetDirectoryName(Path.GetFullPath(file))!;
-        var handle = Open(folder, ReadOnly);
-        if (handle < 0)
-            throw Failed(folder);
-        try
-        {
-            if (Flush(handle) != 0)
-                throw Failed(folder);
-        }
-        finally
-        {
-            _ = Close(handle);
-        }
+        var descriptor = Open(folder, ReadOnly);
+        using var handle = descriptor < 0 ? null : new SafeFileHandle(descriptor, ownsHandle: true);
+        if (handle is not null && Flush(descriptor) == 0)
+            return;
+        var reason = Marshal.GetLastPInvokeErrorMessage();
+        throw new IOException($"The folder {folder} cannot be flushed: {reason}.");
     }
-
-    private static IOException Failed(string folder) =>
-        new($"The folder {folder} cannot be flushed: {new Win32Exception(Marshal.GetLastPInvokeError()).Message}.");
 
     [DllImport("libc", EntryPoint = "open", SetLastError = true)]
     private static extern int Open([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int flags);
 
     [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static extern int Flush(int handle);
-
-    [DllImport("libc", EntryPoint = "close", SetLastError = true)]
-    private static extern int Close(int handle);
 }

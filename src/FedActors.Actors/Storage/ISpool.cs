@@ -42,23 +42,7 @@ public sealed class FileSpool(string folder, bool isFlushed, string extension = 
         foreach (var unfinished in _hasWritten ? [] : Directory.GetFiles(folder, $"*.{extension}.tmp"))
             File.Delete(unfinished);
         _hasWritten = true;
-        var temporary = PathOf(name) + ".tmp";
-        try
-        {
-            PrivateFile.Make(temporary);
-            using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
-            {
-                file.Write(bytes);
-                file.Flush(flushToDisk: isFlushed);
-            }
-            File.Move(temporary, PathOf(name), overwrite: true);
-        }
-        catch (IOException)
-        {
-            // A half-written file would waste space on a full disk.
-            File.Delete(temporary);
-            throw;
-        }
+        PrivateFile.WriteAllBytes(PathOf(name), bytes, isFlushed);
         UpdateBuffers.Return(bytes);
     }
 

@@ -28,9 +28,9 @@ public static class PostgresDatabase
         var database = Of(StringOf(plan));
         try
         {
-            using var connection = (NpgsqlConnection)database.Connect();
-            using var command = connection.CreateCommand();
-            command.CommandText = "SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')";
+            using var connection = database.Connect();
+            using var command =
+                connection.Command("SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')");
             if (command.ExecuteScalar() is not "on/on")
                 throw Refused(ExitCode.BadInput, FaultNumber.DatabaseNotDurable,
                     "The server does not wait for its disk, because fsync or full_page_writes is off. A power failure "
@@ -113,11 +113,11 @@ public static class PostgresDatabase
     /// <exception cref="NpgsqlException">The database cannot be reached. Then no node leads.</exception>
     internal static (StateDatabase Database, long Epoch) Claim(StateDatabase database)
     {
-        using var connection = (NpgsqlConnection)database.Connect();
+        using var connection = database.Connect();
         using var transaction = connection.BeginTransaction();
         // Each write holds a shared lock on the epoch's row until it commits. A claim waits for this lock. A write that
         // waited for a claim then reads the new epoch.
-        using var command = new NpgsqlCommand($$"""
+        connection.Execute($$"""
             SELECT pg_advisory_xact_lock(hashtext('fedactors-leader'));
             CREATE TABLE IF NOT EXISTS leader (id int PRIMARY KEY CHECK (id = 1), epoch bigint NOT NULL);
             INSERT INTO leader VALUES (1, 0) ON CONFLICT DO NOTHING;
@@ -136,13 +136,12 @@ public static class PostgresDatabase
               FOR EACH STATEMENT EXECUTE FUNCTION refuse_other_epochs();
             CREATE OR REPLACE TRIGGER refuse_other_epochs BEFORE INSERT OR UPDATE OR DELETE ON blobs
               FOR EACH STATEMENT EXECUTE FUNCTION refuse_other_epochs();
-            """, connection, transaction);
-        command.ExecuteNonQuery();
+            """);
         // Hospitals ignore a leader whose epoch is lower than the last one they saw. The epoch also follows the clock,
         // so it still grows after the database was restored from an old copy.
-        command.CommandText = """
+        using var command = connection.Command("""
             UPDATE leader SET epoch = greatest(epoch + 1, extract(epoch FROM clock_timestamp())::bigint) RETURNING epoch
-            """;
+            """);
         var epoch = (long)command.ExecuteScalar()!;
         transaction.Commit();
         var own = new NpgsqlConnectionStringBuilder(database.ConnectionString);

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using FedActors.Core.Faults;
 
 namespace FedActors.Actors.Storage;
@@ -52,15 +53,33 @@ public static class PrivateFile
         CloseToOthers(path, OwnerOnlyFolder);
     }
 
-    /// <summary>Writes a file and replaces the earlier one.</summary>
+    /// <summary>Writes a temporary file and renames it. So the path never holds a half-written file.</summary>
+    /// <param name="isFlushed">Whether to wait until the bytes are on the disk.</param>
     /// <exception cref="IOException">The file cannot be written. The earlier file stays.</exception>
-    public static void WriteAllText(string path, string text)
+    public static void WriteAllBytes(string path, ReadOnlySpan<byte> bytes, bool isFlushed, bool overwrite = true)
     {
         var temporary = path + ".tmp";
         Make(temporary);
-        File.WriteAllText(temporary, text);
-        File.Move(temporary, path, overwrite: true);
+        try
+        {
+            using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
+            {
+                file.Write(bytes);
+                file.Flush(isFlushed);
+            }
+            File.Move(temporary, path, overwrite);
+        }
+        catch (IOException)
+        {
+            // A half-written file would waste space on a full disk.
+            File.Delete(temporary);
+            throw;
+        }
     }
+
+    /// <inheritdoc cref="WriteAllBytes"/>
+    public static void WriteAllText(string path, string text) =>
+        WriteAllBytes(path, Encoding.UTF8.GetBytes(text), isFlushed: false);
 
     /// <summary>Reads a password from the first line of a file.</summary>
     /// <exception cref="FaultException">FA-7136: the file cannot be read, its first line is empty, or others can read

@@ -46,18 +46,16 @@ internal sealed class RecordCodec
     public Type Type { get; }
 
     /// <summary>One line for each field, for the golden file.</summary>
-    public IEnumerable<string> Describe() => _fields.Where(field => field.Codec is not null).Select(field =>
+    public IEnumerable<string> Describe() => _fields.Select(field =>
     {
         var how = field.IsList ? " repeated" : field.IsOptional ? " optional" : "";
-        return $"{Type.Name}.{field.Paths[0]} = {field.Number} {field.Codec!.Name}{how}";
+        return $"{Type.Name}.{field.Paths[0]} = {field.Number} {field.Codec.Name}{how}";
     });
 
     public void Write(CodedOutputStream output, object record)
     {
         foreach (var field in _fields)
         {
-            if (field.Codec is null)
-                continue;
             var value = field.Get(record);
             if (field.IsList)
             {
@@ -78,27 +76,28 @@ internal sealed class RecordCodec
         while (input.ReadTag() is not 0 and var tag)
         {
             var number = WireFormat.GetTagFieldNumber(tag);
-            if (number > _fields.Length || _fields[number - 1] is not { Codec: { } codec } field)
+            if (number > _fields.Length)
             {
                 input.SkipLastField();
                 continue;
             }
-            if (WireFormat.GetTagWireType(tag) != codec.Kind)
+            var field = _fields[number - 1];
+            if (WireFormat.GetTagWireType(tag) != field.Codec.Kind)
                 throw new SerializationException($"Field {number} of {Type.Name} has the wrong type.");
-            var value = codec.Read(input);
+            var value = field.Codec.Read(input);
             if (!_isJournal && value is Enum && !Enum.IsDefined(value.GetType(), value))
                 throw new SerializationException($"{value:D} is not a {value.GetType().Name}.");
             if (!field.IsList)
                 values[number - 1] = value;
             else
-                field.Add(ref values[number - 1], value);
+                ((List<object>)(values[number - 1] ??= new List<object>())).Add(value);
         }
         foreach (var field in _fields)
         {
             ref var value = ref values[field.Number - 1];
             if (field.IsList)
                 value = field.ToArray(value);
-            else if (value is null && !field.IsOptional && field.Codec is not null)
+            else if (value is null && !field.IsOptional)
             {
                 value = _isJournal ? field.Default : null;
                 if (value is null && _required.Contains(field.Number))
@@ -194,16 +193,12 @@ internal sealed class RecordCodec
         }
     }
 
-    /// <param name="Paths">The properties that have this value; none if the number is unused or a constant.</param>
-    /// <param name="Codec">Null if the number is unused.</param>
+    /// <param name="Paths">The properties that have this value.</param>
     private sealed record Field(
-        int Number, ImmutableArray<string> Paths, Func<object, object?> Get, ValueCodec? Codec, object? Default,
+        int Number, ImmutableArray<string> Paths, Func<object, object?> Get, ValueCodec Codec, object? Default,
         Type Item, bool IsList, bool IsOptional)
     {
-        private static readonly MethodInfo Freeze = typeof(ImmutableArray).GetMethods().Single(method =>
-            method.Name == nameof(ImmutableArray.ToImmutableArray)
-            && method.GetParameters() is [{ ParameterType: { IsGenericType: true } parameter }]
-            && parameter.GetGenericTypeDefinition() == typeof(IEnumerable<>));
+        private static readonly MethodInfo FreezeMethod = typeof(Field).GetMethod(nameof(Freeze))!;
 
         // -0.0 equals 0.0, but has another hash and another signature. So the journal must keep its sign.
         public bool IsDefault(object value) =>
@@ -211,17 +206,12 @@ internal sealed class RecordCodec
 
         public void Write(CodedOutputStream output, object value)
         {
-            output.WriteTag(Number, Codec!.Kind);
+            output.WriteTag(Number, Codec.Kind);
             Codec.Write(output, value);
         }
 
-        public void Add(ref object? items, object value)
-        {
-            items ??= Activator.CreateInstance(typeof(List<>).MakeGenericType(Item))!;
-            ((IList)items).Add(value);
-        }
+        public object ToArray(object? items) => FreezeMethod.MakeGenericMethod(Item).Invoke(null, [items])!;
 
-        public object ToArray(object? items) =>
-            Freeze.MakeGenericMethod(Item).Invoke(null, [items ?? Array.CreateInstance(Item, 0)])!;
+        public static ImmutableArray<T> Freeze<T>(List<object>? items) => items is null ? [] : [.. items.Cast<T>()];
     }
 }

@@ -66,10 +66,8 @@ public sealed class StateDatabase
         {
             PrivateFile.Make(path);
             using var connection = database.Connect();
-            using var command = connection.CreateCommand();
             // WAL mode is stored in the file, not in the connection. A write takes 1.2 ms instead of 4.2 ms.
-            command.CommandText = "PRAGMA journal_mode = WAL";
-            command.ExecuteNonQuery();
+            connection.Execute("PRAGMA journal_mode = WAL");
         }
         catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
         {
@@ -90,17 +88,16 @@ public sealed class StateDatabase
         try
         {
             connection.Open();
-            using var command = connection.CreateCommand();
-            command.CommandText = $"CREATE TABLE IF NOT EXISTS blobs {_blobTable}; CREATE TABLE IF NOT EXISTS models "
+            var create = $"CREATE TABLE IF NOT EXISTS blobs {_blobTable}; CREATE TABLE IF NOT EXISTS models "
                 + "(journal TEXT NOT NULL, sha256 TEXT NOT NULL, PRIMARY KEY (journal, sha256))";
             try
             {
-                command.ExecuteNonQuery();
+                connection.Execute(create);
             }
             // If two nodes create a table at the same time, PostgreSQL refuses one of them. The table exists then.
             catch (DbException e) when (MadeMeanwhile.Contains(e.SqlState, StringComparer.Ordinal))
             {
-                command.ExecuteNonQuery();
+                connection.Execute(create);
             }
             return connection;
         }

@@ -31,17 +31,14 @@ internal sealed record ValueCodec(
             (output, value) => output.WriteString((string)value), input => input.ReadString()),
         [typeof(HospitalId)] = new("hospital", WireFormat.WireType.LengthDelimited, null,
             (output, value) => output.WriteString(value.ToString()), input => new HospitalId(input.ReadString())),
-        [typeof(Digest)] = Raw("digest", null,
-            value => ((Digest)value).ToBytes(), bytes => new Digest(bytes)),
-        [typeof(Signature)] = Raw("signature", default(Signature),
-            value => ((Signature)value).Span.ToArray(), bytes => bytes.Length == 0 ? default : new Signature(bytes)),
-        [typeof(CoreBytes)] = new("bytes", WireFormat.WireType.LengthDelimited, default(CoreBytes),
-            (output, value) => WriteBytes(output, ((CoreBytes)value).AsMemory()),
-            input => CoreBytes.Own(Array(input.ReadBytes()))),
+        [typeof(Digest)] = Raw<Digest>("digest", null, value => value.ToBytes(), bytes => new Digest(bytes)),
+        [typeof(Signature)] = Raw<Signature>("signature", default(Signature),
+            value => value.Span.ToArray(), bytes => bytes.Length == 0 ? default : new Signature(bytes)),
+        [typeof(CoreBytes)] = Raw<CoreBytes>("bytes", default(CoreBytes),
+            value => value.AsMemory(), bytes => CoreBytes.Own(bytes)),
+        [typeof(ImmutableArray<byte>)] = Raw<ImmutableArray<byte>>("bytes", null,
+            value => value.AsMemory(), ImmutableCollectionsMarshal.AsImmutableArray),
         [typeof(Metrics)] = MetricsCodec.Codec,
-        [typeof(ImmutableArray<byte>)] = new("bytes", WireFormat.WireType.LengthDelimited, null,
-            (output, value) => WriteBytes(output, ((ImmutableArray<byte>)value).AsMemory()),
-            input => ImmutableCollectionsMarshal.AsImmutableArray(Array(input.ReadBytes()))),
     }.ToImmutableDictionary();
 
     /// <summary>The codec of a scalar, or null if the type is a record.</summary>
@@ -82,9 +79,10 @@ internal sealed record ValueCodec(
         name, WireFormat.WireType.Varint, zero,
         (output, value) => output.WriteInt64(write(value)), input => read(input.ReadInt64()));
 
-    private static ValueCodec Raw(string name, object? empty, Func<object, byte[]> write, Func<byte[], object> read) =>
+    private static ValueCodec Raw<T>(
+        string name, object? empty, Func<T, ReadOnlyMemory<byte>> write, Func<byte[], T> read) where T : struct =>
         new(name, WireFormat.WireType.LengthDelimited, empty,
-            (output, value) => WriteBytes(output, write(value)), input => read(Array(input.ReadBytes())));
+            (output, value) => WriteBytes(output, write((T)value)), input => read(Array(input.ReadBytes())));
 
     private static ValueCodec Enumeration(Type type) => Whole(
         "enum", Enum.ToObject(type, 0), value => Convert.ToInt64(value, null), number => Enum.ToObject(type, number));
