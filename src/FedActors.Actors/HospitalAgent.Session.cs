@@ -71,7 +71,7 @@ public sealed partial class HospitalAgent
                 Apply(_masking!.Receive(survivors));
                 break;
             case UnmaskRequest request:
-                Apply(_masking!.Receive(request), IfLost: request);
+                Apply(_masking!.Receive(request), ifLost: request);
                 break;
             case Result result:
                 if (_masking!.Receive(result) is MaskingDecision.Accepted)
@@ -156,7 +156,7 @@ public sealed partial class HospitalAgent
         UpdateBuffers.Return(stepped.Update);
     }
 
-    // Only this attempt is lost: the hub hears so at once. No task of the masker sees a patient.
+    // Only this attempt fails, and the agent tells the hub at once. No task of the masker sees a patient.
     private void OnFailed(MaskingWorker.Failed failed)
     {
         LogUnforeseen(failed.Reason);
@@ -181,7 +181,7 @@ public sealed partial class HospitalAgent
     }
 
     // Writes what the session decided to the journal, and only then sends it.
-    private void Apply(MaskingDecision decision, FromCoordinator? IfLost = null)
+    private void Apply(MaskingDecision decision, FromCoordinator? ifLost = null)
     {
         switch (decision)
         {
@@ -196,8 +196,8 @@ public sealed partial class HospitalAgent
                 _log.Warning("{Hospital}: {Refusal}", _site.Hospital, rejected.Why);
                 if (rejected.Send is not null)
                     _aggregator.Tell(rejected.Send);
-                else if (IfLost is not null && rejected.Why.Code == AbortCode.SecretsLost)
-                    Leave(IfLost, AbortCode.SecretsLost);
+                else if (ifLost is not null && rejected.Why.Code == AbortCode.SecretsLost)
+                    Leave(ifLost, AbortCode.SecretsLost);
                 break;
         }
     }

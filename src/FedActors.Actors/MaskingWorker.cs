@@ -29,7 +29,7 @@ public sealed class MaskingWorker : ReceiveActor
         Digest Session, HospitalMasking Masking, SecureAggregationProtocol.Inbox Inbox, byte[] Update, ISpool Spool)
         : SessionStep(Masking, Update);
 
-    /// <summary>Worker → agent. What the session decided.</summary>
+    /// <summary>Worker → agent. The session's decision.</summary>
     /// <param name="Update">Returns the update to the agent. Empty after masking: the spool then has it.</param>
     public sealed record Stepped(HospitalMasking Masking, byte[] Update, MaskingDecision Decision)
         : INoSerializationVerificationNeeded;
@@ -110,14 +110,6 @@ public sealed class MaskingWorker : ReceiveActor
         var step = new ModelStep(task.Offer.PlanHash, task.Offer.Model, task.SumHash, task.Parties);
         if (task.Models.NextOf(step) is { } known)
             return known;
-        var next = Compute(task);
-        if (next is not null)
-            task.Models.Remember(step, next.Value);
-        return next;
-    }
-
-    private static GlobalModelName? Compute(ComputeNextModel task)
-    {
         var plan = task.Offer.Plan;
         var code = RoundCode.Of(task.Offer);
         if (task.Sum.Length != code.Bytes || Digest.Of(task.Sum.AsSpan()) != task.SumHash
@@ -127,11 +119,13 @@ public sealed class MaskingWorker : ReceiveActor
         {
             var layout = plan.Model.Layout;
             var next = NextGlobalModel.Of(AggregationStrategies.Create(plan, layout), task.Model.As(layout), sum);
-            return new GlobalModelName(next.Hash, next.ParametersHash);
+            var name = new GlobalModelName(next.Hash, next.ParametersHash);
+            task.Models.Remember(step, name);
+            return name;
         }
         catch (FaultException)
         {
-            // The hub finds the same and ends the job; there is no model to train on.
+            // The sum gives no model. The hub gets the same fault and ends the job.
             return null;
         }
     }

@@ -20,7 +20,7 @@ public sealed partial class RoundSupervisor
         }
         else if (!Timers.IsTimerActive(nameof(NotFollowed)))
             Timers.StartSingleTimer(
-                nameof(NotFollowed), NotFollowed.Instance, _order!.Plan.SecureAggregation.PhaseDeadline);
+                nameof(NotFollowed), new NotFollowed(), _order!.Plan.SecureAggregation.PhaseDeadline);
     }
 
     // n_c + 1: at least one of so many hospitals is honest.

@@ -20,20 +20,11 @@ namespace FedActors.Actors;
 /// </summary>
 public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWithTimers
 {
-    private sealed record DeadlinePassed : INoSerializationVerificationNeeded
-    {
-        public static DeadlinePassed Instance { get; } = new();
-    }
+    private sealed record DeadlinePassed : INoSerializationVerificationNeeded;
 
-    private sealed record NotFollowed : INoSerializationVerificationNeeded
-    {
-        public static NotFollowed Instance { get; } = new();
-    }
+    private sealed record NotFollowed : INoSerializationVerificationNeeded;
 
-    private sealed record Look : INoSerializationVerificationNeeded
-    {
-        public static Look Instance { get; } = new();
-    }
+    private sealed record Look : INoSerializationVerificationNeeded;
 
     // How soon a round notices that a hospital is gone.
     private static readonly TimeSpan Rhythm = TimeSpan.FromSeconds(1);
@@ -160,7 +151,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
                 _coordinator.Tell(new SupervisionProtocol.RoundFailed(_id, FaultNumber.JobFailed, rejected.Reason, []));
                 break;
             case Decision<RoundEvent>.Accepted accepted:
-                Timers.StartPeriodicTimer(nameof(Look), Look.Instance, Rhythm);
+                Timers.StartPeriodicTimer(nameof(Look), new Look(), Rhythm);
                 Record(accepted.Events, () =>
                 {
                     if (IsSecure && _hub.Identity is { Roster: var roster }
@@ -194,7 +185,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
             Drop(_id, hospital, DropReason.Silent, ConnectionLost);
     }
 
-    // Does what the phase needs next. The same code runs after an event and after a restart.
+    // Starts the next step of the current phase. The same code runs after an event and after a restart.
     private void GoOn()
     {
         switch (_state.Phase)
@@ -235,7 +226,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
         _log.Info("Round {RoundId} is open for {Hospitals} hospitals until {Deadline}",
             _id, _state.Cohort.Length, $"{_state.Deadline.ToUniversalTime():u}");
         var left = _state.Deadline - Now;
-        Timers.StartSingleTimer(nameof(DeadlinePassed), DeadlinePassed.Instance,
+        Timers.StartSingleTimer(nameof(DeadlinePassed), new DeadlinePassed(),
             left > TimeSpan.Zero ? left : TimeSpan.FromMilliseconds(1));
         var offer = new RoundProtocol.RoundOffered(_id, _order!.Plan, _state.PlanHash, _state.Model, _state.Cohort)
         {

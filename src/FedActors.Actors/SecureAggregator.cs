@@ -40,7 +40,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly IActorRef _supervisor = Context.Parent;
     private readonly HubServices _hub;
-    private readonly Dictionary<HospitalId, Upload> _uploads = [];
+    private readonly Dictionary<HospitalId, (MaskedUpload Masked, int GrantedUntil)> _uploads = [];
     private readonly Queue<MaskedUpload> _announced = new();                    // signed, but not requested yet
     private readonly SortedSet<HospitalId> _differing = [];                     // in only one of the two sets
     private readonly HashSet<HospitalId> _gotInbox = [];
@@ -95,9 +95,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
 
     protected override void PostStop()
     {
-        foreach (var upload in _uploads.Values)
-            upload.Dispose();
-        foreach (var upload in _announced)
+        foreach (var upload in _uploads.Values.Select(upload => upload.Masked).Concat(_announced))
             upload.Dispose();
     }
 
@@ -283,8 +281,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
             }
             if (_uploads.Count >= inMemory)
                 upload.SpoolTo(NamelessFile.Create(_hub.Folder));
-            _uploads.Add(upload.Hospital, new Upload(upload));
-            Grant(upload.Hospital);
+            Grant(upload);
         }
         if (_announced.Count > 0 && inFiles == 0 && !Timers.IsTimerActive(nameof(WaitedTooLong)))
             Timers.StartSingleTimer(nameof(WaitedTooLong), new WaitedTooLong(), LongestWait);
@@ -305,36 +302,32 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
                 _session.PutOut(chunk.Hospital, bad.Why);
             LogRefusal(upload.Masked.IsWhole ? _session.Add(upload.Masked) : decision);
             _uploads.Remove(chunk.Hospital);
-            upload.Dispose();
+            upload.Masked.Dispose();
             BeginUploads();
             Step();
         }
         else if (upload.Masked.NextChunk >= upload.GrantedUntil)
         {
-            Grant(chunk.Hospital);
+            Grant(upload.Masked);
         }
     }
 
-    private void Grant(HospitalId hospital)
+    private void Grant(MaskedUpload upload)
     {
-        var upload = _uploads[hospital];
-        upload.GrantedUntil = upload.Masked.NextChunk + CreditChunks;
-        var request = new RoundProtocol.UploadRequested(_task.Id, upload.Masked.Received, CreditChunks)
+        _uploads[upload.Hospital] = (upload, upload.NextChunk + CreditChunks);
+        var request = new RoundProtocol.UploadRequested(_task.Id, upload.Received, CreditChunks)
         {
             Session = _session.Session,
-            Total = upload.Masked.Length,
-            File = upload.Masked.Vector,
+            Total = upload.Length,
+            File = upload.Vector,
         };
-        _hub.Hospitals.TryTell(hospital, request, Self);
+        _hub.Hospitals.TryTell(upload.Hospital, request, Self);
     }
 
     private void Broadcast()
     {
         foreach (var hospital in _task.Spec.Cohort)
-        {
-            foreach (var message in _session.MessagesFor(hospital))
-                _hub.Hospitals.TryTell(hospital, message, Self);
-        }
+            Tell(hospital, _session.MessagesFor(hospital));
     }
 
     private void TellDropouts()
@@ -390,13 +383,4 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
         $"{hospital} ({(HospitalSet.Holds(_session.Members, hospital) ? "new" : "missing")} this time)";
 
     private string WrongShares => $"shares of {string.Join(", ", _session.Suspects)} were wrong";
-
-    private sealed class Upload(MaskedUpload masked) : IDisposable
-    {
-        public MaskedUpload Masked => masked;
-
-        public int GrantedUntil { get; set; }
-
-        public void Dispose() => masked.Dispose();
-    }
 }

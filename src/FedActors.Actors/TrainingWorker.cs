@@ -152,7 +152,7 @@ public sealed class TrainingWorker : ReceiveActor
         return new Trained(task.Offer, update);
     }
 
-    // The same for all rounds but those in which the hospitals evaluate.
+    // The code is cached. Only rounds in which the hospitals evaluate need another one.
     private FixedPointCode CodeOf(RoundProtocol.RoundOffered offer)
     {
         var evaluates = offer.Plan.HospitalsEvaluateIn(offer.Id.Round);
