@@ -44,8 +44,6 @@ public sealed record HospitalRound(
     HospitalId Hospital, ITrainer Trainer, RoundProtocol.RoundOffered Offer, GlobalModel Model, FixedPointCode Code,
     long Patients, RoundPrivacy? Privacy, double[] Own)
 {
-    private const int LongestRented = 1 << 25;
-
     /// <summary>Receives the ledger after the charge, before the training starts.</summary>
     public Action<PrivacyLedger>? Charged { get; init; }
 
@@ -124,21 +122,14 @@ public sealed record HospitalRound(
 
     private async ValueTask<RoundOutcome> MakePlainAsync(Memory<byte> encoded, CancellationToken stop)
     {
-        var rented = Rent(Code.Values, out var bytes);                          // the update, then the loss
-        try
-        {
-            var (result, cause) = await TrainAsync(bytes[..^sizeof(double)], stop);
-            var counts = Code.Counts == 0 ? [] : new long[Code.Counts];
-            // A program that has crashed or hung would do so again.
-            var notCounted = Code.Counts == 0 || cause is FaultException ? null : await CountAsync(counts, stop);
-            var hasFailed = result.HasFailed || notCounted is not null;
-            Encode(Numbers(bytes.Span), result, counts, hasFailed, encoded.Span);
-            return new RoundOutcome(hasFailed, cause ?? notCounted);
-        }
-        finally
-        {
-            Return(rented);
-        }
+        using var buffer = new UpdateBuffer(Code.Values);                       // the update, then the loss
+        var (result, cause) = await TrainAsync(buffer.Bytes[..^sizeof(double)], stop);
+        var counts = Code.Counts == 0 ? [] : new long[Code.Counts];
+        // A program that has crashed or hung would do so again.
+        var notCounted = Code.Counts == 0 || cause is FaultException ? null : await CountAsync(counts, stop);
+        var hasFailed = result.HasFailed || notCounted is not null;
+        Encode(Numbers(buffer.Bytes.Span), result, counts, hasFailed, encoded.Span);
+        return new RoundOutcome(hasFailed, cause ?? notCounted);
     }
 
     private void Encode(
@@ -170,19 +161,12 @@ public sealed record HospitalRound(
     private async ValueTask<RoundOutcome> ProtectHospitalAsync(
         PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
     {
-        var rented = Rent(Model.Length, out var bytes);
-        try
-        {
-            var (_, cause) = await TrainAsync(bytes, stop);
-            var released = new long[Model.Length];
-            training.ReleaseUpdate(Numbers(bytes.Span), released);
-            Code.EncodeWhole(released, 1, encoded.Span);
-            return new RoundOutcome(cause is not null, cause);
-        }
-        finally
-        {
-            Return(rented);
-        }
+        using var buffer = new UpdateBuffer(Model.Length);
+        var (_, cause) = await TrainAsync(buffer.Bytes, stop);
+        var released = new long[Model.Length];
+        training.ReleaseUpdate(Numbers(buffer.Bytes.Span), released);
+        Code.EncodeWhole(released, 1, encoded.Span);
+        return new RoundOutcome(cause is not null, cause);
     }
 
     private async ValueTask<RoundOutcome> ProtectPatientsAsync(
@@ -214,20 +198,13 @@ public sealed record HospitalRound(
     // The job declares that the hospital's program clips each patient and adds the noise. The node cannot check this.
     private async ValueTask<RoundOutcome> PassOnAsync(Memory<byte> encoded, CancellationToken stop)
     {
-        var rented = Rent(Code.Values, out var bytes);
-        try
-        {
-            var (_, cause) = await TrainAsync(bytes[..^sizeof(double)], stop);
-            var values = Numbers(bytes.Span);
-            values[^1] = 0;                                                     // the loss is not sent
-            Code.Shorten(values);
-            Code.Encode(values, Privacy!.NominalPatients, encoded.Span);
-            return new RoundOutcome(cause is not null, cause);
-        }
-        finally
-        {
-            Return(rented);
-        }
+        using var buffer = new UpdateBuffer(Code.Values);
+        var (_, cause) = await TrainAsync(buffer.Bytes[..^sizeof(double)], stop);
+        var values = Numbers(buffer.Bytes.Span);
+        values[^1] = 0;                                                         // the loss is not sent
+        Code.Shorten(values);
+        Code.Encode(values, Privacy!.NominalPatients, encoded.Span);
+        return new RoundOutcome(cause is not null, cause);
     }
 
     // Groups send results of training, not gradients. So their mean is the update. Each group has the weight 1.
@@ -336,20 +313,23 @@ public sealed record HospitalRound(
         ? TensorPrimitives.IsFiniteAll(MemoryMarshal.Cast<byte, double>(update))
         : TensorPrimitives.IsFiniteAll(MemoryMarshal.Cast<byte, float>(update));
 
-    // Large buffers do not come from the pool. The pool rounds lengths up to powers of two and keeps returned buffers.
-    private static byte[] Rent(int numbers, out Memory<byte> bytes)
-    {
-        var length = sizeof(double) * numbers;
-        var rented = length > LongestRented ? new byte[length] : ArrayPool<byte>.Shared.Rent(length);
-        bytes = rented.AsMemory(0, length);
-        return rented;
-    }
-
-    private static void Return(byte[] rented)
-    {
-        if (rented.Length <= LongestRented)
-            ArrayPool<byte>.Shared.Return(rented, clearArray: true);
-    }
-
     private static Span<double> Numbers(Span<byte> bytes) => MemoryMarshal.Cast<byte, double>(bytes);
+
+    // Large buffers do not come from the pool. The pool rounds lengths up to powers of two and keeps returned buffers.
+    private readonly struct UpdateBuffer(int numbers) : IDisposable
+    {
+        private const int LongestRented = 1 << 25;
+
+        private readonly byte[] _array = sizeof(double) * numbers > LongestRented
+            ? new byte[sizeof(double) * numbers]
+            : ArrayPool<byte>.Shared.Rent(sizeof(double) * numbers);
+
+        public Memory<byte> Bytes => _array.AsMemory(0, sizeof(double) * numbers);
+
+        public void Dispose()
+        {
+            if (_array.Length <= LongestRented)
+                ArrayPool<byte>.Shared.Return(_array, clearArray: true);
+        }
+    }
 }
