@@ -43,25 +43,19 @@ public static class CoordinateRanks
         var comparators = network.Comparators.Select(wire => wire * Pitch).ToArray();
         Span<double> wide = new double[Stretch];
         means.Clear();
-        for (var window = 0; window < updates.Length; window += updates.Window)
+        foreach (var (at, size) in updates.Blocks(Stretch))
         {
-            var loaded = Math.Min(updates.Window, updates.Length - window);
-            updates.Load(window, loaded);
-            for (var at = 0; at < loaded; at += Stretch)
+            for (var update = 0; update < updates.Count; update++)
+                TensorPrimitives.Add(updates.Row(update), 0f, rows[(update * Pitch)..]);
+            for (var lane = 0; lane < size; lane += Lanes)
+                Sort(rows[lane..], comparators);
+            var sums = means.Slice(at, size);
+            for (var wire = network.First; wire < network.First + network.Count; wire++)
             {
-                var size = Math.Min(Stretch, loaded - at);
-                for (var update = 0; update < updates.Count; update++)
-                    TensorPrimitives.Add(updates.Row(update).Slice(at, size), 0f, rows[(update * Pitch)..]);
-                for (var lane = 0; lane < size; lane += Lanes)
-                    Sort(rows[lane..], comparators);
-                var sums = means.Slice(window + at, size);
-                for (var wire = network.First; wire < network.First + network.Count; wire++)
-                {
-                    TensorPrimitives.ConvertTruncating<float, double>(rows.Slice(wire * Pitch, size), wide);
-                    TensorPrimitives.Add(sums, wide[..size], sums);
-                }
-                TensorPrimitives.Divide(sums, network.Count, sums);
+                TensorPrimitives.ConvertTruncating<float, double>(rows.Slice(wire * Pitch, size), wide);
+                TensorPrimitives.Add(sums, wide[..size], sums);
             }
+            TensorPrimitives.Divide(sums, network.Count, sums);
         }
     }
 

@@ -9,38 +9,32 @@ namespace FedActors.Core.Aggregation;
 /// Stores the single updates of a round and applies a robust rule to them. Small rounds stay in memory. Large ones are
 /// written to a stream, and the rule reads a part of the coordinates at a time. Not thread-safe: one actor owns it.
 /// </summary>
-public sealed class RobustCollection : IUpdateSink, IDisposable
+/// <param name="plan">Selects the rule.</param>
+/// <param name="code">The encoding of the updates.</param>
+/// <param name="spool">A stream for the updates, or null to keep them in memory. This object disposes it.</param>
+public sealed class RobustCollection(RobustPlan plan, SingleUpdateCode code, Stream? spool) : IUpdateSink, IDisposable
 {
-    private readonly RobustPlan _plan;
-    private readonly SingleUpdateCode _code;
-    private readonly Stream? _spool;
     private readonly SortedDictionary<HospitalId, Taken> _updates = [];
     private ImmutableArray<byte>? _total;
 
-    /// <param name="plan">Selects the rule.</param>
-    /// <param name="code">The encoding of the updates.</param>
-    /// <param name="spool">A stream for the updates, or null to keep them in memory. This object disposes it.</param>
-    public RobustCollection(RobustPlan plan, SingleUpdateCode code, Stream? spool) =>
-        (_plan, _code, _spool) = (plan, code, spool);
-
     /// <inheritdoc />
-    public int UpdateBytes => _code.Bytes;
+    public int UpdateBytes => code.Bytes;
 
     /// <inheritdoc />
     public string? Take(HospitalId hospital, ReadOnlySpan<byte> update)
     {
-        if (_code.FaultOf(update) is { } fault)
+        if (code.FaultOf(update) is { } fault)
             return fault;
-        var place = (long)_updates.Count * _code.Bytes;
-        if (_spool is not null)
+        var place = (long)_updates.Count * code.Bytes;
+        if (spool is not null)
         {
-            _spool.Position = place;
-            _spool.Write(update);
+            spool.Position = place;
+            spool.Write(update);
         }
-        var values = _code.ValuesOf(update);
-        var (weight, shortened, failed) = _code.TailOf(update);
+        var values = code.ValuesOf(update);
+        var (weight, shortened, failed) = code.TailOf(update);
         _updates.Add(hospital,
-            new Taken(_spool is null ? values.ToArray() : null, place, values[^1], weight, shortened, failed));
+            new Taken(spool is null ? values.ToArray() : null, place, values[^1], weight, shortened, failed));
         _total = null;
         return null;
     }
@@ -52,23 +46,23 @@ public sealed class RobustCollection : IUpdateSink, IDisposable
     public ImmutableArray<byte> Total => _total ??= _updates.Count == 0 ? [] : Apply();
 
     /// <inheritdoc />
-    public void Dispose() => _spool?.Dispose();
+    public void Dispose() => spool?.Dispose();
 
     // Uses the updates in the order of the hospitals' names, so that the result does not depend on which one was
     // faster.
     private ImmutableArray<byte> Apply()
     {
         var taken = _updates.Values;
-        var length = _code.Values - 1;
-        var updates = _spool is null
+        var length = code.Values - 1;
+        var updates = spool is null
             ? new SingleUpdates([.. taken.Select(update => (ReadOnlyMemory<float>)update.Values.AsMemory(0, length))])
-            : new SingleUpdates(_spool, [.. taken.Select(update => update.Place)], length);
-        var result = new double[_code.Values];
-        RobustRules.Create(_plan).Aggregate(updates, result.AsSpan(0, length));
+            : new SingleUpdates(spool, [.. taken.Select(update => update.Place)], length);
+        var result = new double[code.Values];
+        RobustRules.Create(plan).Aggregate(updates, result.AsSpan(0, length));
         // Uses the median loss, so that one wrong value cannot change it much.
         var losses = taken.Select(update => (double)update.Loss).Order().ToArray();
         result[length] = (losses[(losses.Length - 1) / 2] + losses[losses.Length / 2]) / 2;
-        return ImmutableCollectionsMarshal.AsImmutableArray(_code.Write(new DecodedSum(
+        return ImmutableCollectionsMarshal.AsImmutableArray(code.Write(new DecodedSum(
             ImmutableCollectionsMarshal.AsImmutableArray(result), taken.Sum(update => (long)update.Weight), taken.Count,
             taken.Sum(update => update.Shortened), taken.Sum(update => update.Failed))));
     }

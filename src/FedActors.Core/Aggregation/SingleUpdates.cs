@@ -5,8 +5,7 @@ namespace FedActors.Core.Aggregation;
 
 /// <summary>
 /// The single updates of a round: n vectors of d finite binary32 numbers. Only plain sums can provide them. They are
-/// read in windows. If the updates are in memory, the window covers all coordinates. If they are in a stream, it covers
-/// a part. Not thread-safe.
+/// read in blocks. Of updates in a stream, only a window of coordinates is in memory. Not thread-safe.
 /// </summary>
 public sealed class SingleUpdates
 {
@@ -17,8 +16,9 @@ public sealed class SingleUpdates
     private readonly Stream? _stream;
     private readonly float[] _buffer = [];
     private readonly ImmutableArray<long> _places;
+    private readonly int _window;
     private int _offset;
-    private int _loaded;
+    private int _size;
 
     /// <param name="vectors">At least one. All have the same length.</param>
     /// <exception cref="ArgumentException">There are no vectors, or their lengths differ.</exception>
@@ -27,7 +27,6 @@ public sealed class SingleUpdates
         if (vectors.Count == 0 || vectors.Any(vector => vector.Length != vectors[0].Length))
             throw new ArgumentException("There must be at least one update, and all need one length.", nameof(vectors));
         (_vectors, Count, Length) = (vectors, vectors.Count, vectors[0].Length);
-        Window = Length;
     }
 
     /// <param name="stream">Must support seeking. The caller disposes it.</param>
@@ -38,8 +37,8 @@ public sealed class SingleUpdates
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(places.Length, 1);
         (_stream, _places, Count, Length) = (stream, places, places.Length, length);
-        Window = Math.Min(length, StreamWindow);
-        _buffer = new float[(long)Count * Window];
+        _window = Math.Min(length, StreamWindow);
+        _buffer = new float[(long)Count * _window];
     }
 
     /// <summary>n: the number of updates.</summary>
@@ -48,33 +47,31 @@ public sealed class SingleUpdates
     /// <summary>d: the number of coordinates in an update.</summary>
     public int Length { get; }
 
-    /// <summary>Largest number of coordinates for <see cref="Load"/>.</summary>
-    public int Window { get; }
-
-    /// <summary>Loads a range of coordinates of every update. Read them with <see cref="Row"/>.</summary>
-    public void Load(int offset, int length)
+    /// <summary>Goes through all coordinates in blocks. Read the current block with <see cref="Row"/>.</summary>
+    /// <param name="most">The largest size of a block. It must divide <see cref="StreamWindow"/>.</param>
+    internal IEnumerable<(int Offset, int Size)> Blocks(int most)
     {
-        (_offset, _loaded) = (offset, length);
-        if (_stream is null)
-            return;
-        for (var update = 0; update < Count; update++)
-            Read(update, offset, _buffer.AsSpan(update * Window, length));
+        for (_offset = 0; _offset < Length; _offset += _size)
+        {
+            if (_stream is not null && _offset % StreamWindow == 0)
+                LoadWindow(_stream);
+            _size = Math.Min(most, Length - _offset);
+            yield return (_offset, _size);
+        }
     }
 
-    /// <summary>The loaded coordinates of one update.</summary>
-    public ReadOnlySpan<float> Row(int update) => _vectors is not null
-        ? _vectors[update].Span.Slice(_offset, _loaded)
-        : _buffer.AsSpan(update * Window, _loaded);
+    /// <summary>The current block of one update.</summary>
+    internal ReadOnlySpan<float> Row(int update) => _vectors is not null
+        ? _vectors[update].Span.Slice(_offset, _size)
+        : _buffer.AsSpan(update * _window + _offset % StreamWindow, _size);
 
-    /// <summary>Reads a range of coordinates of a single update.</summary>
-    public void Read(int update, int offset, Span<float> to)
+    private void LoadWindow(Stream stream)
     {
-        if (_vectors is not null)
+        var length = Math.Min(_window, Length - _offset);
+        for (var update = 0; update < Count; update++)
         {
-            _vectors[update].Span.Slice(offset, to.Length).CopyTo(to);
-            return;
+            stream.Position = _places[update] + sizeof(float) * (long)_offset;
+            stream.ReadExactly(MemoryMarshal.AsBytes(_buffer.AsSpan(update * _window, length)));
         }
-        _stream!.Position = _places[update] + sizeof(float) * (long)offset;
-        _stream.ReadExactly(MemoryMarshal.AsBytes(to));
     }
 }

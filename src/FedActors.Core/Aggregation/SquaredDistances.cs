@@ -27,19 +27,13 @@ public static class SquaredDistances
     {
         var n = updates.Count;
         var distances = new double[n * n];
-        for (var window = 0; window < updates.Length; window += updates.Window)
+        foreach (var _ in updates.Blocks(Block))
         {
-            var loaded = Math.Min(updates.Window, updates.Length - window);
-            updates.Load(window, loaded);
-            for (var at = 0; at < loaded; at += Block)
+            for (var i = 0; i < n; i++)
             {
-                var size = Math.Min(Block, loaded - at);
-                for (var i = 0; i < n; i++)
-                {
-                    var row = updates.Row(i).Slice(at, size);
-                    for (var j = i + 1; j < n; j++)
-                        distances[i * n + j] += Between(row, updates.Row(j).Slice(at, size));
-                }
+                var row = updates.Row(i);
+                for (var j = i + 1; j < n; j++)
+                    distances[i * n + j] += Between(row, updates.Row(j));
             }
         }
         for (var i = 0; i < n; i++)
@@ -56,18 +50,12 @@ public static class SquaredDistances
     public static void From(SingleUpdates updates, ReadOnlySpan<double> point, Span<double> distances)
     {
         distances.Clear();
-        for (var window = 0; window < updates.Length; window += updates.Window)
+        // Adds the sums part by part, in the same parts for updates in memory and in a stream. So both give the
+        // same result.
+        foreach (var (at, size) in updates.Blocks(SingleUpdates.StreamWindow))
         {
-            var loaded = Math.Min(updates.Window, updates.Length - window);
-            updates.Load(window, loaded);
-            // Adds the sums part by part, in the same parts for updates in memory and in a stream. So both give the
-            // same result.
-            for (var at = 0; at < loaded; at += SingleUpdates.StreamWindow)
-            {
-                var size = Math.Min(SingleUpdates.StreamWindow, loaded - at);
-                for (var u = 0; u < updates.Count; u++)
-                    distances[u] += From(updates.Row(u).Slice(at, size), point.Slice(window + at, size));
-            }
+            for (var u = 0; u < updates.Count; u++)
+                distances[u] += From(updates.Row(u), point.Slice(at, size));
         }
     }
 

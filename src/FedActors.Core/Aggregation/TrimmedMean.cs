@@ -7,15 +7,11 @@ namespace FedActors.Core.Aggregation;
 /// <param name="trim">Number of values to remove at each end, at least 0. Null for the median.</param>
 public sealed class TrimmedMean(int? trim) : IRobustRule
 {
-    private SortingNetwork? _network;
-
     /// <inheritdoc />
     public void Aggregate(SingleUpdates updates, Span<double> aggregate)
     {
         var n = updates.Count;
         var first = trim ?? (n - 1) / 2;
-        if (_network?.Wires != n)
-            _network = SortingNetwork.For(n, first, n - 2 * first);
-        CoordinateRanks.Mean(updates, _network, aggregate);
+        CoordinateRanks.Mean(updates, SortingNetwork.For(n, first, n - 2 * first), aggregate);
     }
 }

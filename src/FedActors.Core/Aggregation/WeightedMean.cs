@@ -25,20 +25,15 @@ public static class WeightedMean
                 $"Needs {updates.Count} weights and {updates.Length} sums, not {weights.Length} and {sum.Length}.");
         Span<double> wide = new double[Block];
         sum.Clear();
-        for (var window = 0; window < updates.Length; window += updates.Window)
+        foreach (var (at, size) in updates.Blocks(Block))
         {
-            var loaded = Math.Min(updates.Window, updates.Length - window);
-            updates.Load(window, loaded);
-            for (var at = 0; at < loaded; at += Block)
+            var into = sum.Slice(at, size);
+            for (var update = 0; update < weights.Length; update++)
             {
-                var into = sum.Slice(window + at, Math.Min(Block, loaded - at));
-                for (var update = 0; update < weights.Length; update++)
-                {
-                    if (weights[update] == 0)
-                        continue;
-                    TensorPrimitives.ConvertTruncating(updates.Row(update).Slice(at, into.Length), wide);
-                    TensorPrimitives.FusedMultiplyAdd(wide[..into.Length], weights[update], into, into);
-                }
+                if (weights[update] == 0)
+                    continue;
+                TensorPrimitives.ConvertTruncating(updates.Row(update), wide);
+                TensorPrimitives.FusedMultiplyAdd(wide[..into.Length], weights[update], into, into);
             }
         }
     }
