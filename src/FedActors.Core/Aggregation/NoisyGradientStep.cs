@@ -23,9 +23,7 @@ public sealed class NoisyGradientStep(JobPlan plan, ModelLayout layout, IAggrega
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
-        if (sum.Mean.Length != parameters.Length)
-            throw new ArgumentException($"A mean of {sum.Mean.Length} cannot update {parameters.Length} parameters.",
-                nameof(sum));
+        NextModel.CheckLengths(parameters, state: [], sum, stateLength: 0);
         var update = new double[parameters.Length];
         if (plan.Privacy is { Mode: PrivacyMode.Hospital } or { Groups: not null })
         {

@@ -17,12 +17,12 @@ public sealed class SharedLayers(TrainingPlan plan, ModelLayout layout, IAggrega
     : IAggregationStrategy
 {
     /// <inheritdoc />
-    public double[] FirstState(int parameters) => strategy.FirstState(LengthOf(plan, layout));
+    public double[] FirstState(int parameters) => strategy.FirstState(plan.UpdateLength(layout));
 
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
-        var shared = new double[LengthOf(plan, layout)];
+        var shared = new double[plan.UpdateLength(layout)];
         Gather(plan, layout, parameters, shared, local: false);
         shared = strategy.Next(shared, state, sum);
         var next = parameters.ToArray();
@@ -30,18 +30,9 @@ public sealed class SharedLayers(TrainingPlan plan, ModelLayout layout, IAggrega
         return next;
     }
 
-    /// <summary>Number of shared coordinates, or of local ones if <paramref name="local"/> is true.</summary>
-    public static int LengthOf(TrainingPlan plan, ModelLayout layout, bool local = false)
-    {
-        var length = 0;
-        foreach (var view in layout.Tensors)
-            length += plan.LocalLayers.Contains(view.Name) == local ? view.Length : 0;
-        return length;
-    }
-
     /// <summary>Copies the shared or the local coordinates out of a whole vector.</summary>
     /// <param name="from">The same length as the model.</param>
-    /// <param name="to">Overwritten. Length <see cref="LengthOf"/>.</param>
+    /// <param name="to">Overwritten. As long as these coordinates together.</param>
     public static void Gather(
         TrainingPlan plan, ModelLayout layout, ReadOnlySpan<double> from, Span<double> to, bool local)
     {

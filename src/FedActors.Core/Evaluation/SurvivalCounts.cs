@@ -53,19 +53,9 @@ internal sealed class SurvivalCounts(int weightCap) : OutcomeCounts
     // Minus the log partial likelihood. The same operations in the same order as CoxRegression.Loss: the same bits.
     private static double PartialLogLoss(ReadOnlySpan<double> hazards, Outcomes truth)
     {
-        var (order, count) = (new int[hazards.Length], 0);
-        foreach (var row in truth.RiskOrder)
-        {
-            if (row < hazards.Length)
-                order[count++] = row;
-        }
-        var loss = 0.0;
-        for (int first = 0, end; first < order.Length; first = end)
-        {
-            for (end = first + 1; end < order.Length && truth.Strata[order[end]] == truth.Strata[order[first]];)
-                end++;
-            loss += PartialLogLoss(hazards, truth, order.AsSpan(first..end));
-        }
+        var (count, loss) = (hazards.Length, 0.0);
+        foreach (var stratum in truth.RiskOrder.ToArray().Where(row => row < count).GroupBy(row => truth.Strata[row]))
+            loss += PartialLogLoss(hazards, truth, [.. stratum]);
         return loss;
     }
 

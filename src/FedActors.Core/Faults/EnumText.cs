@@ -1,4 +1,4 @@
-using System.Text;
+using System.Text.Json;
 
 namespace FedActors.Core.Faults;
 
@@ -18,18 +18,8 @@ public static class EnumText
         throw new FormatException($"There is no {typeof(T).Name} named '{name}'.");
     }
 
-    public static string Of(string name)
-    {
-        // Algorithm names such as fedavg and fedavgm are written as one word.
-        if (name.StartsWith("Fed", StringComparison.Ordinal))
-            return name.ToLowerInvariant();
-        var text = new StringBuilder();
-        foreach (var c in name)
-        {
-            if (char.IsAsciiLetterUpper(c) && text.Length > 0)
-                text.Append('-');
-            text.Append(char.ToLowerInvariant(c));
-        }
-        return text.ToString();
-    }
+    // Algorithm names such as fedavg and fedavgm are written as one word.
+    public static string Of(string name) => name.StartsWith("Fed", StringComparison.Ordinal)
+        ? name.ToLowerInvariant()
+        : JsonNamingPolicy.KebabCaseLower.ConvertName(name);
 }

@@ -13,16 +13,9 @@ public static class ModelSelection
     /// <summary>The round with the best evaluated model; the earliest of equals. Null if no model was
     /// evaluated.</summary>
     /// <param name="rounds">Committed rounds, in order.</param>
-    public static int? Best(IReadOnlyList<RoundRecord> rounds, Metric metric)
-    {
-        (int Round, double Value)? best = null;
-        foreach (var (round, value) in Evaluated(rounds, metric))
-        {
-            if (best is null || IsBetter(metric, value, best.Value.Value))
-                best = (round, value);
-        }
-        return best?.Round;
-    }
+    public static int? Best(IReadOnlyList<RoundRecord> rounds, Metric metric) => Evaluated(rounds, metric)
+        .OrderBy(model => MetricInfo.Of(metric).IsHigherBetter ? -model.Value : model.Value)
+        .Select(model => (int?)model.Round).FirstOrDefault();
 
     /// <summary>Whether the job stops because too many evaluations in a row found no better model.</summary>
     public static bool IsExhausted(IReadOnlyList<RoundRecord> rounds, EvaluationPlan plan) =>
@@ -55,7 +48,4 @@ public static class ModelSelection
         let value = record.ByHospitals?.Of(metric) ?? double.NaN
         where !double.IsNaN(value)
         select (record.Id.Round - 1, value);
-
-    private static bool IsBetter(Metric metric, double value, double other) =>
-        MetricInfo.Of(metric).IsHigherBetter ? value > other : value < other;
 }
