@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Actors.Site;
 using FedActors.Actors.Tests.TestKit;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -103,7 +104,7 @@ public sealed class PlainAggregatorTests : VirtualTimeTest
     public void An_update_that_moves_to_a_file_is_added_unchanged([Range(1, 3)] int piecesInMemory)
     {
         byte[] update = [.. Enumerable.Range(1, 32).Select(i => (byte)i)];
-        using var uploads = new UploadCollection(ringBits: 32, update.Length, Cohort);
+        using var uploads = new UploadCollection(new ModularSum(ringBits: 32, update.Length), Cohort);
         var file = new MemoryStream();
         foreach (var (i, piece) in update.Chunk(8).Index())
         {

@@ -132,10 +132,6 @@ public sealed class PrivacyLedgerFile : IStoredLedger, IDisposable
     public LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now) =>
         Append(ledger => ledger.Charge(request, limit, now));
 
-    /// <summary>See <see cref="PrivacyLedger.Close"/>.</summary>
-    public LedgerDecision Close(string job, Digest planHash, DateTimeOffset now) =>
-        Append(ledger => ledger.Close(job, planHash, now));
-
     /// <summary>
     /// Compares the ledger with a head that a hub or another hospital remembers. If the head is not part of this
     /// ledger's records, the ledger refuses everything until an operator reconciles it.

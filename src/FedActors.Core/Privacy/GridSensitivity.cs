@@ -10,20 +10,9 @@ public static class GridSensitivity
     /// </summary>
     /// <param name="l2">Norm before rounding, above 0.</param>
     /// <param name="dimension">Number of coordinates, at least 1.</param>
-    /// <param name="beta">With 0, the norm holds for every result of the rounding. With a number in (0, 1), a result
-    /// with a larger norm is drawn again. This happens with a probability of at most beta and biases the sum a little.
-    /// </param>
-    public static double RoundedL2(double l2, int dimension, double beta = 0)
-    {
-        if (!(l2 > 0) || dimension < 1 || beta is not (>= 0 and < 1))
-            throw new ArgumentException("The norm must be above 0, the dimension at least 1 and beta in [0, 1).");
-        var always = l2 + Math.Sqrt(dimension);
-        if (beta == 0)
-            return always;
-        var conditional = l2 * l2 + dimension / 4.0
-            + Math.Sqrt(2 * Math.Log(1 / beta)) * (l2 + Math.Sqrt(dimension) / 2);
-        return Math.Min(always, Math.Sqrt(conditional));
-    }
+    public static double RoundedL2(double l2, int dimension) => l2 > 0 && dimension >= 1
+        ? l2 + Math.Sqrt(dimension)
+        : throw new ArgumentException("The norm must be above 0 and the dimension at least 1.");
 
     /// <summary>
     /// How much one unit can change a sum of clipped contributions that was added in double precision. Every addition

@@ -50,10 +50,6 @@ internal sealed class InversionTable
         }
     }
 
-    /// <summary>All values in the table are below this number. A draw that is evaluated to more bits can exceed
-    /// it.</summary>
-    public int Length => _low.Length;
-
     /// <summary>The value whose first bits are <paramref name="guide"/>, or a negative number if these bits do not
     /// decide it.
     /// </summary>

@@ -23,7 +23,7 @@ public abstract record LedgerEvent(DateTimeOffset At)
     public sealed record Charged(DateTimeOffset At, long Grant, int Round, int Attempt) : LedgerEvent(At);
 
     /// <summary>A grant is closed and allows no more releases. If it was never charged, it no longer counts. Otherwise
-    /// it counts in full.</summary>
+    /// it counts in full. FedActors reads this record, but does not write it.</summary>
     public sealed record Closed(DateTimeOffset At, long Grant) : LedgerEvent(At);
 
     /// <summary>

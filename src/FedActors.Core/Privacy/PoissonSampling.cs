@@ -28,14 +28,10 @@ public sealed class PoissonSampling
     {
         if (rate is not (> 0 and <= 1))
             throw new ArgumentOutOfRangeException(nameof(rate), rate, "The rate must be above 0 and at most 1.");
-        Rate = rate;
         // Scaling by a power of two is exact. A rate below 1 is at most 1 - 2^-53, so the product fits.
         if (rate < 1)
             _gaps = new DyadicTable(bits => Gaps((ulong)Math.ScaleB(rate, 64), bits));
     }
-
-    /// <summary>The probability with which each unit takes part.</summary>
-    public double Rate { get; }
 
     /// <summary>The table for the gap between two selected units. Null for a rate of 1.</summary>
     internal DyadicTable? Table => _gaps;

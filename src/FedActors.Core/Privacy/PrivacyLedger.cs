@@ -166,13 +166,6 @@ public sealed class PrivacyLedger
             new LedgerEvent.Charged(now, Head.Sequence + 1, request.Round, request.Attempt));
     }
 
-    /// <summary>Ends a job. Nothing more can be charged to its newest grant. Does nothing if the job has no open grant.
-    /// </summary>
-    public LedgerDecision Close(string job, Digest planHash, DateTimeOffset now) =>
-        _newest.TryGetValue((job, planHash), out var newest) && !_grants[newest].IsClosed
-            ? Accept(new LedgerEvent.Closed(now, newest))
-            : Accept();
-
     /// <summary>Checks a head that a witness has and that this hospital once signed.</summary>
     /// <param name="own">Hash of this ledger's record with the same number, or null if there is none.</param>
     public LedgerDecision Witness(LedgerHead witnessed, Digest? own, DateTimeOffset now) =>

@@ -21,12 +21,6 @@ public sealed class UploadCollection : IDisposable
     private readonly IUpdateSink _sink;
     private int _open;
 
-    /// <param name="ringBits">32 or 64.</param>
-    /// <param name="bytes">The length of every update.</param>
-    /// <param name="cohort">Whose updates are expected.</param>
-    public UploadCollection(int ringBits, int bytes, IReadOnlyCollection<HospitalId> cohort)
-        : this(new ModularSum(ringBits, bytes), cohort) { }
-
     /// <param name="sink">Receives the finished updates.</param>
     /// <param name="cohort">Whose updates are expected.</param>
     public UploadCollection(IUpdateSink sink, IReadOnlyCollection<HospitalId> cohort)

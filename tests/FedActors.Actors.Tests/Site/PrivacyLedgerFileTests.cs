@@ -234,7 +234,7 @@ public sealed class PrivacyLedgerFileTests
     }
 
     /// <summary>
-    /// Covers creating a ledger, closing a job, a witness that blocks the ledger, and the operator's reconciliation.
+    /// Covers creating a ledger, a charge, a witness that blocks the ledger, and the operator's reconciliation.
     /// </summary>
     [Test]
     public void Acknowledged_records_survive_a_kill_at_any_point()
@@ -245,13 +245,12 @@ public sealed class PrivacyLedgerFileTests
         Func<PrivacyLedgerFile, LedgerDecision>[] script =
         [
             ledger => Charge(ledger, "a", 1),
-            ledger => ledger.Close("a", Digest.Of([]), Now),
             ledger => ledger.Witness(newer, key.Public, Now),
             ledger => ledger.Reconcile("Dr. Ode", "restored after a fire", null, null, default, Now),
             ledger => Charge(ledger, "b", 1),
         ];
         var whole = new FaultyDisk();
-        Assert.That(Answered(whole)!.Value.Sequence, Is.EqualTo(12), "the sequence number after all steps");
+        Assert.That(Answered(whole)!.Value.Sequence, Is.EqualTo(14), "the sequence number after all steps");
         for (var at = 1; at <= whole.Written; at++)
         {
             var disk = new FaultyDisk { FailsAt = at, IsKilled = true };

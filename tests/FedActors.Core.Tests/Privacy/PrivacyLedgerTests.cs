@@ -106,11 +106,10 @@ public sealed class PrivacyLedgerTests
     public void Nothing_is_given_back_once_a_round_was_charged()
     {
         var ledger = New().Charged("stroke", 1);
-        var closed = ledger.Close("stroke", Request("stroke", 1).PlanHash, Now).Next();
+        var closed = Closed(ledger, "stroke");
 
         Assert.That(closed.Spent, Is.EqualTo(ledger.Spent));
         Assert.That(closed.Grants.Single().Left, Is.Zero);
-        Assert.That(closed.Close("stroke", Request("stroke", 1).PlanHash, Now).Events(), Is.Empty);
         Assert.That(closed.Charge("stroke", 2).Events()[0], Is.InstanceOf<LedgerEvent.Granted>(),
             "a closed job needs a new grant");
     }
@@ -122,7 +121,7 @@ public sealed class PrivacyLedgerTests
         // the process ended before the charge was written
         var granted = New().Apply(first);
         Assert.That(granted.Spent.Epsilon, Is.EqualTo(Terms.Cost.Epsilon));
-        Assert.That(granted.Close("stroke", Request("stroke", 1).PlanHash, Now).Next().Spent.Epsilon, Is.Zero);
+        Assert.That(Closed(granted, "stroke").Spent.Epsilon, Is.Zero);
     }
 
     [TestCase(null)]
@@ -261,7 +260,7 @@ public sealed class PrivacyLedgerTests
                 {
                     var name = job == 0 ? "a" : "b";
                     if (what == 0)
-                        ledger = ledger.Close(name, Request(name, 1).PlanHash, Now).Next();
+                        ledger = Closed(ledger, name);
                     else if (ledger.Charge(name, round, attempt: what) is LedgerDecision.Accepted accepted)
                     {
                         // A process may die after any record, so only a prefix of the records may be durable.
@@ -278,4 +277,11 @@ public sealed class PrivacyLedgerTests
                     && counted.All(grant => grant.Charged <= grant.Terms.Releases);
             },
             iter: 100_000);
+
+    // The ledger after a record that closes the job's newest grant, if that grant is open.
+    private static PrivacyLedger Closed(PrivacyLedger ledger, string job) =>
+        ledger.Grants.LastOrDefault(grant => grant.Job == job) is { IsClosed: false } open
+            ? ledger.Apply(LedgerCodec.Seal(
+                ledger.Head.Sequence + 1, ledger.Head.Hash, new LedgerEvent.Closed(Now, open.Sequence)))
+            : ledger;
 }

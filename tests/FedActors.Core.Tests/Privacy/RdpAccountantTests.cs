@@ -101,7 +101,11 @@ public sealed class RdpAccountantTests
             (double, string)[] columns = [(0, "eps_ddgauss_beta0"), (Math.Exp(-0.5), "eps_ddgauss_beta_exp(-.5)")];
             foreach (var (beta, column) in columns)
             {
-                var l2 = GridSensitivity.RoundedL2(scale, dimension, beta);
+                var l2 = GridSensitivity.RoundedL2(scale, dimension);
+                // Conditional rounding has a smaller norm: Kairouz, Liu, Steinke, Theorem 1.
+                if (beta > 0)
+                    l2 = Math.Min(l2, Math.Sqrt(scale * scale + dimension / 4.0
+                        + Math.Sqrt(2 * Math.Log(1 / beta)) * (scale + Math.Sqrt(dimension) / 2)));
                 var gaussian = new DpEvent.DistributedDiscreteGaussian(
                     row["q"], l2, GridSensitivity.L1(l2, dimension), sigma, (int)row["n_clients"], dimension,
                     row.Steps);

@@ -79,7 +79,7 @@ public sealed class UploadCollectionTests
     [Test]
     public void Only_an_update_of_a_single_piece_may_leave_its_hash_out()
     {
-        var (collection, update) = (new UploadCollection(32, 400, [Berlin, Paris]), Random(1)[..400]);
+        var (collection, update) = (new UploadCollection(new ModularSum(32, 400), [Berlin, Paris]), Random(1)[..400]);
         var whole = Pieces(Berlin, update).Single() with { Content = default };
         var halves = new[] { 0, 200 }.Select(at => new RoundProtocol.UpdateChunk(
             Round, Paris, at, 400, default, new(update.AsSpan(at, 200))));
@@ -91,7 +91,7 @@ public sealed class UploadCollectionTests
 
     [Test]
     public void A_single_piece_that_announces_another_hash_is_refused() => Assert.That(
-        new UploadCollection(32, 400, [Berlin]).Accept(
+        new UploadCollection(new ModularSum(32, 400), [Berlin]).Accept(
             Pieces(Berlin, Random(1)[..400]).Single() with { Content = Digest.Of("another"u8) }),
         Is.InstanceOf<UploadStep.Refused>());
 
@@ -123,7 +123,7 @@ public sealed class UploadCollectionTests
         Assert.That(collection.IsSettled, Is.False);
     }
 
-    private static UploadCollection New() => new(32, Bytes, [Berlin, Paris]);
+    private static UploadCollection New() => new(new ModularSum(32, Bytes), [Berlin, Paris]);
 
     private static byte[] Random(int seed)
     {
