@@ -5,7 +5,7 @@ namespace FedActors.Core.Aggregation;
 
 /// <summary>
 /// The single updates of a round: n vectors of d finite binary32 numbers. Only plain sums can provide them. They are
-/// read in blocks. Of updates in a stream, only a window of coordinates is in memory. Not thread-safe.
+/// read in blocks. Updates in a stream are loaded one window of coordinates at a time. Not thread-safe.
 /// </summary>
 public sealed class SingleUpdates
 {

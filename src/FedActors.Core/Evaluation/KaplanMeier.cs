@@ -35,7 +35,7 @@ public sealed class KaplanMeier
     }
 
     /// <summary>
-    /// The time until which this share of the patients was observed. Later, a curve rests on too few.
+    /// The time until which this share of the patients was observed. Later, too few patients are left for a curve.
     /// </summary>
     /// <param name="share">Above 0.</param>
     public double EndOf(double share) => _times[^(int)Math.Ceiling(share * _times.Length)];

@@ -1,4 +1,4 @@
-//  How sure a share, an AUROC or a C-index is
+//  Confidence intervals of a share, an AUROC or a C-index
 //      All three are ratios of two sums: hits by cases, or pairs in the right order by comparable pairs. If the rows of
 //      patient i add A_i to the first sum and B_i to the second, leaving the patient out changes the ratio r by about
 //      (A_i - r B_i) / sum of B. The variance is the sum of the squares of these changes (the infinitesimal jackknife).

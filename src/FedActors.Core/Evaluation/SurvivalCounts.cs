@@ -7,7 +7,7 @@
 //            the likelihood stratified by hospital: CoxRegression.cs.
 //  Size:     O(n²) for the pairs.
 //  Error:    C-index: none. Partial log loss: at most hospitals/(2N) steps;
-//            of more than 35 nats a patient a hospital counts 35.
+//            a hospital counts at most 35 nats for each patient.
 
 namespace FedActors.Core.Evaluation;
 

@@ -60,7 +60,7 @@ public static class Safetensors
             ? layout with { Outcome = outcome, Outputs = outputs }
             : throw new FormatException("The file has no numbers.");
 
-    /// <summary>Reads a model of which only the file tells the layout.</summary>
+    /// <summary>Reads a model and takes its layout from the file.</summary>
     /// <returns>The layout, and all its numbers in its type.</returns>
     /// <inheritdoc cref="LayoutOf"/>
     public static (ModelLayout Layout, byte[] Numbers) ReadAll(Stream file)

@@ -38,7 +38,7 @@ public abstract record DpEvent
 
     /// <summary>
     /// As <see cref="SampledGaussian"/>, but a hospital's own training program clips and adds the noise. Nobody checks
-    /// this. Whatever shows the cost must say <see cref="Caveat"/>.
+    /// this. Every output that shows the cost must say <see cref="Caveat"/>.
     /// </summary>
     /// <inheritdoc cref="SampledGaussian" path="/param"/>
     public sealed record DeclaredGaussian(double SamplingRate, double NoiseMultiplier, long Steps) : DpEvent

@@ -1,4 +1,4 @@
-//  Training by code that nobody needs to trust
+//  Training by untrusted code
 //      The hospital divides its patients into fixed groups. The code trains on one group after another, each alone and
 //      in its own time. Each result is clipped. So one patient changes one result, by at most twice the clip.
 //  Source:   Nissim, Raskhodnikova, Smith, STOC 2007 ("sample and aggregate"); Mohan et al., "GUPT", SIGMOD 2012.
@@ -21,7 +21,7 @@ namespace FedActors.Core.Rounds;
 public sealed class GroupTraining(ITrainsGroups trainer, TrainingTask task, TimeProvider clock, bool hidesTime)
     : IClipsPatients
 {
-    // The hospital needs the rest of a group's time to end the training and to delete what it left.
+    // The hospital needs the rest of a group's time to end the training and to delete its files.
     private const double ShareOfTraining = 0.9;
 
     private readonly PrivacyPlan _plan = task.Job.Privacy;
@@ -57,7 +57,7 @@ public sealed class GroupTraining(ITrainsGroups trainer, TrainingTask task, Time
         }
     }
 
-    // Whatever happens to one group must not change what happens to another.
+    // The failure of one group must not affect another group.
     private async Task<bool> TrainAsync(int group, Memory<byte> update, CancellationToken stop)
     {
         using var late = new CancellationTokenSource(ShareOfTraining * _plan.GroupTime, clock);

@@ -52,7 +52,7 @@ public interface IClipsPatients
 /// and the hospital clips each group's result. So the hospital need not trust the training code.</summary>
 public interface ITrainsGroups
 {
-    /// <summary>Trains on one of the groups that the job divides patients into. Whatever the training changes is gone
+    /// <summary>Trains on one of the groups that the job divides patients into. All changes by the training are undone
     /// before the next group begins.</summary>
     /// <param name="group">From 0.</param>
     /// <param name="update">As in <see cref="ITrainer.TrainAsync"/>. Zeros if the group is empty.</param>

@@ -20,7 +20,7 @@ public sealed record ModelProof(ModelClaim Claim, int Needed, ImmutableHashSet<H
     /// <summary>Valid signatures, one for each signer.</summary>
     public ImmutableArray<SurvivorSignature> Signatures { get; private init; } = [];
 
-    /// <summary>Whether waiting longer changes nothing: there are enough signatures, or nobody else can sign.</summary>
+    /// <summary>Whether there are enough signatures, or all hospitals have answered.</summary>
     public bool IsOver => Signatures.Length >= Needed || Asked.IsEmpty;
 
     /// <summary>Takes an answer. A second answer of the same hospital changes nothing.</summary>

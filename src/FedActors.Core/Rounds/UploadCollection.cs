@@ -182,14 +182,14 @@ public abstract record UploadStep
     /// <summary>The update is in the sum.</summary>
     public sealed record Completed : UploadStep
     {
-        /// <summary>The only one.</summary>
+        /// <summary>The shared instance.</summary>
         public static Completed Instance { get; } = new();
     }
 
     /// <summary>The piece was repeated, out of order or late. Nothing changed.</summary>
     public sealed record Ignored : UploadStep
     {
-        /// <summary>The only one.</summary>
+        /// <summary>The shared instance.</summary>
         public static Ignored Instance { get; } = new();
     }
 

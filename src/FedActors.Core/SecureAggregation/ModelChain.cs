@@ -37,7 +37,7 @@ public sealed record ModelClaim(Digest Training, long Round, Digest Model)
     }
 }
 
-/// <summary>The models that a hospital knows, as its journal tells. Immutable.</summary>
+/// <summary>The models that a hospital knows, according to its journal. Immutable.</summary>
 public sealed class ModelChain
 {
     private readonly ImmutableDictionary<Digest, ImmutableArray<MaskingEvent.ModelKnown>> _newest;
