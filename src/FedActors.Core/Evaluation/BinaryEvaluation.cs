@@ -1,9 +1,11 @@
 //  Evaluation of a binary model
-//      The AUROC is the share of the pairs of a positive and a negative in which the positive has the higher score.
+//      AUROC from ranks: (R - n1 (n1 + 1) / 2) / (n1 n0), where R is the sum of the ranks of the n1 positives. Equal
+//      scores get the mean of their ranks.
 //  Source:   Hanley, McNeil, Radiology 1982;143:29 (area = Mann-Whitney statistic, ties half).
-//  Error:    none from counting the pairs. The counts are multiples of one half, and their sum is exact below 2^52.
+//  Error:    none from the ranks. Twice a rank is a whole number, and their sum is exact below 2^53.
 
 using System.Globalization;
+using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Evaluation;
@@ -67,7 +69,21 @@ public static class BinaryEvaluation
     /// <param name="labels">0 or 1, as many as scores.</param>
     public static double Auroc(ReadOnlySpan<double> scores, ReadOnlySpan<double> labels)
     {
-        var (right, pairs) = RatioEstimate.PairsOf(scores, labels);
-        return right.Sum() / pairs.Sum();
+        var keys = scores.ToArray();
+        var truth = labels.ToArray();
+        Array.Sort(keys, truth);
+        var positives = (long)TensorPrimitives.Sum<double>(truth);
+        var negatives = truth.Length - positives;
+        if (positives == 0 || negatives == 0)
+            return double.NaN;
+        var twiceRanks = 0L;
+        for (int first = 0, next; first < keys.Length; first = next)
+        {
+            var tied = 0L;
+            for (next = first; next < keys.Length && keys[next].Equals(keys[first]); next++)
+                tied += (long)truth[next];
+            twiceRanks += tied * (first + 1 + next);
+        }
+        return (twiceRanks - positives * (positives + 1)) / (2.0 * positives * negatives);
     }
 }

@@ -105,7 +105,7 @@ public static class RatioEstimate
     }
 
     // For each row: its pairs with rows of the other label, and how many of them are in the right order.
-    internal static (double[] Right, double[] Pairs) PairsOf(ReadOnlySpan<double> scores, ReadOnlySpan<double> labels)
+    private static (double[] Right, double[] Pairs) PairsOf(ReadOnlySpan<double> scores, ReadOnlySpan<double> labels)
     {
         var (keys, order) = (scores.ToArray(), new int[scores.Length]);
         for (var i = 0; i < order.Length; i++)
