@@ -21,12 +21,6 @@ public sealed class UploadCollection : IDisposable
     private readonly IUpdateSink _sink;
     private int _open;
 
-    /// <param name="ringBits">32 or 64.</param>
-    /// <param name="bytes">The length of every update.</param>
-    /// <param name="cohort">Whose updates are expected.</param>
-    public UploadCollection(int ringBits, int bytes, IReadOnlyCollection<HospitalId> cohort)
-        : this(new ModularSum(ringBits, bytes), cohort) { }
-
     /// <param name="sink">Receives the finished updates.</param>
     /// <param name="cohort">Whose updates are expected.</param>
     public UploadCollection(IUpdateSink sink, IReadOnlyCollection<HospitalId> cohort)
@@ -188,14 +182,14 @@ public abstract record UploadStep
     /// <summary>The update is in the sum.</summary>
     public sealed record Completed : UploadStep
     {
-        /// <summary>The only one.</summary>
+        /// <summary>The shared instance.</summary>
         public static Completed Instance { get; } = new();
     }
 
     /// <summary>The piece was repeated, out of order or late. Nothing changed.</summary>
     public sealed record Ignored : UploadStep
     {
-        /// <summary>The only one.</summary>
+        /// <summary>The shared instance.</summary>
         public static Ignored Instance { get; } = new();
     }
 
