@@ -243,10 +243,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
                 scratch, task.Correction.Span, OnStep);
             if (element != ElementType.Float64)
                 element.Write(numbers, update.Span);
-            return ValueTask.FromResult(new TrainingResult(_table.Rows, trained.Loss, trained.HasFailed)
-            {
-                Cause = trained.Cause,
-            });
+            return ValueTask.FromResult(trained);
 
             void OnStep()
             {

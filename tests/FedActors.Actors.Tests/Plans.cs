@@ -54,9 +54,10 @@ public static class Plans
         var model = ModelCatalog.Create(plan.Model);
         var code = RoundCode.Of(plan, round: 1, hospitals, plan.UpdateLength);
         var values = new double[code.Values];
-        var outcome = (LocalOutcome.Trained)LocalTraining.Run(
+        var outcome = LocalTraining.Run(
             plan.Training, plan.Patients, model, start.Parameters, site.Patients,
             RoundSeed.Of(plan.Seed, site.Hospital, 1), values.AsSpan()[..^1], new TrainingScratch());
+        Assert.That(outcome.HasFailed, Is.False);
         values[^1] = outcome.Loss;
         var update = new byte[code.Bytes];
         code.Encode(values, site.Patients.Rows, update);

@@ -50,7 +50,7 @@ public class TrainingBenchmarks
     public void Step()
     {
         var batches = new BatchOrder(_patients, Batch, 1, _order);
-        if (_model is ISgdModel descending)
+        if (_model is MultilayerPerceptron descending)
         {
             descending.RunSgd(_parameters, batches, Rows / Batch, 1e-3, 0);
             return;

@@ -63,7 +63,7 @@ public sealed record Coefficient(
     {
         List<PatientTable> trained = [.. data.Hospitals.Select(at => at.Train)];
         if (model.Model.Kind == ModelKind.External
-            || ModelCatalog.Create(model.Model) is not ISecondOrderModel regression
+            || ModelCatalog.Create(model.Model) is not SecondOrderModel regression
             || regression.Layout.Length > MostInputs
             || StandardErrors.Of(regression, model.Parameters.AsSpan(), trained, l2)
                 is not { Errors: var errors } found)
@@ -171,13 +171,6 @@ public sealed record Coefficient(
                 $"{ResultText.Short(Math.Abs(scale))}{unit} more");
     }
 
-    internal static bool IsYesOrNo(Column column, int rows)
-    {
-        for (var row = 0; row < rows; row++)
-        {
-            if (!column.IsMissing(row) && column.Number(row) is not (0 or 1))
-                return false;
-        }
-        return true;
-    }
+    internal static bool IsYesOrNo(Column column, int rows) =>
+        Enumerable.Range(0, rows).All(row => column.IsMissing(row) || column.Number(row) is 0 or 1);
 }

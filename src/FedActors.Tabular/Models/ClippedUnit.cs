@@ -59,7 +59,7 @@ internal static class ClippedUnit
     /// factor of 0 gives 0, even for NaN.</summary>
     public static double Scaled(double value, double factor) => factor > 0 ? factor * value : 0;
 
-    /// <summary>The same of each lane.</summary>
+    /// <summary>Scales each lane in the same way.</summary>
     public static Vector512<double> Scaled(Vector512<double> value, Vector512<double> factor) =>
         factor * value & Vector512.GreaterThan(factor, Vector512<double>.Zero);
 

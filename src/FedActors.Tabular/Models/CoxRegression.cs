@@ -1,12 +1,11 @@
 //  Cox proportional hazards, stratified
-//      The hazard of a patient is exp(w·x) times a hazard of time
-//      that patients of one stratum share and that is never fitted.
+//      A patient's hazard is exp(w·x) times the baseline hazard of the stratum. This model does not fit the baseline.
 //      Parameters: w in the order of the features; there is no bias.
 //  Loss:     minus the log partial likelihood over the patients: a sum over events of
-//            log sum_{at risk} exp(w·x_j) - w·x_i, at risk being those of the stratum whose time is not shorter.
-//            Ties by Breslow: all of a tie are at risk for each.
-//            Divided by the patients of the batch; hospitals that send it never compare their patients with another's,
-//            so the sum over hospitals is the likelihood stratified by hospital.
+//            log sum_{at risk} exp(w·x_j) - w·x_i. At risk are the stratum's patients whose time is not shorter.
+//            Ties follow Breslow: all patients of a tie are at risk for each of its events.
+//            The loss is divided by the batch's size. A hospital compares only its own patients, so the sum over
+//            hospitals is the likelihood stratified by hospital.
 //  Source:   Cox, J. R. Stat. Soc. B 1972;34:187; Breslow, Biometrics 1974;30:89; Kalbfleisch, Prentice, "The
 //            Statistical Analysis of Failure Time Data", 2002, 4.1-4.4.
 //  Repeats:  rows in the order of risk; the bits do not depend on vector widths or threads.

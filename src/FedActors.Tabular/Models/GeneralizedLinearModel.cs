@@ -84,8 +84,7 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
     [SkipLocalsInit]
     public void ClippedGradientSum(ReadOnlySpan<double> parameters, PatientBatch batch, double clip, Span<double> sum)
     {
-        ModelChecks.ClippedSum(parameters, batch, sum, Layout.Length);
-        ModelChecks.Table(batch.Patients, Layout.Outcome, Features);
+        CheckClippedSum(parameters, batch, sum);
         sum.Clear();
         var squares = batch.Patients.SquaredNorms;
         Span<double> residuals = stackalloc double[Chunk];
@@ -98,7 +97,7 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
                 count = several;
                 continue;
             }
-            count = batch.SingleRows(start, Chunk);
+            count = batch.WholeUnits(start, Chunk, longest: 1);
             Residuals(parameters, batch, start, residuals[..count]);
             for (var j = 0; j < count; j++)
                 lengths[j] = squares[batch.RowAt(start + j)];

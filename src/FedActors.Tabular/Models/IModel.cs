@@ -47,19 +47,6 @@ public interface IModel
     string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs);
 }
 
-/// <summary>A model that can also compute its second derivatives, for Newton's method.</summary>
-public interface ISecondOrderModel : IModel
-{
-    /// <summary>Mean loss over the batch, its gradient and its Hessian.</summary>
-    /// <param name="parameters">As long as <see cref="IModel.Layout"/>.</param>
-    /// <param name="gradient">As long as <see cref="IModel.Layout"/>; overwritten.</param>
-    /// <param name="hessian">Packed upper triangle, row after row, length d(d+1)/2; overwritten.</param>
-    /// <exception cref="ArgumentException">A length or the table's features do not fit the model,
-    /// or the batch is empty.</exception>
-    double LossGradientAndHessian(
-        ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient, Span<double> hessian);
-}
-
 /// <summary>
 /// A model whose loss is a sum over patients. So the contribution of one patient to a gradient can be clipped, which
 /// differential privacy needs.
@@ -79,17 +66,4 @@ public interface IPerPatientModel : IModel
     /// <exception cref="ArgumentException">A length or the table's features do not fit the model, rows are not in
     /// ascending order, or the clip is not such a number.</exception>
     void ClippedGradientSum(ReadOnlySpan<double> parameters, PatientBatch batch, double clip, Span<double> sum);
-}
-
-/// <summary>A model that takes plain gradient steps in its own precision and memory. This saves conversions
-/// between the steps.</summary>
-public interface ISgdModel : IModel
-{
-    /// <summary>
-    /// Overwrites <paramref name="parameters"/> with the result of several steps:
-    /// w -= rate (gradient of the batch's mean loss + decay w), biases without decay.
-    /// </summary>
-    /// <param name="parameters">As long as <see cref="IModel.Layout"/>.</param>
-    /// <exception cref="ArgumentException">A length or the table's features do not fit the model.</exception>
-    void RunSgd(Span<double> parameters, BatchOrder batches, int steps, double rate, double decay);
 }

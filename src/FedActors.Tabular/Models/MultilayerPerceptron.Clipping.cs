@@ -16,14 +16,10 @@ namespace FedActors.Tabular.Models;
 
 public sealed unsafe partial class MultilayerPerceptron
 {
-    // Rows of a sum per block: whole tiles for every vector width.
-    private const int Band = 24;
-
     /// <inheritdoc />
     public void ClippedGradientSum(ReadOnlySpan<double> parameters, PatientBatch batch, double clip, Span<double> sum)
     {
-        ModelChecks.ClippedSum(parameters, batch, sum, Layout.Length);
-        Check(batch.Patients);
+        CheckClippedSum(parameters, batch, sum);
         sum.Clear();
         var exact = new ExactSums(clip, Layout.Length);
         var memory = Reserve();

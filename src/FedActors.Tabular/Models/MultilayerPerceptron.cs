@@ -21,7 +21,7 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Tabular.Models;
 
 /// <summary>A network of dense layers.</summary>
-public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgdModel
+public sealed unsafe partial class MultilayerPerceptron : CheckedModel, IPerPatientModel
 {
     private const int Chunk = 256;
 
@@ -47,8 +47,8 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
     internal MultilayerPerceptron(
         int features, ImmutableArray<int> hidden, Activation activation, OutcomeKind outcome, int classes,
         SimdForm form)
+        : base(features, ModelLayout.Dense([features, .. hidden, outcome == OutcomeKind.Class ? classes : 1], outcome))
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(features, 1);
         if (outcome == OutcomeKind.Survival)
             throw new ArgumentException("A perceptron does not learn times of survival.", nameof(outcome));
         if (hidden.Any(size => size < 1))
@@ -57,9 +57,8 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
             throw new ArgumentException(
                 $"The number of classes must be 2 to {MostOutputs}, not {classes}.", nameof(classes));
         (_activation, _form) = (activation, form);
-        ImmutableArray<int> sizes = [features, .. hidden, outcome == OutcomeKind.Class ? classes : 1];
+        ImmutableArray<int> sizes = [features, .. hidden, Layout.Outputs];
         _layers = new Layer[sizes.Length - 1];
-        Layout = ModelLayout.Dense(sizes, outcome);
         var offset = 0;
         for (var l = 0; l < _layers.Length; l++)
         {
@@ -70,10 +69,7 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
     }
 
     /// <inheritdoc />
-    public ModelLayout Layout { get; }
-
-    /// <inheritdoc />
-    public string Formula =>
+    public override string Formula =>
         $"a = {EnumText.Of(_activation)}(biases + a * weights), layer by layer from a = input, the last layer without "
             + $"{EnumText.Of(_activation)}; then " + Layout.Outcome switch
             {
@@ -84,7 +80,7 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
             };
 
     /// <inheritdoc />
-    public string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs)
+    public override string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs)
     {
         var (tensors, values) = (Layout.Tensors, inputs);
         for (var k = 0; k < tensors.Length; k += 2)
@@ -106,36 +102,19 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
         };
     }
 
-    /// <inheritdoc />
-    public double Loss(ReadOnlySpan<double> parameters, PatientBatch batch)
+    private protected override double Pass(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
     {
-        Check(parameters, batch);
         var memory = Reserve();
         Read(parameters, memory.Weights);
-        var loss = 0.0;
-        for (var start = 0; start < batch.Count; start += Chunk)
-            loss += Forward(memory, batch.Slice(start, Math.Min(Chunk, batch.Count - start)), scale: null);
-        return loss / batch.Count;
-    }
-
-    /// <inheritdoc />
-    public double LossAndGradient(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
-    {
-        ModelChecks.Length(gradient.Length, Layout.Length, nameof(gradient));
-        Check(parameters, batch);
-        var memory = Reserve();
-        Read(parameters, memory.Weights);
-        var loss = Differentiate(memory, batch);
-        Write(memory.Gradient, gradient);
+        var loss = MeanLoss(memory, batch, withGradient: !gradient.IsEmpty);
+        if (!gradient.IsEmpty)
+            Write(memory.Gradient, gradient);
         return loss;
     }
 
-    /// <inheritdoc />
-    public void Predict(ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers)
+    private protected override void Answer(
+        ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers)
     {
-        ModelChecks.Length(parameters.Length, Layout.Length, nameof(parameters));
-        ModelChecks.Length(patients.Features, _layers[0].In, nameof(patients));
-        ModelChecks.Length(answers.Length, patients.Rows * Layout.Outputs, nameof(answers));
         var memory = Reserve();
         Read(parameters, memory.Weights);
         for (var start = 0; start < patients.Rows; start += Chunk)
@@ -154,7 +133,12 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
         }
     }
 
-    /// <inheritdoc />
+    /// <summary>
+    /// Takes several steps w -= rate (gradient of the batch's mean loss + decay w), biases without decay. The weights
+    /// stay in single precision between the steps, which saves conversions.
+    /// </summary>
+    /// <param name="parameters">As long as the layout says; overwritten.</param>
+    /// <exception cref="ArgumentException">A length or the table's features do not fit the model.</exception>
     public void RunSgd(Span<double> parameters, BatchOrder batches, int steps, double rate, double decay)
     {
         var (keep, step) = ((float)(1 - rate * decay), (float)rate);
@@ -162,13 +146,13 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
         {
             var batch = batches.Next();
             if (taken == 0)
-                Check(parameters, batch);
+                CheckBatch(parameters, batch);
             var memory = Reserve();
             if (taken == 0)
                 Read(parameters, memory.Weights);
             if (batch.Count > Chunk)
             {
-                Differentiate(memory, batch);
+                MeanLoss(memory, batch, withGradient: true);
                 foreach (var layer in _layers)
                 {
                     float* weights = memory.Weights + layer.Place, gradient = memory.Gradient + layer.Place;
@@ -180,33 +164,35 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
             }
             // The deltas include the learning rate, so the products add directly to the weights. No gradient is stored.
             Forward(memory, batch, scale: -step / batch.Count);
-            for (var l = _layers.Length - 1; l >= 0; l--)
-            {
-                if (l > 0)
-                    DeltaBelow(memory, l, batch.Count);
-                AddGradient(memory, l, batch.Count, memory.Weights, keep, 1);
-            }
+            Backward(memory, batch.Count, memory.Weights, keep);
         }
         if (steps > 0)
             Write(Reserve().Weights, parameters);
     }
 
-    private double Differentiate(Memory memory, PatientBatch batch)
+    private double MeanLoss(Memory memory, PatientBatch batch, bool withGradient)
     {
-        new Span<float>(memory.Gradient, _places).Clear();
+        if (withGradient)
+            new Span<float>(memory.Gradient, _places).Clear();
         var loss = 0.0;
         for (var start = 0; start < batch.Count; start += Chunk)
         {
             var rows = batch.Slice(start, Math.Min(Chunk, batch.Count - start));
-            loss += Forward(memory, rows, scale: 1f / batch.Count);
-            for (var l = _layers.Length - 1; l >= 0; l--)
-            {
-                if (l > 0)
-                    DeltaBelow(memory, l, rows.Count);
-                AddGradient(memory, l, rows.Count, memory.Gradient, 1, 1);
-            }
+            loss += Forward(memory, rows, scale: withGradient ? 1f / batch.Count : null);
+            if (withGradient)
+                Backward(memory, rows.Count, memory.Gradient, keepWeights: 1);
         }
         return loss / batch.Count;
+    }
+
+    private void Backward(Memory memory, int rows, float* into, float keepWeights)
+    {
+        for (var l = _layers.Length - 1; l >= 0; l--)
+        {
+            if (l > 0)
+                DeltaBelow(memory, l, rows);
+            AddGradient(memory, l, rows, into, keepWeights, 1);
+        }
     }
 
     // Returns the sum of the losses. With a scale, also writes the last layer's deltas times the scale.
@@ -303,13 +289,12 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
         ActivationKernels.AddRows(memory.Deltas(l), rows, layer.Stride, biases, keepBiases, start);
     }
 
-    private void Read(ReadOnlySpan<double> parameters, float* places) =>
-        Move(places, parameters.Length, default, parameters);
+    private void Read(ReadOnlySpan<double> parameters, float* places) => Move(places, default, parameters);
 
-    private void Write(float* places, Span<double> parameters) => Move(places, parameters.Length, parameters, default);
+    private void Write(float* places, Span<double> parameters) => Move(places, parameters, default);
 
     // Copies between the flat vector and padded rows. The biases are the last row.
-    private void Move(float* places, int length, Span<double> to, ReadOnlySpan<double> from)
+    private void Move(float* places, Span<double> to, ReadOnlySpan<double> from)
     {
         foreach (var layer in _layers)
         {
@@ -344,21 +329,6 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
         }
     }
 
-    private void Check(ReadOnlySpan<double> parameters, PatientBatch batch)
-    {
-        ModelChecks.Length(parameters.Length, Layout.Length, nameof(parameters));
-        ModelChecks.Batch(batch, Layout.Outcome, _layers[0].In);
-        Check(batch.Patients);
-    }
-
-    private void Check(PatientTable patients)
-    {
-        ModelChecks.Table(patients, Layout.Outcome, _layers[0].In);
-        if (Layout.Outcome == OutcomeKind.Class && patients.Outcomes.Classes != Layout.Outputs)
-            throw new ArgumentException(
-                $"The table has {patients.Outcomes.Classes} classes, the model {Layout.Outputs}.", nameof(patients));
-    }
-
     private Memory Reserve() => new(_layers, _places);
 
     /// <param name="Offset">The offset of the layer's weights in the flat vector.</param>
@@ -370,10 +340,13 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
         public int Stride { get; } = ActivationKernels.Padded(Out);
     }
 
-    /// <summary>The layout of the thread's arena. Weights and gradient come first, so their place does not depend on
-    /// the number of rows.</summary>
+    /// <summary>The working memory of the calling thread. Weights and gradient come first, so their place does not
+    /// depend on the number of rows.</summary>
     private readonly ref struct Memory
     {
+        // Grows when needed and is reused, so a step allocates nothing.
+        [ThreadStatic] private static float[]? _arena;
+
         private readonly Layer[] _layers;
         private readonly float* _answers;
         private readonly float* _gathered;
@@ -385,8 +358,12 @@ public sealed unsafe partial class MultilayerPerceptron : IPerPatientModel, ISgd
             foreach (var layer in layers)
                 (widths, widest) = (widths + layer.Stride, Math.Max(widest, layer.Out));
             var scratch = MatrixProduct.ScratchLength(Math.Max(widest, Math.Max(Chunk, layers[0].In)));
-            Weights = MlpArena.OfThisThread.Reserve(
-                2L * places + scratch + (long)Chunk * (2 * widths + layers[0].In));
+            var length = 2L * places + scratch + (long)Chunk * (2 * widths + layers[0].In) + 64 / sizeof(float);
+            if (_arena is null || _arena.Length < length)
+                _arena = GC.AllocateUninitializedArray<float>(checked((int)length), pinned: true);
+            // The array is pinned, so its address never changes. The kernels need a multiple of 64 bytes.
+            fixed (float* start = _arena)
+                Weights = (float*)(((nuint)start + 63) & ~(nuint)63);
             Gradient = Weights + places;
             Scratch = Gradient + places;
             _answers = Scratch + scratch;

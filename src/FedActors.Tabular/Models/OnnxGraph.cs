@@ -1,5 +1,5 @@
 //  A graph of operations in the ONNX format
-//      ONNX is a Protobuf message. Only the few fields are written here that a model of this project needs.
+//      ONNX is a Protobuf message. This class writes only the few fields that this project's models need.
 //  Source:   github.com/onnx/onnx, onnx/onnx.proto, IR version 8: the numbers of the fields.
 
 using System.Buffers.Binary;

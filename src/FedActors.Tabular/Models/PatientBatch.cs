@@ -81,18 +81,6 @@ public readonly ref struct PatientBatch
         return end - index;
     }
 
-    /// <summary>The number of successive patients with a single row, starting at an index of the batch; at most the
-    /// given limit.</summary>
-    internal int SingleRows(int index, int most)
-    {
-        if (!Patients.HasSeveralRows)
-            return Math.Min(Count - index, most);
-        var end = index + 1;
-        while (end < Count && end - index < most && UnitLength(end) == 1)
-            end++;
-        return end - index;
-    }
-
     /// <summary>The number of rows of successive patients, starting at an index of the batch. Counts only patients with
     /// few enough rows, up to the given total.</summary>
     internal int WholeUnits(int index, int most, int longest)

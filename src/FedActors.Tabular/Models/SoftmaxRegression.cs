@@ -15,52 +15,35 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Tabular.Models;
 
 /// <summary>Softmax regression over a fixed number of features and classes.</summary>
-public sealed class SoftmaxRegression : IPerPatientModel
+public sealed class SoftmaxRegression : CheckedModel, IPerPatientModel
 {
-    private readonly int _features;
     private readonly int _classes;
 
     /// <param name="features">At least 1.</param>
     /// <param name="classes">At least 2, at most <see cref="MostClasses"/>.</param>
     /// <exception cref="ArgumentOutOfRangeException">Too few or too many of either.</exception>
     public SoftmaxRegression(int features, int classes)
+        : base(features, ModelLayout.Linear([classes, features], "biases", classes, OutcomeKind.Class))
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(features, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(classes, 2);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(classes, MostClasses);
-        (_features, _classes) = (features, classes);
-        Layout = ModelLayout.Linear([classes, features], "biases", classes, OutcomeKind.Class);
+        _classes = classes;
     }
 
     /// <summary>The limit exists because the scores of a row are on the stack.</summary>
     public const int MostClasses = 1_000;
 
     /// <inheritdoc />
-    public ModelLayout Layout { get; }
+    public override string Formula =>
+        "probability of class k = exp(z_k) / sum of exp(z), with z = biases + weights * input";
 
     /// <inheritdoc />
-    public string Formula => "probability of class k = exp(z_k) / sum of exp(z), with z = biases + weights * input";
+    public override string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) =>
+        graph.Add("Softmax", graph.Linear(inputs, parameters, Features, _classes));
 
-    /// <inheritdoc />
-    public string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) =>
-        graph.Add("Softmax", graph.Linear(inputs, parameters, _features, _classes));
-
-    /// <inheritdoc />
-    public double Loss(ReadOnlySpan<double> parameters, PatientBatch batch) => Pass(parameters, batch, default);
-
-    /// <inheritdoc />
-    public double LossAndGradient(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
+    private protected override void Answer(
+        ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers)
     {
-        ModelChecks.Length(gradient.Length, Layout.Length, nameof(gradient));
-        return Pass(parameters, batch, gradient);
-    }
-
-    /// <inheritdoc />
-    public void Predict(ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers)
-    {
-        ModelChecks.Length(parameters.Length, Layout.Length, nameof(parameters));
-        ModelChecks.Length(patients.Features, _features, nameof(patients));
-        ModelChecks.Length(answers.Length, patients.Rows * _classes, nameof(answers));
         for (var row = 0; row < patients.Rows; row++)
         {
             var own = answers.Slice(row * _classes, _classes);
@@ -73,8 +56,7 @@ public sealed class SoftmaxRegression : IPerPatientModel
     /// <remarks>A row's gradient is r (x, 1)^T, r its residuals, so its length is |r| sqrt(|x|² + 1).</remarks>
     public void ClippedGradientSum(ReadOnlySpan<double> parameters, PatientBatch batch, double clip, Span<double> sum)
     {
-        ModelChecks.ClippedSum(parameters, batch, sum, Layout.Length);
-        Check(batch.Patients);
+        CheckClippedSum(parameters, batch, sum);
         sum.Clear();
         Span<double> residuals = stackalloc double[_classes];
         for (int at = 0, count; at < batch.Count; at += count)
@@ -105,11 +87,8 @@ public sealed class SoftmaxRegression : IPerPatientModel
         ArrayPool<double>.Shared.Return(rented, clearArray: true);
     }
 
-    private double Pass(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
+    private protected override double Pass(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
     {
-        ModelChecks.Length(parameters.Length, Layout.Length, nameof(parameters));
-        ModelChecks.Batch(batch, Layout.Outcome, _features);
-        Check(batch.Patients);
         gradient.Clear();
         var loss = 0.0;
         Span<double> residuals = stackalloc double[_classes];
@@ -137,28 +116,19 @@ public sealed class SoftmaxRegression : IPerPatientModel
 
     private void Score(ReadOnlySpan<double> parameters, ReadOnlySpan<double> row, Span<double> scores)
     {
-        var biases = parameters[(_classes * _features)..];
+        var biases = parameters[(_classes * Features)..];
         for (var k = 0; k < _classes; k++)
-            scores[k] = EightLanes.Dot(parameters.Slice(k * _features, _features), row) + biases[k];
+            scores[k] = EightLanes.Dot(parameters.Slice(k * Features, Features), row) + biases[k];
     }
 
     private void AddGradient(ReadOnlySpan<double> row, ReadOnlySpan<double> residuals, Span<double> gradient)
     {
         for (var k = 0; k < _classes; k++)
         {
-            var into = gradient.Slice(k * _features, _features);
+            var into = gradient.Slice(k * Features, Features);
             TensorPrimitives.MultiplyAdd(row, residuals[k], into, into);
         }
-        var biases = gradient[(_classes * _features)..];
+        var biases = gradient[(_classes * Features)..];
         TensorPrimitives.Add(biases, residuals, biases);
-    }
-
-    private void Check(PatientTable patients)
-    {
-        ModelChecks.Table(patients, Layout.Outcome, _features);
-        if (patients.Outcomes.Classes != _classes)
-            throw new ArgumentException(
-                $"The table has {patients.Outcomes.Classes} classes, but the model has {_classes}.",
-                nameof(patients));
     }
 }

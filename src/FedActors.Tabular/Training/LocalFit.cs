@@ -21,10 +21,9 @@ public static class LocalFit
     {
         if (OneClass(model, patients) is { } constant)
             return constant;
-        if (model is ISecondOrderModel secondOrder)
+        if (model is SecondOrderModel secondOrder)
             return NewtonFit.Run(secondOrder, patients, plan.Training.L2);
-        var parameters = new double[model.Layout.Length];
-        model.Layout.Start(plan.Seed).CopyTo(parameters);
+        double[] parameters = [.. model.Layout.Start(plan.Seed)];
         var update = new double[model.Layout.Length];
         var whole = plan.Training with
         {
@@ -35,7 +34,7 @@ public static class LocalFit
         var outcome =
             LocalTraining.Run(whole, patients.Rows, model, parameters, patients, batchSeed: 0, update,
                 new TrainingScratch());
-        if (outcome is LocalOutcome.Diverged)
+        if (outcome.HasFailed)
             throw new FaultException(
                 ExitCode.Failed,
                 Divergence.Fault("The training of a model for the comparison diverged: its weights are not finite."));

@@ -10,30 +10,11 @@
 
 using System.Numerics.Tensors;
 using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
 
 namespace FedActors.Tabular.Training;
-
-/// <summary>How a hospital's training ended.</summary>
-public abstract record LocalOutcome
-{
-    private LocalOutcome() { }
-
-    /// <summary>The update is complete and finite.</summary>
-    /// <param name="Loss">Mean log loss, in nats, of the incoming model on the hospital's training rows.</param>
-    public sealed record Trained(double Loss) : LocalOutcome;
-
-    /// <summary>The loss, a gradient or a weight was not finite. The update holds zeros.</summary>
-    /// <param name="Loss">The loss of the incoming model, as in <see cref="Trained"/>. It may be finite.</param>
-    public sealed record Diverged(double Loss) : LocalOutcome;
-}
-
-/// <summary>How <see cref="LocalTraining.RunToLastFinite"/> ended.</summary>
-/// <param name="Loss">The loss of the incoming model; infinite if it is not a finite number.</param>
-/// <param name="HasFailed">Whether fewer local steps than planned are in the update.</param>
-/// <param name="Cause">The exception that stopped the training; null if numbers were not finite.</param>
-public readonly record struct LastFinite(double Loss, bool HasFailed, Exception? Cause);
 
 /// <summary>Local training as a pure function: the same plan, model, patients and seed give the same bits.</summary>
 public static class LocalTraining
@@ -53,7 +34,9 @@ public static class LocalTraining
     /// <param name="drift">SCAFFOLD's correction of each gradient; empty for other algorithms.</param>
     /// <param name="onStep">Called before each step; may throw to end the training.</param>
     /// <exception cref="ArgumentException">A length does not fit, or there are no patients.</exception>
-    public static LocalOutcome Run(
+    /// <returns>The loss of the incoming model. If the loss, a gradient or a weight is not finite, the training has
+    /// failed, and the update is all zeros.</returns>
+    public static TrainingResult Run(
         TrainingPlan plan,
         long totalPatients,
         IModel model,
@@ -72,9 +55,9 @@ public static class LocalTraining
             ? Differentiate(model, parameters, patients, update)
             : RunSgd(plan, totalPatients, model, parameters, patients, batchSeed, update, scratch, drift, onStep);
         if (double.IsFinite(loss) && TensorPrimitives.IsFiniteAll<double>(update))
-            return new LocalOutcome.Trained(loss);
+            return new TrainingResult(patients.Rows, loss);
         update.Clear();
-        return new LocalOutcome.Diverged(loss);
+        return new TrainingResult(patients.Rows, loss, HasFailed: true);
     }
 
     /// <summary>
@@ -83,7 +66,7 @@ public static class LocalTraining
     /// Bisection finds this number: the same steps always give the same bits. If the first step fails, the update is
     /// all zeros.
     /// </summary>
-    public static LastFinite RunToLastFinite(
+    public static TrainingResult RunToLastFinite(
         TrainingPlan plan,
         long totalPatients,
         IModel model,
@@ -105,39 +88,28 @@ public static class LocalTraining
             {
                 var outcome = Run(next == plan.LocalSteps ? plan : plan with { LocalSteps = next }, totalPatients,
                     model, parameters, patients, batchSeed, update, scratch, drift, onStep);
-                if (outcome is LocalOutcome.Trained trained)
-                {
-                    if (next + 1 == bad)
-                        return new LastFinite(trained.Loss, next < steps, cause);
-                    good = next;
-                }
+                if (outcome.HasFailed)
+                    (bad, loss) = (next, double.IsFinite(outcome.Loss) ? outcome.Loss : loss);
+                else if (next + 1 == bad)
+                    return outcome with { HasFailed = next < steps, Cause = cause };
                 else
-                {
-                    bad = next;
-                    if (((LocalOutcome.Diverged)outcome).Loss is var known && double.IsFinite(known))
-                        loss = known;
-                }
+                    good = next;
             }
-            // The round is over, so no update is needed.
-            catch (OperationCanceledException)
-            {
-                throw;
-            }
-            // The values of a patient may have caused the failure.
-            catch (Exception e)
+            // The values of a patient may have caused the failure. A cancelled round needs no update.
+            catch (Exception e) when (e is not OperationCanceledException)
             {
                 (bad, cause) = (next, e);
             }
             next = bad - good == 1 ? good : (good + bad) / 2;
         }
         update.Clear();
-        return new LastFinite(loss, HasFailed: true, cause);
+        return new TrainingResult(patients.Rows, loss, HasFailed: true) { Cause = cause };
     }
 
     private static double Differentiate(
         IModel model, ReadOnlySpan<double> parameters, PatientTable patients, Span<double> update)
     {
-        if (model is not ISecondOrderModel secondOrder)
+        if (model is not SecondOrderModel secondOrder)
             throw new ArgumentException("Newton needs a model with a Hessian.", nameof(model));
         var d = model.Layout.Length;
         return secondOrder.LossGradientAndHessian(parameters, PatientBatch.All(patients), update[..d], update[d..]);
@@ -157,9 +129,9 @@ public static class LocalTraining
     {
         var local = scratch.Parameters(parameters.Length);
         parameters.CopyTo(local);
-        var batches = new BatchOrder(patients, plan.BatchSize, batchSeed, scratch.Order(patients.Rows), onStep);
+        var batches = new BatchOrder(patients, plan.BatchSize, batchSeed, scratch.Rows(patients.Rows), onStep);
         var incomingLoss = double.NaN;
-        if (model is ISgdModel own && drift.IsEmpty && plan.Algorithm != Algorithm.FedProx)
+        if (model is MultilayerPerceptron own && drift.IsEmpty && plan.Algorithm != Algorithm.FedProx)
         {
             incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
             own.RunSgd(local, batches, plan.LocalSteps, plan.LearningRate, plan.L2 / totalPatients);

@@ -27,12 +27,11 @@ public static class NewtonFit
     /// <returns>The parameters.</returns>
     /// <exception cref="FaultException">FA-4005 or FA-4004: the objective has no single finite minimum, as with l2 = 0
     /// where the classes can be separated.</exception>
-    public static double[] Run(ISecondOrderModel model, PatientTable patients, double l2)
+    public static double[] Run(SecondOrderModel model, PatientTable patients, double l2)
     {
         var d = model.Layout.Length;
         var newton = new FederatedNewton(model.Layout.Tensors, l2);
-        var parameters = new double[d];
-        model.Layout.Start(0).CopyTo(parameters);
+        double[] parameters = [.. model.Layout.Start(0)];
         var derivatives = new double[d + PackedUpper.Length(d)];
         var sum = new AggregatedUpdate(derivatives, patients.Rows, 1);
         var (first, previous) = (0.0, 0.0);
@@ -63,7 +62,8 @@ public static class NewtonFit
             "Set job.training.l2 above 0."));
     }
 
-    private static double Objective(IModel model, ReadOnlySpan<double> parameters, double loss, int rows, double l2)
+    private static double Objective(
+        SecondOrderModel model, ReadOnlySpan<double> parameters, double loss, int rows, double l2)
     {
         var squares = 0.0;
         foreach (var view in model.Layout.Tensors.Where(view => view.IsRegularized))
@@ -71,7 +71,8 @@ public static class NewtonFit
         return rows * loss + l2 / 2 * squares;
     }
 
-    private static double GradientLength(IModel model, double[] parameters, double[] derivatives, int rows, double l2)
+    private static double GradientLength(
+        SecondOrderModel model, double[] parameters, double[] derivatives, int rows, double l2)
     {
         var gradient = new double[parameters.Length];
         TensorPrimitives.Multiply(derivatives.AsSpan(0, parameters.Length), rows, gradient);

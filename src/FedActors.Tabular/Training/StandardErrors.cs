@@ -43,7 +43,7 @@ public sealed record StandardErrors(double[] Errors, double[] Steps)
     /// <param name="hospitals">Each hospital's training patients.</param>
     /// <param name="l2">Weight of the penalty, at least 0.</param>
     public static StandardErrors? Of(
-        ISecondOrderModel model, ReadOnlySpan<double> parameters, IReadOnlyList<PatientTable> hospitals, double l2)
+        SecondOrderModel model, ReadOnlySpan<double> parameters, IReadOnlyList<PatientTable> hospitals, double l2)
     {
         var d = model.Layout.Length;
         var (gradient, hessian) = (new double[d], new double[PackedUpper.Length(d)]);

@@ -7,12 +7,9 @@ namespace FedActors.Tabular.Training;
 public sealed class TrainingScratch
 {
     private double[] _parameters = [];
-    private int[] _order = [];
     private int[] _rows = [];
 
     internal Span<double> Parameters(int length) => Grown(ref _parameters, length);
-
-    internal Span<int> Order(int length) => Grown(ref _order, length);
 
     internal Span<int> Rows(int length) => Grown(ref _rows, length);
 

@@ -6,7 +6,6 @@ using FedActors.Core.Tests.Training;
 using FedActors.Simulation;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Actors.Tests.Data;
 
@@ -44,7 +43,7 @@ internal static class BareFederation
                 var outcome = LocalRound.Train(plan, patients, model, parameters, state, own[hospital.Hospital],
                     hospital.Train, RoundSeed.Of(seed, hospital.Hospital, round), update);
                 // A constraint would take longer than a small round.
-                if (outcome is not LocalOutcome.Trained)
+                if (outcome.HasFailed)
                     Assert.Fail($"The training of {hospital.Hospital} failed in round {round}.");
                 TensorPrimitives.MultiplyAdd(update, (double)hospital.Train.Rows / patients, mean, mean);
             }

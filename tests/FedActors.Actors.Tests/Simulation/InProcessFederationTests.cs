@@ -503,7 +503,8 @@ public sealed class InProcessFederationTests
                     plan.Training, plan.Patients, model, global.Parameters, global.State, own[site], site.Patients,
                     RoundSeed.Of(plan.Seed, site.Hospital, round), update);
                 update.CopyTo(values, 0);
-                values[^1] = ((LocalOutcome.Trained)outcome).Loss;
+                Assert.That(outcome.HasFailed, Is.False);
+                values[^1] = outcome.Loss;
                 for (var i = 0; i < values.Length; i++)
                     sums[i] += (System.Numerics.BigInteger)Math.Round(values[i] * (site.Patients.Rows * code.Scale),
                         MidpointRounding.ToEven);

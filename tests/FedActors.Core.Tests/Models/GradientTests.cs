@@ -53,7 +53,7 @@ public class GradientTests
     {
         const int Features = 5;
         const double Step = 1e-5;
-        var model = (ISecondOrderModel)MadeUpOutcomes.Model(name, Features);
+        var model = (SecondOrderModel)MadeUpOutcomes.Model(name, Features);
         var patients = MadeUpOutcomes.Patients(model, 70, Features, 3);
         var at = MadeUpOutcomes.Parameters(model, 3);
         var d = model.Layout.Length;

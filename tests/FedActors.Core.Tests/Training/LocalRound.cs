@@ -1,6 +1,7 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
 using FedActors.Tabular.Training;
@@ -20,7 +21,7 @@ internal static class LocalRound
     }
 
     /// <summary>Trains, and changes what the hospital keeps.</summary>
-    public static LocalOutcome Train(
+    public static TrainingResult Train(
         TrainingPlan plan, long patients, IModel model, ReadOnlySpan<double> parameters, ReadOnlySpan<double> state,
         double[] own, PatientTable table, ulong seed, double[] update)
     {

@@ -3,6 +3,7 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
+using FedActors.Core.Rounds;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
 using FedActors.Tabular.Training;
@@ -31,7 +32,8 @@ public class LocalTrainingTests
         }
         var (outcome, update) = Run(plan, start, Patients);
         Assert.That(update.Zip(start, (u, w) => u + w), Is.EqualTo(expected).Within(1e-14));
-        Assert.That(outcome, Is.EqualTo(new LocalOutcome.Trained(Model.Loss(start, PatientBatch.All(Patients)))));
+        Assert.That(outcome,
+            Is.EqualTo(new TrainingResult(Patients.Rows, Model.Loss(start, PatientBatch.All(Patients)))));
     }
 
     [TestCase(Algorithm.FedAvg, null)]
@@ -49,7 +51,7 @@ public class LocalTrainingTests
             100, model, new double[3], children, 3, update, new TrainingScratch());
 
         var before = model.Loss(new double[3], PatientBatch.All(children));
-        Assert.That(outcome, Is.EqualTo(new LocalOutcome.Trained(before)));
+        Assert.That(outcome, Is.EqualTo(new TrainingResult(children.Rows, before)));
         Assert.That(model.Loss(update, PatientBatch.All(children)), Is.LessThan(before / 100));
     }
 
@@ -80,7 +82,8 @@ public class LocalTrainingTests
         }
         var (outcome, update) = Run(plan, new double[Features + 1], Patients, batchSeed: 9);
         Assert.That(update, Is.EqualTo(expected).Within(1e-14));
-        Assert.That(((LocalOutcome.Trained)outcome).Loss, Is.EqualTo(Math.Log(2)).Within(1e-12));
+        Assert.That(outcome.HasFailed, Is.False);
+        Assert.That(outcome.Loss, Is.EqualTo(Math.Log(2)).Within(1e-12));
     }
 
     [Test]
@@ -125,7 +128,7 @@ public class LocalTrainingTests
         foreach (var plan in new[] { FedAvg(2, null, 1), Newton(1) })
         {
             var (outcome, update) = Run(plan, start, huge);
-            Assert.That(outcome, Is.InstanceOf<LocalOutcome.Diverged>());
+            Assert.That(outcome.HasFailed, Is.True);
             Assert.That(update, Is.All.Zero);
         }
     }
@@ -144,13 +147,13 @@ public class LocalTrainingTests
 
         Assert.That((ended.HasFailed, ended.Cause), Is.EqualTo((true, (Exception?)null)));
         Assert.That(ended.Loss, Is.EqualTo(model.Loss(new double[Features + 1], PatientBatch.All(Numbers))));
-        var steps = Enumerable.Range(1, 37).Last(steps => After(steps) is LocalOutcome.Trained);
+        var steps = Enumerable.Range(1, 37).Last(steps => !After(steps).HasFailed);
         var expected = new double[Features + 1];
         After(steps, expected);
         Assert.That(steps, Is.InRange(2, 36));
         Assert.That(update, Is.EqualTo(expected).And.Not.All.Zero);
 
-        LocalOutcome After(int steps, double[]? into = null) => LocalTraining.Run(
+        TrainingResult After(int steps, double[]? into = null) => LocalTraining.Run(
             plan with { LocalSteps = steps }, 100, model, new double[Features + 1], Numbers, 3,
             into ?? new double[Features + 1], new TrainingScratch());
     }
@@ -166,7 +169,7 @@ public class LocalTrainingTests
             double[] update = [.. Enumerable.Repeat(1.0, plan.UpdateLength(Model.Layout))];
             Assert.That(
                 LocalTraining.RunToLastFinite(plan, 100, Model, start, huge, 1, update, new TrainingScratch()),
-                Is.EqualTo(new LastFinite(double.PositiveInfinity, true, null)));
+                Is.EqualTo(new TrainingResult(huge.Rows, double.PositiveInfinity, HasFailed: true)));
             Assert.That(update, Is.All.Zero);
         }
     }
@@ -294,7 +297,7 @@ public class LocalTrainingTests
     private static TrainingPlan Newton(double l2) => new(Algorithm.Newton, 8, 1, 1, null, l2);
 
     private static (
-        LocalOutcome Outcome, double[] Update) Run(TrainingPlan plan, double[] start, PatientTable patients,
+        TrainingResult Outcome, double[] Update) Run(TrainingPlan plan, double[] start, PatientTable patients,
         ulong batchSeed = 1)
     {
         var update = new double[plan.UpdateLength(Model.Layout)];

@@ -145,7 +145,7 @@ public sealed class StandardErrorsTests
             Throws.Nothing);
     }
 
-    private static ISecondOrderModel ModelOf(OutcomeKind outcome, int features) => outcome switch
+    private static SecondOrderModel ModelOf(OutcomeKind outcome, int features) => outcome switch
     {
         OutcomeKind.Binary => new LogisticRegression(features),
         OutcomeKind.Real => new LinearRegression(features),
