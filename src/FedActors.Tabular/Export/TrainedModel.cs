@@ -231,8 +231,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
                     + "read_csv('FILE', decimal_separator = ','), or read_csv('FILE', thousands = ',').",
             });
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
-        var patients = PreparedTable.InputsOf(preparation, new Records(table, rows, rows), Model, "the new patients");
-        var answers = ModelCatalog.Create(Model).Predict(Parameters.AsSpan(), patients).Answers.ToArray();
+        var patients = PreparedTable.InputsOf(preparation, new Records(table, rows, rows), "the new patients");
+        var answers = new double[table.Rows * Model.Layout.Outputs];
+        ModelCatalog.Create(Model).Predict(Parameters.AsSpan(), patients, answers);
         var target = Preparation.Target;
         for (var i = 0; i < answers.Length; i++)
             answers[i] = Model.Outcome switch

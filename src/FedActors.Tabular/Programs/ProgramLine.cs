@@ -85,24 +85,10 @@ internal sealed class ProgramLine : IDisposable
     }
 
     /// <summary>Tells the program that its result is safe. There is no current task any more.</summary>
-    public void Commit(string id)
-    {
-        lock (_gate)
-        {
-            _task = null;
-            Say(JsonSerializer.SerializeToUtf8Bytes(new { type = "committed", task = id }));
-        }
-    }
+    public void Commit(string id) => EndTask(new { type = "committed", task = id });
 
     /// <summary>Asks the program to end.</summary>
-    public void Stop(string reason)
-    {
-        lock (_gate)
-        {
-            _task = null;
-            Say(JsonSerializer.SerializeToUtf8Bytes(new { type = "stop", reason }));
-        }
-    }
+    public void Stop(string reason) => EndTask(new { type = "stop", reason });
 
     public void Dispose()
     {
@@ -257,6 +243,15 @@ internal sealed class ProgramLine : IDisposable
                 _progress = message;
             if (_changed.CurrentCount == 0)
                 _changed.Release();
+        }
+    }
+
+    private void EndTask(object message)
+    {
+        lock (_gate)
+        {
+            _task = null;
+            Say(JsonSerializer.SerializeToUtf8Bytes(message));
         }
     }
 

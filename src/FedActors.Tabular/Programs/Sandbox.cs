@@ -1,8 +1,8 @@
 //  What a training program can reach on Linux
 //      Bubblewrap (bwrap) starts it with its own network, processes and folders. The program sees the system's
 //      programs, its Python environment, the trainer's folder and the folders that the hospital's settings name. It
-//      writes to its tasks and to a scratch folder. All else does not exist for it: the node's keys and ledgers, other
-//      patients, home folders.
+//      writes to its tasks and to a scratch folder. The program sees nothing else: no keys, no ledgers, no other
+//      patients, no home folders.
 //  Source:   github.com/containers/bubblewrap
 
 using System.ComponentModel;

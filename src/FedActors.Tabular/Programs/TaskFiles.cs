@@ -1,7 +1,7 @@
 //  The files of a task
 //      tasks/ID: weights.safetensors and data/ from the node. The program can only read them.
 //      results:  ID.safetensors, ID.predictions.safetensors and, as the last, ID.json from the program.
-//      A finished task survives the end of both.
+//      A finished task survives a restart of the node and of the program.
 //  Trust:    the program can put anything into results, also links and pipes. So the node writes nothing there, opens
 //            only regular files, and there is no folder on the way that the program could replace.
 
@@ -155,7 +155,7 @@ internal sealed record TaskFiles(string Root, string Id)
     {
         foreach (var ending in (string[])[Done, Result, Tested, Images])
         {
-            // A program can put a folder there. It goes before the next program starts.
+            // A program can put a folder there. The folder is deleted before the next program starts.
             if (!Directory.Exists(ResultOf(ending)) || new FileInfo(ResultOf(ending)).LinkTarget is not null)
                 File.Delete(ResultOf(ending));
         }

@@ -60,8 +60,7 @@ public abstract record Question
     /// <param name="records">The patients that train.</param>
     /// <param name="answers">As long as the plan says; overwritten.</param>
     /// <param name="tests">The patients that only test; null if there are none.</param>
-    /// <returns>The number of patients that were counted.</returns>
-    public static int Answer(
+    public static void Answer(
         ImmutableArray<Question> questions, Records records, Span<double> answers, Records? tests = null)
     {
         var (asked, train) = (new List<(Question Question, Records Records)>(), records);
@@ -82,7 +81,6 @@ public abstract record Question
             count.CopyTo(answers[at..]);
             at += count.Length;
         }
-        return records.Count;
     }
 }
 

@@ -1,4 +1,4 @@
-//  Columns that look right and are not
+//  Columns that would mislead a model
 //      copy:         a column that alone tells the target without an error. Most often the target was made from it.
 //      patient id:   whole numbers, all different, though chance would repeat some of them in their range. That
 //                    is the birthday problem: n numbers out of R have about n*n / 2R equal pairs. A few repeated or

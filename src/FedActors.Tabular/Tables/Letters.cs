@@ -3,8 +3,8 @@ using DuckDB.NET.Data;
 namespace FedActors.Tabular.Tables;
 
 /// <summary>
-/// Rules of Unicode for letters with accents. The programs run without the data of .NET's own rules, so that results
-/// never depend on a machine's language. DuckDB has its own.
+/// Rules of Unicode for letters with accents. FedActors runs without .NET's culture data, so that results never
+/// depend on a machine's language. This class uses DuckDB's rules instead.
 /// </summary>
 internal static class Letters
 {

@@ -64,11 +64,11 @@ public static partial class PatientQuery
             var table = QueryReader.Read(command, isName, source, end);
             // With a ledger, only the query may say what such commas and texts mean.
             if (query.SuggestsDecimalCommas && !source.KeepsPatientsApart)
-                table = table.WithDecimalCommas(column => column.HasOnlyDecimalCommas);
+                table = table.WithTexts(column => column.HasOnlyDecimalCommas, column => column.WithDecimalCommas());
             if (source.KeepsPatientsApart)
                 QueryRules.Check(table, source, query.GuessesTypes);
             else if (query.GuessesTypes)
-                table = table.WithGuessedText(column => !MayMakeText(source.Query, column.Name));
+                table = table.WithTexts(one => !MayMakeText(source.Query, one.Name), one => one.AsGuessedText());
             return table.Columns.IsEmpty || table.Rows == 0
                 ? throw new FaultException(new Fault(FaultNumber.EmptyHospital, "The query returns no row.",
                     source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))

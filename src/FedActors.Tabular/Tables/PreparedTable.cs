@@ -95,19 +95,10 @@ public static class PreparedTable
         return tables;
     }
 
-    /// <summary>The inputs of patients whose outcome nobody knows. The outcomes of the table mean nothing.</summary>
-    public static PatientTable InputsOf(Preparation preparation, Records records, ModelPlan model, string where)
-    {
-        var labels = new double[records.Rows.Length];
-        return Of(preparation, records, model.Outcome switch
-        {
-            OutcomeKind.Class => Outcomes.Class(labels, model.Classes.Length),
-            OutcomeKind.Real => Outcomes.Real(labels),
-            OutcomeKind.Survival => Outcomes.Survival([.. labels.Select(_ => 1.0)], labels),
-            OutcomeKind.Binary => Outcomes.Binary(labels),
-            _ => throw new InvalidOperationException($"Unknown kind of outcome: {model.Outcome}."),
-        }, new double[(long)labels.Length * WidthOf(preparation)], where);
-    }
+    /// <summary>The inputs of patients whose outcome is not known. The outcomes of the table mean nothing.</summary>
+    public static PatientTable InputsOf(Preparation preparation, Records records, string where) => Of(
+        preparation, records, Outcomes.Real(new double[records.Rows.Length]),
+        new double[(long)records.Rows.Length * WidthOf(preparation)], where);
 
     private static int WidthOf(Preparation preparation) => preparation.Inputs.Sum(input => input.Inputs.Length);
 

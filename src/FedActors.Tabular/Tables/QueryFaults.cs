@@ -104,14 +104,7 @@ internal static partial class QueryFaults
         };
         return source.MayQuote ? fix : $"{fix} 'fedactors doctor' shows the whole message on your screen.";
 
-        bool Has(params ReadOnlySpan<string> parts)
-        {
-            foreach (var part in parts)
-            {
-                if (message.Contains(part, StringComparison.OrdinalIgnoreCase))
-                    return true;
-            }
-            return false;
-        }
+        bool Has(params string[] parts) =>
+            parts.Any(part => message.Contains(part, StringComparison.OrdinalIgnoreCase));
     }
 }

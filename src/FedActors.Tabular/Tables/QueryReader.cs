@@ -145,7 +145,7 @@ internal static class QueryReader
     {
         Column[] columns = [.. readers.Select(reader => reader.End())];
         var hasDecimalCommas = columns.Any(column => !PatientRoles.IsRole(column.Name) && column.HasDecimalCommas);
-        return new Table([.. columns], rows).WithDecimalCommas(_ => hasDecimalCommas);
+        return new Table([.. columns], rows).WithTexts(_ => hasDecimalCommas, column => column.WithDecimalCommas());
     }
 
     private static Type? TypeOf(IArrowType type) => type.TypeId switch

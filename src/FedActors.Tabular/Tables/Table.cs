@@ -32,16 +32,10 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     public Column? Find(string name) =>
         Columns.FirstOrDefault(column => string.Equals(column.Name, name, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>The table in which some columns of text have decimal commas, also before three digits.</summary>
-    internal Table WithDecimalCommas(Func<Column, bool> which) => this with
+    /// <summary>The table with a change to some of its columns of text.</summary>
+    internal Table WithTexts(Func<Column, bool> which, Func<Column, Column> change) => this with
     {
-        Columns = [.. Columns.Select(column => column.IsText && which(column) ? column.WithDecimalCommas() : column)],
-    };
-
-    /// <summary>The table in which the database, not the query, made text of some columns.</summary>
-    internal Table WithGuessedText(Func<Column, bool> which) => this with
-    {
-        Columns = [.. Columns.Select(column => column.IsText && which(column) ? column.AsGuessedText() : column)],
+        Columns = [.. Columns.Select(column => column.IsText && which(column) ? change(column) : column)],
     };
 
     /// <summary>The table with the job's spelling of numbers in its categories: 1 becomes 1.0 if the job lists 1.0. A
