@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using System.Security.Cryptography;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Core.SecureAggregation;
@@ -138,7 +137,7 @@ public static class SecureAggregationBench
         public SecureAggregationCost Play()
         {
             while (_hub.Phase is AggregationPhase.Advertising or AggregationPhase.Sharing)
-                Phase(_members.Keys, Answer);
+                Phase(_members.Keys);
             var staying = _roster.Hospitals.RemoveAll(Draw(_roster.Hospitals).Contains);
 
             GC.Collect();
@@ -156,7 +155,7 @@ public static class SecureAggregationBench
             }
             Server(_hub.DeadlinePassed);
             while (!_hub.IsOver)
-                Phase(staying, Answer);
+                Phase(staying);
 
             var verified = _hub.Sum is { } sum && sum.Survivors.SequenceEqual(staying)
                 && sum.Residues.AsSpan().SequenceEqual(_expected);
@@ -179,23 +178,23 @@ public static class SecureAggregationBench
         /// Asks the hospitals until the hub can continue. On a sparse graph this can take two passes: hospitals that
         /// sign after the quorum are asked for shares only in the second pass.
         /// </summary>
-        private void Phase(IEnumerable<HospitalId> answering, Func<HospitalId, FromCoordinator, FromHospital> answer)
+        private void Phase(IEnumerable<HospitalId> answering)
         {
             do
-                Ask([.. answering.Where(_hub.Awaited.Contains)], answer);
+                Ask([.. answering.Where(_hub.Awaited.Contains)]);
             while (!_hub.IsReady && !_hub.Awaited.IsEmpty);
             Server(_hub.Advance);
         }
 
-        private void Ask(ImmutableArray<HospitalId> asked, Func<HospitalId, FromCoordinator, FromHospital> answer)
+        private void Ask(ImmutableArray<HospitalId> asked)
         {
             var messages = Messages(asked);
             var answers = new FromHospital[messages.Length];
             if (messages.Length > ManyHospitals)
-                Parallel.For(0, messages.Length, i => answers[i] = answer(asked[i], messages[i]));
+                Parallel.For(0, messages.Length, i => answers[i] = Answer(asked[i], messages[i]));
             else
                 for (var i = 0; i < messages.Length; i++)
-                    answers[i] = answer(asked[i], messages[i]);
+                    answers[i] = Answer(asked[i], messages[i]);
             GC.Collect();
             var received = Server(() => answers.TakeWhile(_ => !EnoughAnswered).Count(Receive));
             foreach (var message in answers.Take(received))
@@ -299,14 +298,8 @@ public static class SecureAggregationBench
         };
     }
 
-    private sealed class Member(SiteKey key, HospitalMasking masking, int number)
+    private sealed record Member(SiteKey Key, HospitalMasking Masking, int Number)
     {
-        public SiteKey Key => key;
-
-        public HospitalMasking Masking => masking;
-
-        public int Number => number;
-
         public double CpuMs { get; private set; }
 
         public long BytesUp { get; set; }
@@ -314,7 +307,7 @@ public static class SecureAggregationBench
         public FromHospital Measure(Func<HospitalMasking, MaskingDecision> step)
         {
             var start = ThreadCpuClock.Milliseconds;
-            var decision = step(masking);
+            var decision = step(Masking);
             CpuMs += ThreadCpuClock.Milliseconds - start;
             return decision is MaskingDecision.Accepted accepted
                 ? accepted.Send.Single()
@@ -322,33 +315,17 @@ public static class SecureAggregationBench
         }
     }
 
-    /// <summary>
-    /// AES-256 in counter mode with the key SHA-256(seed, number). Repeatable, and fast enough not to distort the
-    /// results.
-    /// </summary>
-    private sealed class Repeatable : IRandomSource
+    /// <summary>Bytes that follow from a seed and a number. They are not secret.</summary>
+    private sealed class Repeatable(long seed, int number) : IRandomSource
     {
-        private readonly byte[] _key;
-        private ulong _fills;
-
-        public Repeatable(long seed, int number)
-        {
-            Span<byte> input = stackalloc byte[12];
-            BinaryPrimitives.WriteInt64BigEndian(input, seed);
-            BinaryPrimitives.WriteInt32BigEndian(input[8..], number);
-            _key = SHA256.HashData(input);
-        }
+        private readonly SplitMix64 _random = new(unchecked((ulong)(seed + ((long)number << 32))));
 
         public void Fill(Span<byte> bytes)
         {
-            Span<byte> nonce = stackalloc byte[40];
-            _key.CopyTo(nonce);
-            BinaryPrimitives.WriteUInt64BigEndian(nonce[32..], _fills++);
-            Span<byte> padded = bytes.Length % 4 == 0 ? bytes : new byte[bytes.Length + 4 - bytes.Length % 4];
-            padded.Clear();
-            MaskStream.Apply(padded, WordBits, SHA256.HashData(nonce), [false]);
-            if (padded.Length != bytes.Length)
-                padded[..bytes.Length].CopyTo(bytes);
+            foreach (ref var word in MemoryMarshal.Cast<byte, ulong>(bytes))
+                word = _random.NextUInt64();
+            foreach (ref var rest in bytes[^(bytes.Length % sizeof(ulong))..])
+                rest = unchecked((byte)_random.NextUInt64());
         }
     }
 }

@@ -21,27 +21,19 @@ internal static class ThreadCpuClock
     /// The CPU time of each piece of work in milliseconds: the median of seven repetitions after a warm-up. Each
     /// repetition runs all pieces one after the other.
     /// </summary>
-    public static double[] Medians(params ReadOnlySpan<Action> pieces)
+    public static double[] Medians(params Action[] pieces)
     {
         for (var watch = Stopwatch.StartNew(); watch.Elapsed < WarmUp;)
+            Array.ForEach(pieces, work => work());
+        var times = Enumerable.Range(0, Repetitions).Select(_ => Array.ConvertAll(pieces, TimeOf)).ToList();
+        return [.. pieces.Select((_, i) => times.Select(all => all[i]).Order().ElementAt(Repetitions / 2))];
+
+        static double TimeOf(Action work)
         {
-            foreach (var work in pieces)
-                work();
+            var start = Milliseconds;
+            work();
+            return Milliseconds - start;
         }
-        var times = new double[pieces.Length, Repetitions];
-        for (var repetition = 0; repetition < Repetitions; repetition++)
-        {
-            for (var i = 0; i < pieces.Length; i++)
-            {
-                var start = Milliseconds;
-                pieces[i]();
-                times[i, repetition] = Milliseconds - start;
-            }
-        }
-        var medians = new double[pieces.Length];
-        for (var i = 0; i < medians.Length; i++)
-            medians[i] = Enumerable.Range(0, Repetitions).Select(r => times[i, r]).Order().ElementAt(Repetitions / 2);
-        return medians;
     }
 
     [DllImport("libc")]
