@@ -51,7 +51,8 @@ internal sealed class JobQuestion
             if (file.HasData)
             {
                 var options = new SimulationOptions(job, parsed.GetValue(_data), null, overrides, Fresh: false);
-                var (plan, hospitals) = SimulatedJob.PlanOf(options, cancel);
+                var simulated = SimulatedJob.Load(options, cancel);
+                var (plan, hospitals) = (simulated.Plan, simulated.Data.Hospitals.Length);
                 var cohort = FederationState.CohortSize(hospitals, plan.Cohort);
                 return (plan, new JobSize(cohort, plan.Patients, plan.Model.Layout.Length));
             }

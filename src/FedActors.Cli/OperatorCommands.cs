@@ -179,7 +179,7 @@ internal static class OperatorCommands
             if (faults.Count > 0 || model.Kind is ModelKind.External or ModelKind.Statistics
                 || !Preparation.Of(model).Inputs.IsEmpty)
                 return text;
-            var inputs = Preparation.Of(SimulatedJob.PlanOf(new(path, null, null, [], Fresh: false), cancel).Plan.Model)
+            var inputs = Preparation.Of(SimulatedJob.Load(new(path, null, null, [], Fresh: false), cancel).Plan.Model)
                 .Inputs.Select(input => input.Column).ToList();
             terminal.ProgressText.WriteLine(
                 $"The job lists no inputs. It gets those of its simulation: {HospitalChecks.Some(inputs)}.");

@@ -94,7 +94,7 @@ internal sealed class ProgramComparison(
     public async ValueTask<ReadOnlyMemory<double>> PredictAsync(
         ImmutableArray<double> parameters, CancellationToken cancel)
     {
-        // The program must have patients to train on, although nobody needs what it learns from them.
+        // The program needs patients to train on. Only its predictions are used.
         await using var trainer = TrainerOf(job.Data.Hospitals[0].TrainRecords!, "test");
         await PrepareAsync(trainer, cancel);
         return (await trainer.PredictAsync(BytesOf(parameters.AsSpan()), cancel)).Answers;

@@ -48,7 +48,7 @@ public static class NetworkPrediction
         Func<ProgramTrainer, byte[], Task<T>> ask, CancellationToken cancel)
     {
         table = WithTarget(table, model.Preparation.Target.Column);
-        // The program must have a patient to train on, although nobody needs what it learns.
+        // The program needs a patient to train on. Only its predictions are used.
         int[] patients = [.. Enumerable.Range(0, rows.Length)];
         var folder = new PatientFolder(
             new Records(table, rows[..1], [0]), new Records(table, rows, patients), SourceOf(folders));

@@ -51,8 +51,6 @@ public sealed class OutputFolder : IDisposable
         System.IO.Path.Combine(System.IO.Path.GetDirectoryName(System.IO.Path.TrimEndingDirectorySeparator(
             System.IO.Path.GetFullPath(path))) ?? path, job);
 
-    public SimulationStorage OpenStorage() => SimulationStorage.In(Path);
-
     public void Dispose() => _lock.Dispose();
 
     private static void Empty(string path)

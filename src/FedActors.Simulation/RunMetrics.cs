@@ -72,15 +72,6 @@ internal static class RunMetrics
         };
     }
 
-    /// <summary>One line for each committed round.</summary>
-    public static ImmutableArray<RoundLine> LinesOf(JobPlan plan, int hospitals, ImmutableArray<RoundRecord> records)
-    {
-        var (lines, releases) = (ImmutableArray.CreateBuilder<RoundLine>(records.Length), 0L);
-        foreach (var record in records)
-            lines.Add(LineOf(plan, hospitals, record, releases += record.Id.Attempt));
-        return lines.MoveToImmutable();
-    }
-
     /// <param name="releases">All attempts up to this round. For a hospital that missed some, the line's epsilon is an
     /// upper bound.</param>
     public static RoundLine LineOf(JobPlan plan, int hospitals, RoundRecord record, long releases) => new(
@@ -166,18 +157,11 @@ internal static class RunMetrics
         return Math.Round(process.PeakWorkingSet64 / 1e6, 1);
     }
 
-    private static ParticipationSummary ParticipationOf(HospitalId[] hospitals, ImmutableArray<RoundRecord> records)
-    {
-        return new ParticipationSummary(
-            hospitals.Count(hospital => records.Any(record => IsIn(record, hospital) || IsOut(record, hospital))),
-            hospitals.Count(hospital => records.All(record => IsIn(record, hospital))),
+    private static ParticipationSummary ParticipationOf(HospitalId[] hospitals, ImmutableArray<RoundRecord> records) =>
+        new(hospitals.Count(hospital => records.Any(record =>
+                record.Included.Contains(hospital) || record.Dropped.Any(drop => drop.Hospital == hospital))),
+            hospitals.Count(hospital => records.All(record => record.Included.Contains(hospital))),
             records.Sum(record => record.Dropped.Length));
-
-        static bool IsIn(RoundRecord record, HospitalId hospital) => record.Included.Contains(hospital);
-
-        static bool IsOut(RoundRecord record, HospitalId hospital) =>
-            record.Dropped.Any(drop => drop.Hospital == hospital);
-    }
 
     private static SecureAggregationSummary SecurityOf(JobPlan plan, int hospitals)
     {

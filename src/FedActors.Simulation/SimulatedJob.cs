@@ -341,14 +341,6 @@ public sealed record SimulatedJob(
             new(new Fault(FaultNumber.NoModelToStartFrom, what, $"{options.JobFile}: job.start-from", fix));
     }
 
-    /// <summary>The job's plan, and the number of hospitals.</summary>
-    /// <inheritdoc cref="Load"/>
-    public static (JobPlan Plan, int Hospitals) PlanOf(SimulationOptions options, CancellationToken cancel)
-    {
-        var job = Load(options, cancel);
-        return (job.Plan, job.Data.Hospitals.Length);
-    }
-
     /// <summary>The answers of all hospitals together to a statistics job. A federation finds the same numbers in a
     /// secure sum, because sums of whole numbers are exact.</summary>
     public static double[] SumsOf(JobPlan job, Cohort cohort)

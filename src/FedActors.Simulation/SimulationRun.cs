@@ -62,7 +62,7 @@ public static class SimulationRun
         var initial = job.Start;
         if (initial is { } start)
             plan = plan with { Start = GlobalModel.Of(start.AsSpan(), element: plan.Model.Element).Hash };
-        var storage = folder.OpenStorage();
+        var storage = SimulationStorage.In(folder.Path);
         var threshold = ThresholdOf(plan, data);
         var comparison = IComparison.Of(job, threshold, folder.Trainers);
         // FedActors trains the other models at the same time. A program would compete with itself, for example for a
@@ -70,7 +70,7 @@ public static class SimulationRun
         var comparing = options.Compares && job.Program is null ? comparison.TrainOthersAsync(cancel) : null;
         using var privacy = PrivacyOf(job, folder);
         var results = new ResultFolder(folder.Path);
-        ImmutableArray<RoundLine> linesBefore = [];
+        var lines = new List<RoundLine>();
         var committedBefore = 0;
         var releases = 0L;
         JobProtocol.JobFinished? model = null;
@@ -88,7 +88,6 @@ public static class SimulationRun
             records = await await Task.WhenAny(failure.Task, federation.RunAsync(
                 unhurriedPlan, IdentityOf(plan, data), roster, Watch, cancel, initial));
         }
-        var lines = RunMetrics.LinesOf(plan, data.Hospitals.Length, records);
         var finishedBefore = committedBefore == records.Length;
         var words = WordsOf(story, plan.Model);
         if (records.Length > plan.LastRound)
@@ -148,13 +147,16 @@ public static class SimulationRun
             Notes = [.. job.Notes, .. remarks],
             Warnings = [.. warnings ?? []],
             Characteristics = Characteristics.Of(
-                job.Cohort, file.Preparation, Capital(words.Case), Capital(story.Plural)),
+                job.Cohort, file.Preparation, Report.Capital(words.Case), Report.Capital(story.Plural)),
             L2 = plan.Training.L2,
             IsThresholdGiven = plan.Evaluation.Threshold is not null,
             Specificity = plan.Evaluation.Specificity,
         };
         results.WriteComparison(summary, lines, file, extras);
-        return new RunOutcome(summary, lines, words, folder.Path, finishedBefore, committedBefore);
+        return new RunOutcome(summary, [.. lines], words, folder.Path, finishedBefore, committedBefore);
+
+        RoundLine NextLine(RoundRecord record) =>
+            RunMetrics.LineOf(plan, data.Hospitals.Length, record, releases += record.Id.Attempt);
 
         void Watch(JobProtocol.IJobMessage message)
         {
@@ -162,18 +164,17 @@ public static class SimulationRun
             {
                 case JobProtocol.JobStarted started:
                     committedBefore = started.Committed.Length;
-                    linesBefore = RunMetrics.LinesOf(plan, data.Hospitals.Length, started.Committed);
+                    lines.AddRange(started.Committed.Select(NextLine));
                     observer.Started(new RunHeader(
                         plan.Name, Names.Of(plan.Training.Algorithm), data.Hospitals.Length, plan.LastRound,
                         committedBefore, folder.Path, MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name));
                     foreach (var note in job.Notes)
                         observer.Note(note);
-                    // The report has its own list of them.
+                    // This sentence is not among the notes, because the report has a table of these patients.
                     if (job.LeftOut.Length > 0)
                         observer.Note(job.LeftOut);
                     if (committedBefore == 0 && plan.StartFrom is not null)
                         observer.Note($"Training starts from the model of {plan.StartFrom}.");
-                    releases = started.Committed.Sum(record => (long)record.Id.Attempt);
                     if (plan.Privacy.Mode != PrivacyMode.Off)
                     {
                         var cohort = FederationState.CohortSize(data.Hospitals.Length, plan.CohortRules);
@@ -182,10 +183,10 @@ public static class SimulationRun
                     }
                     break;
                 case JobProtocol.RoundReported reported:
-                    releases += reported.Record.Id.Attempt;
-                    var line = RunMetrics.LineOf(plan, data.Hospitals.Length, reported.Record, releases);
+                    var line = NextLine(reported.Record);
+                    lines.Add(line);
                     var isFirst = reported.Record.Id.Round == committedBefore + 1;
-                    results.AppendRounds(isFirst ? [.. linesBefore, line] : [line], isFirst);
+                    results.AppendRounds(isFirst ? lines : [line], isFirst);
                     observer.RoundClosed(line, plan.LastRound);
                     break;
                 // Each start of a simulation has new keys.
@@ -274,7 +275,7 @@ public static class SimulationRun
         return plan.Model.Outcome == OutcomeKind.Binary ? BinaryEvaluation.ThresholdFor(share) : 0.5;
     }
 
-    // Whatever is computed from patients without noise is left out of a model that promises privacy.
+    // A model with differential privacy contains no number that was computed from patients without noise.
     private static TrainedModel TrainedModelOf(
         JobPlan plan, SimulatedJob job, JobProtocol.JobFinished model, double threshold)
     {
@@ -303,8 +304,6 @@ public static class SimulationRun
         return new CaseWords(
             Or(story.Positive, neutral.Positive), Or(story.Plural, neutral.Plural), Or(story.Case, neutral.Case));
     }
-
-    private static string Capital(string text) => text.Length == 0 ? text : char.ToUpperInvariant(text[0]) + text[1..];
 
     private static string Or(string text, string otherwise) => text.Length > 0 ? text : otherwise;
 

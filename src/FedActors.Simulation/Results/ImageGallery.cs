@@ -35,7 +35,7 @@ internal sealed class ImageGallery
             ("The least sure answers", [.. byDoubt.Take(Most)]),
         ];
 
-        // Each kind of answer has its turn.
+        // Takes rows from each predicted class in turn.
         int[] Surest(IEnumerable<int> rows) =>
         [
             .. rows.GroupBy(row => AnswerOf(row).Class).SelectMany(same => same.Take(Most).Index())

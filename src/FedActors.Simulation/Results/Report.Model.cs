@@ -6,7 +6,7 @@ using static FedActors.Simulation.Results.ResultText;
 
 namespace FedActors.Simulation.Results;
 
-// What supports the answer: the predictions, the inputs and the patients.
+// The sections about the predictions, the inputs and the patients.
 internal sealed partial class Report
 {
     private const int LongestList = 30;

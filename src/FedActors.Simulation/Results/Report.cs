@@ -70,7 +70,7 @@ internal sealed partial class Report(
             """));
     }
 
-    // What a reader remembers.
+    // The main result, at the top of the page.
     private Html Answer()
     {
         var federated = summary.Federated;

@@ -62,13 +62,8 @@ public static class ResultJson
         public override double? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             reader.TokenType == JsonTokenType.Null ? double.NaN : reader.GetDouble();
 
-        public override void Write(Utf8JsonWriter writer, double? value, JsonSerializerOptions options)
-        {
-            if (value is { } figure && double.IsFinite(figure))
-                writer.WriteNumberValue(figure);
-            else
-                writer.WriteNullValue();
-        }
+        public override void Write(Utf8JsonWriter writer, double? value, JsonSerializerOptions options) =>
+            JsonSerializer.Serialize(writer, value ?? double.NaN, options);
     }
 
     private sealed class DoubleOrNull : JsonConverter<double>

@@ -15,11 +15,7 @@ public static class ResultText
     public static string Plural(long count, string noun) => $"{count:#,0} {noun}{(count == 1 ? "" : "s")}";
 
     /// <summary>Four decimals.</summary>
-    public static string Number(double? value) => Number(value ?? double.NaN);
-
-    /// <inheritdoc cref="Number(double?)"/>
-    public static string Number(double value) =>
-        double.IsFinite(value) ? value.ToString("0.0000", CultureInfo.InvariantCulture) : None;
+    public static string Number(double? value) => Formatted(value, "0.0000");
 
     /// <summary>About <paramref name="digits"/> significant digits: 0.0964, 14.1, 655, 12,345.</summary>
     public static string Short(double value, int digits = 3)
@@ -32,9 +28,8 @@ public static class ResultText
             : value.ToString("#,0." + new string('#', Math.Max(0, digits - 1 - size)), CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Three decimals: more say nothing about a few hundred patients.</summary>
-    public static string Score(double? value) =>
-        value is { } score && double.IsFinite(score) ? score.ToString("0.000", CultureInfo.InvariantCulture) : None;
+    /// <summary>Three decimals. A few hundred patients do not justify more.</summary>
+    public static string Score(double? value) => Formatted(value, "0.000");
 
     /// <summary>A fixed number of decimals, and commas between thousands.</summary>
     /// <param name="decimals">0 to 9. Other numbers count as the nearer end.</param>
@@ -46,7 +41,7 @@ public static class ResultText
         ? ratio.ToString("0.00", CultureInfo.InvariantCulture)
         : Short(ratio, ratio < 1 ? 2 : 3);
 
-    /// <summary>A probability of chance, as journals print it.</summary>
+    /// <summary>A p value, as journals print it.</summary>
     public static string Chance(double p) => p < 0.001
         ? "< 0.001"
         : p.ToString(p < 0.0995 ? "0.000" : "0.00", CultureInfo.InvariantCulture);
@@ -75,11 +70,7 @@ public static class ResultText
             : Number(value);
 
     /// <summary>A count. A mean of counts has one decimal.</summary>
-    public static string Count(double? count) => Count(count ?? double.NaN);
-
-    /// <inheritdoc cref="Count(double?)"/>
-    public static string Count(double count) =>
-        double.IsFinite(count) ? count.ToString("#,0.#", CultureInfo.InvariantCulture) : None;
+    public static string Count(double? count) => Formatted(count, "#,0.#");
 
     /// <summary>A privacy bound, rounded up to four significant digits, so that the printed bound also holds.</summary>
     public static string Bound(double bound)
@@ -113,4 +104,7 @@ public static class ResultText
             _ => $"{(int)whole.TotalHours} h {whole.Minutes:00} min",
         };
     }
+
+    private static string Formatted(double? value, string format) =>
+        value is { } number && double.IsFinite(number) ? number.ToString(format, CultureInfo.InvariantCulture) : None;
 }
