@@ -12,19 +12,10 @@ public static class ConfigFile
     public static string Check(string path)
     {
         var kind = KindOf(path);
-        switch (kind)
-        {
-            case "node":
-                if (NodeFile.Read(path).Hub?.Job is { } job)
-                    CheckJob(job);
-                break;
-            case "job":
-                CheckJob(path);
-                break;
-            default:
-                PolicyFile.Read(path);
-                break;
-        }
+        if (kind == "policy")
+            PolicyFile.Read(path);
+        else if ((kind == "job" ? path : NodeFile.Read(path).Hub?.Job) is { } job)
+            CheckJob(job);
         return kind;
     }
 

@@ -16,10 +16,6 @@ public static class FederationJob
     public static JobPlan Read(string path, ImmutableArray<HospitalId> members) =>
         Read(JobFile.Open(path, []), members);
 
-    /// <summary>Reads a job without checking it against the federation's hospitals.</summary>
-    /// <exception cref="FaultException">The job has faults. The exception holds all of them.</exception>
-    public static JobPlan Read(string path) => Read(JobFile.Open(path, []));
-
     /// <param name="text">The text of a job file.</param>
     /// <param name="path">The path that faults name.</param>
     /// <param name="members">The hospitals of the federation.</param>
@@ -52,9 +48,7 @@ public static class FederationJob
     private static JobPlan Read(JobFile file)
     {
         var (path, faults) = (file.Path, new List<Fault>());
-        var plan = file.Read(faults);
-        if (faults.Count > 0)
-            throw new FaultException(faults);
+        var plan = file.ReadOrThrow();
         if (ModelRules.LengthFault(plan, path) is { } tooLong)
             throw new FaultException(tooLong);
         var preparation = Preparation.Of(plan.Model);

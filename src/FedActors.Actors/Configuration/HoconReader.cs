@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Numerics;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using FedActors.Core.Faults;
@@ -76,6 +77,9 @@ public sealed class HoconReader
     /// <summary>The file of this section, as faults name it.</summary>
     public string File => _file;
 
+    /// <summary>The absolute folder of the file. Relative paths start here.</summary>
+    public string Folder => Path.GetDirectoryName(Path.GetFullPath(_file))!;
+
     public bool Has(string key)
     {
         _asked.Add(key);
@@ -96,6 +100,20 @@ public sealed class HoconReader
         return otherwise ?? "";
     }
 
+    /// <summary>The absolute path that the key names; empty if it names none.</summary>
+    public string FilePath(string key, string? otherwise = null) =>
+        Text(key, otherwise) is { Length: > 0 } path ? Path.Combine(Folder, path) : "";
+
+    /// <summary>A text that must not be empty.</summary>
+    /// <param name="what">The fault if the text is empty.</param>
+    public string Filled(string key, string what, string fix)
+    {
+        var text = Text(key);
+        if (text.Length == 0 && !IsFaulty(key))
+            Report(FaultNumber.MissingKey, what, key, fix);
+        return text;
+    }
+
     /// <summary>One of <paramref name="names"/>. Any other value is a fault, which suggests the nearest name.</summary>
     public string OneOf(string key, IReadOnlyCollection<string> names, string? otherwise = null)
     {
@@ -109,39 +127,11 @@ public sealed class HoconReader
         return names.First();
     }
 
-    public long Integer(string key, long minimum, long maximum, long? otherwise = null)
-    {
-        if (!Find(key, otherwise is not null, out var value))
-            return otherwise ?? minimum;
-        if (!value.IsString() || !long.TryParse(value.GetString(), out var number))
-        {
-            Report(FaultNumber.WrongType, $"'{Show(value)}' is not a whole number.",
-                key, $"Write a whole number from {minimum} to {maximum}.");
-            return otherwise ?? minimum;
-        }
-        if (number >= minimum && number <= maximum)
-            return number;
-        Report(FaultNumber.ValueOutOfRange, $"{number} is out of range.",
-            key, $"Write a whole number from {minimum} to {maximum}.");
-        return Math.Clamp(number, minimum, maximum);
-    }
+    public long Integer(string key, long minimum, long maximum, long? otherwise = null) =>
+        InRange(key, "a whole number", minimum, maximum, otherwise);
 
-    public double Number(string key, double minimum, double maximum, double? otherwise = null)
-    {
-        if (!Find(key, otherwise is not null, out var value))
-            return otherwise ?? minimum;
-        if (!value.IsString() || !double.TryParse(value.GetString(), out var number) || !double.IsFinite(number))
-        {
-            Report(FaultNumber.WrongType, $"'{Show(value)}' is not a number.",
-                key, $"Write a number from {minimum:R} to {maximum:R}.");
-            return otherwise ?? minimum;
-        }
-        if (number >= minimum && number <= maximum)
-            return number;
-        Report(FaultNumber.ValueOutOfRange, $"{number:R} is out of range.",
-            key, $"Write a number from {minimum:R} to {maximum:R}.");
-        return Math.Clamp(number, minimum, maximum);
-    }
+    public double Number(string key, double minimum, double maximum, double? otherwise = null) =>
+        InRange(key, "a number", minimum, maximum, otherwise);
 
     public bool Switch(string key, bool? otherwise = null)
     {
@@ -162,7 +152,7 @@ public sealed class HoconReader
     {
         if (!Find(key, otherwise is not null, out var value))
             return otherwise ?? minimum;
-        if (!TryDuration(value, out var duration))
+        if (!value.IsString() || DurationOf(value.GetString().Trim()) is not { } duration)
         {
             Report(FaultNumber.WrongType, $"'{Show(value)}' is not a duration.",
                 key, "Write a number with a unit, for example 500ms, 60s, 5m or 1h.");
@@ -256,10 +246,25 @@ public sealed class HoconReader
         }
     }
 
+    private T InRange<T>(string key, string kind, T minimum, T maximum, T? otherwise) where T : struct, INumber<T>
+    {
+        if (!Find(key, otherwise is not null, out var value))
+            return otherwise ?? minimum;
+        var fix = $"Write {kind} from {minimum} to {maximum}.";
+        if (!value.IsString() || !T.TryParse(value.GetString(), null, out var number) || !T.IsFinite(number))
+        {
+            Report(FaultNumber.WrongType, $"'{Show(value)}' is not {kind}.", key, fix);
+            return otherwise ?? minimum;
+        }
+        if (number < minimum || number > maximum)
+            Report(FaultNumber.ValueOutOfRange, $"{number} is out of range.", key, fix);
+        return T.Clamp(number, minimum, maximum);
+    }
+
     private bool Find(string key, bool optional, out HoconValue value)
     {
-        _asked.Add(key);
-        if (_values.TryGetValue(key, out value!) && !IsAbsent(value))
+        value = _values.GetValueOrDefault(key)!;
+        if (Has(key))
             return true;
         if (!optional && !_isMisplaced)
             Report(FaultNumber.MissingKey, $"The key '{key}' is missing.", key, "Add the key.");
@@ -274,15 +279,11 @@ public sealed class HoconReader
 
     // Akka's reader takes a number without a unit as milliseconds, and "infinite" as -1. Here a unit is required,
     // because a deadline that is wrong by a factor of 1,000 is noticed too late.
-    private static bool TryDuration(HoconValue value, out TimeSpan duration)
+    private static TimeSpan? DurationOf(string text)
     {
-        duration = default;
-        if (!value.IsString())
-            return false;
-        var text = value.GetString().Trim();
         var digits = text.Length - text.TrimStart([.. "0123456789."]).Length;
-        if (digits == 0 || !double.TryParse(text[..digits], out var amount))
-            return false;
+        if (digits == 0 || !double.TryParse(text[..digits], out var amount) || amount > 1e6)
+            return null;
         TimeSpan? unit = text[digits..].Trim() switch
         {
             "ms" or "milliseconds" => TimeSpan.FromMilliseconds(1),
@@ -292,10 +293,7 @@ public sealed class HoconReader
             "d" or "day" or "days" => TimeSpan.FromDays(1),
             _ => null,
         };
-        if (unit is null || amount > 1e6)
-            return false;
-        duration = unit.Value * amount;
-        return true;
+        return unit * amount;
     }
 
     private static string Show(HoconValue value)

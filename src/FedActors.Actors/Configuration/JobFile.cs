@@ -124,6 +124,15 @@ public sealed class JobFile
     public PatientSource ReadPatients(List<Fault> faults, string? folder = null) =>
         PatientSection.Read(HoconReader.Of(_config, "job.data", Path, faults), folder);
 
+    /// <summary>Reads everything except the data section.</summary>
+    /// <exception cref="FaultException">The job has faults. The exception holds all of them.</exception>
+    public JobPlan ReadOrThrow()
+    {
+        var faults = new List<Fault>();
+        var plan = Read(faults);
+        return faults.Count == 0 ? plan : throw new FaultException(faults);
+    }
+
     /// <summary>Reads everything except the data section, and reports all faults.</summary>
     /// <param name="faults">Receives the faults. The plan is only usable if there are none.</param>
     public JobPlan Read(List<Fault> faults)
@@ -230,7 +239,7 @@ public sealed class JobFile
         if (kind == ModelKind.External)
             (plan, start) = reader.Has("network") ? ReadNetwork(reader, plan) : ReadStart(reader, plan);
         reader.Done();
-        // Without the model's kind, nobody knows which targets are right.
+        // The target cannot be checked without the model's kind.
         return (reader.IsFaulty("kind") && (job.Has("inputs") || job.Has("target"))
             ? plan
             : InputSection.Read(job, kind).In(plan), start);
@@ -277,8 +286,7 @@ public sealed class JobFile
         {
             try
             {
-                Start = StartWeights.Read(
-                    System.IO.Path.Combine(System.IO.Path.GetDirectoryName(System.IO.Path.GetFullPath(Path))!, text));
+                Start = StartWeights.Read(System.IO.Path.Combine(reader.Folder, text));
                 return (plan with { Tensors = Start.Tensors, Element = Start.Model.Element }, Start.Model.Hash);
             }
             catch (FaultException e)

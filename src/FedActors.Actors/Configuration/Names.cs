@@ -8,11 +8,10 @@ namespace FedActors.Actors.Configuration;
 /// </summary>
 public static class Names
 {
-    public static string Of<T>(T value) where T : struct, Enum => Spelled<T>.ByValue[value];
+    public static string Of<T>(T value) where T : struct, Enum => EnumText.Of(value);
 
     /// <summary>Reads one of the enum's names; anything else is a fault that names the nearest.</summary>
-    public static T Read<T>(HoconReader reader, string key) where T : struct, Enum =>
-        Spelled<T>.ByName[reader.OneOf(key, Spelled<T>.ByName.Keys)];
+    public static T Read<T>(HoconReader reader, string key) where T : struct, Enum => (T)Read(reader, key, typeof(T));
 
     /// <summary>As <see cref="Read{T}(HoconReader, string)"/>, for the enum of a job's setting.</summary>
     public static object Read(HoconReader reader, string key, Type type)
@@ -25,14 +24,5 @@ public static class Names
         var name = reader.OneOf(key, [.. values.Keys.Concat(networks).Order(StringComparer.Ordinal)]);
         // After a fault, any value will do.
         return values.GetValueOrDefault(name, values.Values.First());
-    }
-
-    private static class Spelled<T> where T : struct, Enum
-    {
-        public static readonly Dictionary<T, string> ByValue =
-            Enum.GetValues<T>().ToDictionary(value => value, value => EnumText.Of(value));
-
-        public static readonly SortedDictionary<string, T> ByName =
-            new(ByValue.ToDictionary(pair => pair.Value, pair => pair.Key), StringComparer.Ordinal);
     }
 }

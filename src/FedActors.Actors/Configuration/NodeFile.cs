@@ -30,7 +30,7 @@ public static class NodeFile
         var identity = node.Section("identity");
         var plan = new NodePlan(
             path, role, PathOf(node, "data"), PathOf(identity, "kit"), PathOf(identity, "key"),
-            StorageSection.Read(node.Section("storage"), text => Resolve(path, text)),
+            StorageSection.Read(node.Section("storage")),
             role == NodeRole.Hub ? ReadHub(node.Section("hub")) : null,
             role == NodeRole.Hospital ? ReadHospital(node.Section("hospital")) : null)
         {
@@ -53,22 +53,16 @@ public static class NodeFile
         node.Done();
         return faults.Count == 0 ? plan : throw new FaultException(faults);
 
-        string PathOf(HoconReader reader, string key)
-        {
-            var text = reader.Text(key);
-            if (text.Length == 0 && !reader.IsFaulty(key))
-                reader.Report(FaultNumber.MissingKey, "The path is empty.", key,
-                    "Write a path. A relative path starts at this file's folder.");
-            return Resolve(path, text);
-        }
+        static string PathOf(HoconReader reader, string key) => Path.Combine(reader.Folder,
+            reader.Filled(key, "The path is empty.", "Write a path. A relative path starts at this file's folder."));
 
         HubPlan ReadHub(HoconReader reader)
         {
-            var job = reader.Text("job", "");
+            var job = reader.FilePath("job", "");
             // Earlier versions called this key door. Their files stay valid.
             var key = reader.Text("address", "").Length == 0 && reader.Has("door") ? "door" : "address";
             var hub = new HubPlan(
-                ReadListen(reader), job.Length == 0 ? null : Resolve(path, job),
+                ReadListen(reader), job.Length == 0 ? null : job,
                 reader.Duration("patience", TimeSpan.FromSeconds(5), TimeSpan.FromDays(1)),
                 ReadManagement(reader.Section("management")),
                 reader.Text(key, "") is { Length: > 0 } address ? HostPort.Read(reader, key, address) : null,
@@ -88,18 +82,15 @@ public static class NodeFile
                         + "endpoint has no login.", "listen",
                     "Write 127.0.0.1. From another machine, connect through 'ssh -L 7072:127.0.0.1:7072 HUB'.");
             // A hospital has no other port that auto could refer to.
-            var port = ReadPort(reader, "port", hasAuto: role == NodeRole.Hub);
+            int? port = reader.Text("port") switch
+            {
+                "auto" when role == NodeRole.Hub => null,
+                "off" => 0,
+                _ => (int)reader.Integer("port", 1, 65_535),
+            };
             reader.Done();
             return port == 0 ? null : new ManagementPlan(address ?? IPAddress.Loopback, port);
         }
-
-        // Null if the node chooses the port; 0 if the port is off.
-        static int? ReadPort(HoconReader reader, string key, bool hasAuto = true) => reader.Text(key) switch
-        {
-            "auto" when hasAuto => null,
-            "off" => 0,
-            _ => (int)reader.Integer(key, 1, 65_535),
-        };
 
         ClusterPlan? ReadCluster(HoconReader reader)
         {
@@ -165,7 +156,7 @@ public static class NodeFile
             var cluster = ReadCluster(reader.Section("cluster"));
             var hospital = new HospitalPlan(
                 [.. reader.Texts("hub").Select(text => HostPort.Read(reader, "hub", text)).OfType<HostPort>()],
-                ProxyPlan.Read(reader.Section("proxy"), text => Resolve(path, text)),
+                ProxyPlan.Read(reader.Section("proxy")),
                 reader.Switch("secure-sums-only"), Names.Read<WithoutNoise>(reader, "without-noise"),
                 PatientSection.Read(reader.Section("patients")), ReadPrivacy(reader.Section("privacy")), cluster)
             {
@@ -190,21 +181,16 @@ public static class NodeFile
 
         PrivacyFiles? ReadPrivacy(HoconReader reader)
         {
-            var (policy, ledger) = (reader.Text("policy", ""), reader.Text("ledger", ""));
+            var (policy, ledger) = (reader.FilePath("policy", ""), reader.FilePath("ledger", ""));
             reader.Done();
             if (policy.Length == 0 != (ledger.Length == 0))
                 reader.Report(FaultNumber.PolicyWithoutLedger,
                     "A privacy policy needs a ledger, and a ledger needs a policy.",
                     policy.Length == 0 ? "policy" : "ledger",
                     "Name both files or neither. Without them, the hospital declines every job with noise.");
-            return policy.Length == 0 || ledger.Length == 0
-                ? null
-                : new PrivacyFiles(Resolve(path, policy), Resolve(path, ledger));
+            return policy.Length == 0 || ledger.Length == 0 ? null : new PrivacyFiles(policy, ledger);
         }
     }
-
-    private static string Resolve(string file, string path) =>
-        Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, path);
 
     private static Akka.Configuration.Config Parse(string path)
     {

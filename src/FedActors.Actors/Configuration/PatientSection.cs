@@ -15,7 +15,7 @@ public static class PatientSection
     /// null.</param>
     public static PatientSource Read(HoconReader data, string? folder = null)
     {
-        var own = Path.GetDirectoryName(Path.GetFullPath(data.File))!;
+        var own = data.Folder;
         var (query, where) = Query(data, own);
         var database = data.Text("source", PatientSource.Files);
         var connection = data.Text("connection-file", "");

@@ -11,16 +11,16 @@ public sealed record ProxyPlan(Uri? Address, string User, string PasswordFile)
     /// <summary>Whether the hospital connects directly, even if the system names a proxy.</summary>
     public bool IsNone { get; init; }
 
-    /// <param name="resolve">Makes a path absolute.</param>
-    internal static ProxyPlan Read(HoconReader reader, Func<string, string> resolve)
+    internal static ProxyPlan Read(HoconReader reader)
     {
-        var (text, user, file) = (reader.Text("address"), reader.Text("user", ""), reader.Text("password-file", ""));
+        var (text, user) = (reader.Text("address"), reader.Text("user", ""));
+        var file = reader.FilePath("password-file", "");
         reader.Done();
         Uri? address = null;
         if (text is not ("system" or "none") && !reader.IsFaulty("address")
             && !(Uri.TryCreate(text, UriKind.Absolute, out address) && address is { Scheme: "http", UserInfo: "" }))
             reader.Report(FaultNumber.AddressMalformed, "This is not the address of a proxy.", "address",
                 "Write system, none, or an address such as http://proxy.example.org:3128. The login has its own keys.");
-        return new ProxyPlan(address, user, file.Length == 0 ? "" : resolve(file)) { IsNone = text == "none" };
+        return new ProxyPlan(address, user, file) { IsNone = text == "none" };
     }
 }

@@ -20,17 +20,12 @@ public sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel Mo
             var (layout, numbers) = Safetensors.ReadAll(file);
             return new StartWeights(layout.Lines, GlobalModel.FromBytes(numbers, layout.Length, layout.Element));
         }
-        catch (FormatException e)
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(new Fault(
-                FaultNumber.WrongType, $"The start weights cannot be used. {e.Message}", path,
-                "Run the training program once on its own, for example 'python3 train.py'. "
-                + "It writes start.safetensors."));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new FaultException(new Fault(
-                FaultNumber.DataFileMissing, $"The start weights cannot be read: {path}.", path,
+            var (number, what) = e is FormatException
+                ? (FaultNumber.WrongType, $"The start weights cannot be used. {e.Message}")
+                : (FaultNumber.DataFileMissing, $"The start weights cannot be read: {path}.");
+            throw new FaultException(new Fault(number, what, path,
                 "Run the training program once on its own, for example 'python3 train.py'. "
                 + "It writes start.safetensors."));
         }

@@ -6,15 +6,14 @@ namespace FedActors.Actors.Configuration;
 /// <summary>Reads <c>node.storage</c>.</summary>
 public static class StorageSection
 {
-    /// <param name="resolve">Makes a relative path absolute.</param>
-    public static StoragePlan Read(HoconReader storage, Func<string, string> resolve)
+    public static StoragePlan Read(HoconReader storage)
     {
         var provider = Names.Read<StorageProvider>(storage, "provider");
         var server = storage.Section("postgresql");
         var plan = new PostgresPlan(
             $"{server.File}: {server.PathOf()}", Needed("host"), (int)server.Integer("port", 1, 65535),
-            Needed("database"), Needed("user"), Whole("password-file"), server.Switch("tls"),
-            Whole("root-certificate"));
+            Needed("database"), Needed("user"), server.FilePath("password-file"), server.Switch("tls"),
+            server.FilePath("root-certificate"));
         if (Fault.MayHoldPassword(plan.Host))
             server.Report(FaultNumber.AddressMalformed, "This is not the name of a host.", "host",
                 "Write only the name, such as db.example.org. The login has its own keys.");
@@ -27,16 +26,8 @@ public static class StorageSection
         storage.Done();
         return provider == StorageProvider.Sqlite ? StoragePlan.Sqlite : new StoragePlan(provider, plan);
 
-        string Needed(string key)
-        {
-            var text = server.Text(key);
-            if (text.Length == 0 && !server.IsFaulty(key))
-                server.Report(FaultNumber.MissingKey, "The value is empty.",
-                    key, "Write a value, or remove the key to use the default.");
-            return text;
-        }
-
-        string Whole(string key) => server.Text(key) is { Length: > 0 } text ? resolve(text) : "";
+        string Needed(string key) =>
+            server.Filled(key, "The value is empty.", "Write a value, or remove the key to use the default.");
     }
 
     // A path is a socket on this machine.

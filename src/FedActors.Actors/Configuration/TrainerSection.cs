@@ -15,8 +15,8 @@ public static class TrainerSection
     /// <param name="name">The name that jobs use.</param>
     public static TrainerProgram Read(HoconReader reader, string name)
     {
-        var folder = Path.GetDirectoryName(Path.GetFullPath(reader.File))!;
-        var (command, meets) = (reader.Texts("command").ToImmutableArray(), reader.Text("folder", ""));
+        var folder = reader.Folder;
+        var (command, meets) = (reader.Texts("command").ToImmutableArray(), reader.FilePath("folder", ""));
         if (command.IsEmpty == (meets.Length == 0))
             reader.Report(command.IsEmpty ? FaultNumber.MissingKey : FaultNumber.NotAllowedTogether,
                 command.IsEmpty
@@ -24,7 +24,7 @@ public static class TrainerSection
                     : "The node cannot both start the program and wait for the hospital to start it.", "command",
                 "Write command = [python3, train.py]. "
                 + "If you start the program yourself, for example on a GPU server, write folder = \"DIR\" instead.");
-        // The arguments that name files are the program, if nothing else is said.
+        // By default, the program consists of the files that the command names.
         var files = reader.Has("files")
             ? reader.Texts("files").ToImmutableArray()
             : [.. command.Where(word => !Path.IsPathRooted(word) && File.Exists(Path.Combine(folder, word)))];
@@ -38,9 +38,9 @@ public static class TrainerSection
         {
             Folder = folder,
             Files = files,
-            Start = reader.Text("start", "") is { Length: > 0 } start ? Path.Combine(folder, start) : "",
+            Start = reader.FilePath("start", ""),
             Sha256 = Sum(reader),
-            Meets = meets.Length == 0 ? "" : Path.Combine(folder, meets),
+            Meets = meets,
             Reads = [.. reader.Texts("reads").Select(path => Path.Combine(folder, path))],
             Gpus = (int)reader.Integer("gpus", 0, 64, 0),
             Patience = reader.Duration("patience", TimeSpan.FromSeconds(1), TimeSpan.FromDays(7),
