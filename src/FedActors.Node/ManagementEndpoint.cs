@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using FedActors.Actors;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Hosting;
@@ -35,7 +34,7 @@ public sealed class ManagementEndpoint : IAsyncDisposable
     private const long LongestWeights = 1L << 30;
 
     private static readonly JsonSerializerOptions Json =
-        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+        new(JsonSerializerDefaults.Web) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly WebApplication _web;
     private readonly MeterProvider _metrics;
@@ -99,9 +98,7 @@ public sealed class ManagementEndpoint : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         // A client that follows a round keeps its connection open. Do not wait for it.
-        using var atOnce = new CancellationTokenSource();
-        await atOnce.CancelAsync();
-        await _web.StopAsync(atOnce.Token);
+        await _web.StopAsync(new CancellationToken(canceled: true));
         await _web.DisposeAsync();
         _metrics.Dispose();
     }
@@ -133,7 +130,7 @@ public sealed class ManagementEndpoint : IAsyncDisposable
                 await FollowAsync(context, command, request);
             else
                 await foreach (var reply in command.Run(request, context.RequestAborted))
-                    await WriteAsync(context, StatusCodes.Status200OK, Document(reply));
+                    await WriteAsync(context, StatusCodes.Status200OK, reply);
         }
         catch (FaultException refused)
         {
@@ -227,13 +224,13 @@ public sealed class ManagementEndpoint : IAsyncDisposable
                 if (!began)
                     context.Response.ContentType = "text/event-stream";
                 began = true;
-                await SendAsync(context, $"data: {Document(reply).ToJsonString(Json)}\n\n");
+                await SendAsync(context, $"data: {JsonSerializer.Serialize(reply, Json)}\n\n");
             }
             await SendAsync(context, "event: end\ndata: {}\n\n");
         }
         catch (FaultException refused) when (began)
         {
-            await SendAsync(context, $"event: fault\ndata: {Document(refused).ToJsonString(Json)}\n\n");
+            await SendAsync(context, $"event: fault\ndata: {JsonSerializer.Serialize(Document(refused), Json)}\n\n");
         }
     }
 
@@ -243,26 +240,17 @@ public sealed class ManagementEndpoint : IAsyncDisposable
         await context.Response.Body.FlushAsync(context.RequestAborted);
     }
 
-    private static Task WriteAsync(HttpContext context, int status, JsonObject document)
+    private static Task WriteAsync(HttpContext context, int status, object document)
     {
         (context.Response.StatusCode, context.Response.ContentType) = (status, "application/json; charset=utf-8");
-        return context.Response.WriteAsync(document.ToJsonString(Json), context.RequestAborted);
+        return context.Response.WriteAsync(JsonSerializer.Serialize(document, Json), context.RequestAborted);
     }
 
-    private static JsonObject Document(OperatorReply reply) =>
-        new() { ["document"] = reply.Document.DeepClone(), ["text"] = reply.Text };
-
-    private static JsonObject Document(FaultException refused) => new()
+    private static object Document(FaultException refused)
     {
-        ["error"] = new JsonObject
-        {
-            ["faults"] = new JsonArray([.. refused.Faults.Select(fault => new JsonObject
-            {
-                ["code"] = fault.Code, ["what"] = fault.What, ["where"] = fault.Where, ["fix"] = fault.Fix,
-            })]),
-            ["exitCode"] = (int)refused.ExitCode,
-        },
-    };
+        var faults = refused.Faults.Select(fault => new { fault.Code, fault.What, fault.Where, fault.Fix });
+        return new { Error = new { faults, refused.ExitCode } };
+    }
 
     private static int StatusOf(ExitCode exitCode) => exitCode switch
     {

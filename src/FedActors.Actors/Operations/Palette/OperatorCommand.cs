@@ -12,29 +12,19 @@ namespace FedActors.Actors.Operations.Palette;
 /// <param name="Group">First word, such as <c>job</c>.</param>
 /// <param name="Name">Second word, such as <c>submit</c>.</param>
 /// <param name="Example">The example without the program's name.</param>
-public sealed record OperatorCommand(string Group, string Name, string Description, string Example)
-{
-    public ImmutableArray<OperatorArgument> Arguments { get; init; } = [];
-
-    /// <summary>
-    /// Whether the command changes anything. A mere read request, such as an HTTP GET, never runs such a command.
-    /// </summary>
-    public bool IsChange { get; init; }
-
-    /// <summary>Whether the command keeps sending answers until it is cancelled or has no more to report.</summary>
-    public bool IsStream { get; init; }
-
-    /// <summary>Runs the command. A command that is not a stream gives one answer.</summary>
-    /// <exception cref="FaultException">The command failed or was refused.</exception>
-    public required Func<OperatorRequest, CancellationToken, IAsyncEnumerable<OperatorReply>> Run { get; init; }
-}
+/// <param name="Run">Runs the command. Throws a <see cref="FaultException"/> if it fails or is refused.</param>
+/// <param name="IsChange">Whether the command changes anything. An HTTP GET never runs such a command.</param>
+/// <param name="IsStream">Whether the command keeps sending answers until it is cancelled or has no more to report.
+/// Other commands give one answer.</param>
+public sealed record OperatorCommand(
+    string Group, string Name, string Description, string Example, ImmutableArray<OperatorArgument> Arguments,
+    Func<OperatorRequest, CancellationToken, IAsyncEnumerable<OperatorReply>> Run, bool IsChange = false,
+    bool IsStream = false);
 
 /// <param name="Name">Lower case. An option has two dashes before its name.</param>
 /// <param name="Value">The placeholder for the value in help texts.</param>
-public sealed record OperatorArgument(string Name, string Value, string Description, ArgumentKind Kind)
-{
-    public bool IsRequired { get; init; }
-}
+public sealed record OperatorArgument(
+    string Name, string Value, string Description, ArgumentKind Kind, bool IsRequired = false);
 
 public enum ArgumentKind
 {

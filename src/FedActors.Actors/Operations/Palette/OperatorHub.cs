@@ -20,7 +20,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     // Used if the database has failed or the last request timed out. One command may send several requests.
     private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(2);
 
-    private readonly Memory _memory = new();
+    // Two commands may write these fields at the same time. Either value is correct.
+    private JobScheduler.View? _view;
+    private bool _isSilent;
 
     /// <summary>The current fault of the hub's database, or null.</summary>
     public Func<Fault?> Storage { get; init; } = () => null;
@@ -35,16 +37,16 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         {
             return await CurrentViewAsync(cancel);
         }
-        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.HubNotReady && _memory.View is not null)
+        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.HubNotReady && _view is not null)
         {
-            return _memory.View;
+            return _view;
         }
     }
 
     /// <summary>The hub's jobs and hospitals now. An older state would show a hospital that has gone away.</summary>
     /// <inheritdoc cref="AskAsync" path="/exception"/>
     public async Task<JobScheduler.View> CurrentViewAsync(CancellationToken cancel) =>
-        _memory.View = await AskAsync<JobScheduler.View>(new JobScheduler.ViewWanted(), cancel);
+        _view = await AskAsync<JobScheduler.View>(new JobScheduler.ViewWanted(), cancel);
 
     /// <summary>The job with this name. Without a name: the job that trains, else the first job that has not ended,
     /// else the last job.</summary>
@@ -90,12 +92,12 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             answer = Scheduler.IsNobody()
                 ? new HubLeader.NotLeading(IsBeginning: false)
                 : await Scheduler.Ask<object>(
-                    question, _memory.IsSilent || Storage() is not null ? ShortPatience : Patience, cancel);
-            _memory.IsSilent = false;
+                    question, _isSilent || Storage() is not null ? ShortPatience : Patience, cancel);
+            _isSilent = false;
         }
         catch (AskTimeoutException)
         {
-            _memory.IsSilent = true;
+            _isSilent = true;
             throw NotReady();
         }
         return answer switch
@@ -118,14 +120,6 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         : new Fault(FaultNumber.HubNotReady, "The hub does not answer.", "",
             "The hub may be starting, or its machine may be busy. Try again in a moment. If that does not "
                 + "help, read the hub's log."));
-
-    // Two commands may write here at the same time. Either value is correct.
-    private sealed class Memory
-    {
-        public JobScheduler.View? View { get; set; }
-
-        public bool IsSilent { get; set; }
-    }
 
     // The management endpoint of a node can only be reached on the node's own machine.
     private Fault NotLeading() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader

@@ -62,20 +62,21 @@ public static partial class OperatorPalette
         }
     }
 
-    // The document names the changed job or hospital.
-    private static async Task<OperatorReply> ChangeAsync(
-        OperatorRequest request, object asked, Func<string, string> done, Func<string, string> known,
-        CancellationToken cancel)
-    {
-        var accepted = await request.Hub.AskAsync<JobScheduler.Accepted>(asked, cancel);
-        return new OperatorReply(
-            new JsonObject
-            {
-                [asked is JobScheduler.Suspend ? "hospital" : "job"] = accepted.Job,
-                ["new"] = accepted.WasNew,
-            },
-            accepted.WasNew ? done(accepted.Job) : known(accepted.Job));
-    }
+    // Sends a change to the scheduler. The document names the changed job or hospital.
+    private static Answer Asking(
+        Func<OperatorRequest, object> change, Func<string, string> done, Func<string, string> known) =>
+        async (request, cancel) =>
+        {
+            var asked = change(request);
+            var (name, wasNew) = await request.Hub.AskAsync<JobScheduler.Accepted>(asked, cancel);
+            return new OperatorReply(
+                new JsonObject { [asked is JobScheduler.Suspend ? "hospital" : "job"] = name, ["new"] = wasNew },
+                wasNew ? done(name) : known(name));
+        };
+
+    // An answer whose document is a single list.
+    private static OperatorReply ListOf(string key, IEnumerable<JsonObject> items, string text) =>
+        new(new JsonObject { [key] = new JsonArray([.. items]) }, text);
 
     private static string ReasonOf(OperatorRequest request) =>
         request.Get("reason") is { Length: > 0 } text ? text : "No reason given.";
@@ -86,16 +87,7 @@ public static partial class OperatorPalette
         var (jobs, storage, now) = (view.Jobs, request.Hub.Storage(), request.Hub.Clock.GetUtcNow());
         var table = TextTable.Of(["JOB", "STAGE", "PROGRESS", "SUBMITTED", "REASON"], jobs.Select(job => (string[])
             [job.Job.Name, Word(job.Stage), RoundReport.Progress(job, now), Time(job.Job.SubmittedAt), ReasonOf(job)]));
-        return new OperatorReply(
-            new JsonObject
-            {
-                ["jobs"] = new JsonArray([.. jobs.Select(job =>
-                {
-                    var document = Document(job);
-                    document["reason"] = ReasonOf(job);
-                    return document;
-                })]),
-            },
+        return ListOf("jobs", jobs.Select(job => Document(job, ReasonOf(job))),
             jobs.IsEmpty ? "There is no job." : table);
 
         string ReasonOf(JobScheduler.JobView job) => RoundReport.Reason(view, job, storage);
@@ -106,8 +98,7 @@ public static partial class OperatorPalette
         var job = await request.Hub.JobAsync(request.Get("name"), cancel);
         var records = await request.Hub.RecordsAsync(job.Job.Name, cancel);
         var reason = RoundReport.Reason(await request.Hub.ViewAsync(cancel), job, request.Hub.Storage());
-        var document = Document(job);
-        document["reason"] = reason;
+        var document = Document(job, reason);
         document["committedRounds"] = records.Committed.Length;
         document["failedAttempts"] = records.Failures.Length;
         document["modelSha256"] = records.Committed.IsEmpty ? null : records.Committed[^1].Model.ToString();
@@ -242,17 +233,14 @@ public static partial class OperatorPalette
     private static async Task<OperatorReply> PrivacyAsync(OperatorRequest request, CancellationToken cancel)
     {
         var jobs = (await request.Hub.ViewAsync(cancel)).Jobs.Where(job => job.Plan is not null).ToArray();
-        return new OperatorReply(
-            new JsonObject
+        return ListOf("jobs",
+            jobs.Select(job => new JsonObject
             {
-                ["jobs"] = new JsonArray([.. jobs.Select(job => new JsonObject
-                {
-                    ["job"] = job.Job.Name,
-                    ["mode"] = Names.Of(job.Plan!.Privacy.Mode),
-                    ["promise"] = Promise(job.Plan),
-                    ["secureSums"] = job.Plan.SecureAggregation.Enabled,
-                })]),
-            },
+                ["job"] = job.Job.Name,
+                ["mode"] = Names.Of(job.Plan!.Privacy.Mode),
+                ["promise"] = Promise(job.Plan),
+                ["secureSums"] = job.Plan.SecureAggregation.Enabled,
+            }),
             jobs.Length == 0
                 ? "There is no job."
                 : TextTable.Of(["JOB", "MODE",
@@ -271,11 +259,11 @@ public static partial class OperatorPalette
                 : "")
             + (plan.StartFrom is { } earlier ? $", plus all that the model of '{earlier}' reveals" : "");
 
-    private static JsonObject Document(JobScheduler.JobView job) => new()
+    private static JsonObject Document(JobScheduler.JobView job, string reason) => new()
     {
         ["job"] = job.Job.Name,
         ["stage"] = Word(job.Stage),
-        ["reason"] = job.Job.Reason,
+        ["reason"] = reason,
         ["submittedAt"] = job.Job.SubmittedAt.ToString("O", CultureInfo.InvariantCulture),
         ["rounds"] = job.Plan?.LastRound,
         ["committed"] = job.Progress?.Committed,

@@ -11,11 +11,7 @@ public static partial class OperatorPalette
     private static async Task<OperatorReply> HospitalsAsync(OperatorRequest request, CancellationToken cancel)
     {
         var (hospitals, now) = ((await request.Hub.CurrentViewAsync(cancel)).Hospitals, request.Hub.Clock.GetUtcNow());
-        return new OperatorReply(
-            new JsonObject
-            {
-                ["hospitals"] = new JsonArray([.. hospitals.Select(Document)]),
-            },
+        return ListOf("hospitals", hospitals.Select(Document),
             TextTable.Of(["HOSPITAL", "STATE", "LAST HEARD", "VERSION"], hospitals.Select(one => (string[])
                 [one.Hospital.ToString(), State(one), RoundReport.Ago(one.LastHeard, now), one.Version]))
                 + string.Concat(hospitals.Where(one => one.OtherKit is not null).Select(one => $"\n{one.OtherKit}.")));
@@ -73,18 +69,15 @@ public static partial class OperatorPalette
     private static OperatorReply Cluster(OperatorRequest request)
     {
         var nodes = request.Hub.Nodes();
-        return new OperatorReply(
-            new JsonObject
+        return ListOf("nodes",
+            nodes.Select(node => new JsonObject
             {
-                ["nodes"] = new JsonArray([.. nodes.Select(node => new JsonObject
-                {
-                    ["address"] = node.Address,
-                    ["roles"] = new JsonArray([.. node.Roles.Select(role => JsonValue.Create(role))]),
-                    ["status"] = node.Status,
-                    ["leads"] = node.IsLeader,
-                    ["version"] = node.Version,
-                })]),
-            },
+                ["address"] = node.Address,
+                ["roles"] = new JsonArray([.. node.Roles.Select(role => JsonValue.Create(role))]),
+                ["status"] = node.Status,
+                ["leads"] = node.IsLeader,
+                ["version"] = node.Version,
+            }),
             nodes.IsEmpty ? "This node has not joined the hub's other nodes yet. Its log shows why." :
             TextTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], nodes.Select(node => (string[])
                 [node.Address, string.Join(", ", node.Roles), node.Status, node.Version,

@@ -76,10 +76,10 @@ public static partial class OperatorPalette
                 yield return RoundReport.Line(records.Committed[committed]);
             if (job.Stage.IsOver())
             {
-                yield return new OperatorReply(Document(job),
+                yield return new OperatorReply(Document(job, job.Job.Reason),
                     $"Job {job.Job.Name}: {Word(job.Stage)}, {job.Job.Reason}"
                         + (await WarningAsync(hub, job, records, cancel) is { } warning ? $"\n{warning}" : ""));
-                // After the statistics that a job needed comes the job. Both have the same text.
+                // A job follows its statistics job. Both have the same text.
                 // A short job can be over already.
                 if (name is not null || (await hub.ViewAsync(cancel)).Jobs.Where(one => one.Job.Text == job.Job.Text)
                     .SkipWhile(one => one.Job.Name != job.Job.Name).ElementAtOrDefault(1) is not { } next)
