@@ -14,15 +14,9 @@ namespace FedActors.Actors.Hosting;
 /// </summary>
 public sealed class JoinDeadline : ReceiveActor, IWithTimers
 {
-    private sealed record Missed : INoSerializationVerificationNeeded
-    {
-        public static Missed Instance { get; } = new();
-    }
+    private sealed record Missed : INoSerializationVerificationNeeded;
 
-    private sealed record OwnTurn : INoSerializationVerificationNeeded
-    {
-        public static OwnTurn Instance { get; } = new();
-    }
+    private sealed record OwnTurn : INoSerializationVerificationNeeded;
 
     // How long each earlier node of the list gets to start the cluster.
     private static readonly TimeSpan Turn = TimeSpan.FromSeconds(15);
@@ -69,11 +63,11 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
 
     protected override void PreStart()
     {
-        Timers.StartSingleTimer(nameof(Missed), Missed.Instance, _patience);
+        Timers.StartSingleTimer(nameof(Missed), new Missed(), _patience);
         // Each majority has a node in the first half of the list.
         var nodes = _cluster.Settings.SeedNodes;
         if (nodes.IndexOf(_cluster.SelfAddress) is > 0 and var place && 2 * place < nodes.Count)
-            Timers.StartSingleTimer(nameof(OwnTurn), OwnTurn.Instance, place * Turn);
+            Timers.StartSingleTimer(nameof(OwnTurn), new OwnTurn(), place * Turn);
         _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
     }
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Tools.Singleton;
@@ -190,7 +189,7 @@ public sealed class Node : IAsyncDisposable
             _hospitals = await HospitalPort.OpenAsync(
                 hub.ListenBeside(address), address.Port, kit, _identity.TlsKey, gateway, files, clock, system.Log);
         }
-        catch (Exception e) when (IsPortTrouble(e, address.Port, out var refused))
+        catch (Exception e) when (PortTrouble(e, address.Port) is { } refused)
         {
             throw refused;
         }
@@ -198,23 +197,20 @@ public sealed class Node : IAsyncDisposable
         var settings = new HubLeader.Settings(
             database, gateway, identity, hub.Patience, job, Path.Combine(plan.Data, "results"), clock)
         {
+            Aggregator = () => hub.Cluster is null ? null : AggregatorOf(system),
             Folder = plan.Data,
             Trainers = trainers,
         };
+        Scheduler = system.ActorOf(HubLeader.Props(settings), "hub");
         if (hub.Cluster is null)
-        {
-            Scheduler = system.ActorOf(HubLeader.Props(settings), "hub");
-            Scheduler.Tell(HubLeader.Lead.Instance);
-        }
+            Scheduler.Tell(new HubLeader.Lead());
         else
         {
-            Scheduler = system.ActorOf(
-                HubLeader.Props(settings with { Aggregator = () => AggregatorOf(system) }), "hub");
             if (hub.Cluster.Roles.Contains(ClusterRole.Aggregating))
                 system.ActorOf(AggregatorHost.Props(identity), HubCluster.AggregatorsName);
             var turns = ClusterSingletonManagerSettings.Create(system).WithRole(ClusterRole.Coordinating);
             system.ActorOf(
-                ClusterSingletonManager.Props(HubTurn.Props(Scheduler), HubLeader.Resign.Instance, turns), "turn");
+                ClusterSingletonManager.Props(HubTurn.Props(Scheduler), new HubLeader.Resign(), turns), "turn");
         }
         var alone = new HubNode($"{address}", [ClusterRole.Coordinating, ClusterRole.Aggregating],
             "up", IsLeader: true);
@@ -343,22 +339,19 @@ public sealed class Node : IAsyncDisposable
             _systems.Add(system);
             return system;
         }
-        catch (Exception e) when (IsPortTrouble(e, port, out var refused))
+        catch (Exception e) when (PortTrouble(e, port) is { } refused)
         {
             throw refused;
         }
     }
 
     // The first GetBaseException returns Akka's or Kestrel's exception, the second the socket's.
-    private static bool IsPortTrouble(Exception e, int port, [NotNullWhen(true)] out FaultException? refused)
-    {
-        refused = e.GetBaseException().GetBaseException() is System.Net.Sockets.SocketException socket
+    private static FaultException? PortTrouble(Exception e, int port) =>
+        e.GetBaseException().GetBaseException() is System.Net.Sockets.SocketException socket
             ? new FaultException(ExitCode.Failed, new Fault(
                 FaultNumber.PortInUse, $"The node cannot listen: {socket.Message.TrimEnd('.')}.", $"port {port}",
                 "Stop the program that uses the port, or set node.hub.listen to an address of this machine."))
             : null;
-        return refused is not null;
-    }
 
     private static JobScheduler.Submit SubmissionOf(string file, TrainerKind trainers)
     {

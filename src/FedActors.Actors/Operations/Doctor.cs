@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -50,24 +51,20 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
 
     public async Task<IReadOnlyList<Finding>> ExamineAsync(string file)
     {
-        NodePlan? plan = null;
-        Check("node file", () =>
-        {
-            plan = NodeFile.Read(file);
-            return $"a valid {Names.Of(plan.Role)} file";
-        });
+        var plan = Check("node file", () => NodeFile.Read(file), read => $"a valid {Names.Of(read.Role)} file");
         if (plan is null)
             return _findings;
-        Kit? kit = null;
-        Check("kit", () =>
-        {
-            kit = Kit.Open(plan.Kit);
-            if (kit.FaultIfOlder(plan.Data) is { } older)
-                throw new FaultException(older);
-            return $"'{kit.Manifest.Site}' in '{kit.Manifest.Federation}', version {kit.Manifest.Version}, "
-                + $"{kit.Manifest.Hospitals.Length} hospitals";
-        });
-        CheckKey(plan, kit);
+        var kit = Check("kit", () => Kit.Open(plan.Kit), read => read.FaultIfOlder(plan.Data) is { } older
+            ? throw new FaultException(older)
+            : $"'{read.Manifest.Site}' in '{read.Manifest.Federation}', version {read.Manifest.Version}, "
+                + $"{read.Manifest.Hospitals.Length} hospitals");
+        using var key = Check("key and certificate", () => PrivateFile.Read(plan.Key), read =>
+            kit is null ? "only the owner can read the key"
+            : NodeIdentity.Faults(plan, kit, read, clock.GetUtcNow()) is [_, ..] faults
+                ? throw new FaultException(faults)
+                : "the key matches the certificate, which the federation's office signed");
+        if (kit is not null)
+            CheckExpiry(kit);
         CheckClock(kit);
         var isRunning = CheckFolder(plan);
         if (plan.Hub is not null && plan.Storage.Postgresql is null)
@@ -75,33 +72,16 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         if (plan.Storage.Postgresql is { } server)
             CheckServer(server);
         else if (plan.Hub?.Cluster is not { } cluster || cluster.Roles.Contains(ClusterRole.Coordinating))
-            CheckJournal(plan, isRunning);
+            Check("journal", () => ExamineJournal(plan, isRunning));
         if (plan.Hub is { } hub)
             CheckHub(plan, hub, kit, isRunning);
         if (plan.Hospital is { } hospital)
-            await CheckHospitalAsync(plan, hospital, kit, isRunning);
+            await CheckHospitalAsync(plan, hospital, kit, key, isRunning);
         return _findings;
     }
 
-    private void CheckKey(NodePlan plan, Kit? kit)
+    private void CheckExpiry(Kit kit)
     {
-        Check("key and certificate", () =>
-        {
-            using var key = PrivateFile.Read(plan.Key);
-            if (kit is null)
-                return "only the owner can read the key";
-            var faults = kit.Faults(key, clock.GetUtcNow()).ToList();
-            if (kit.IsHub != (plan.Role == NodeRole.Hub))
-                faults.Add(new Fault(FaultNumber.KitOfAnotherSite,
-                    $"The kit was made for a {(kit.IsHub ? "hub" : "hospital")}.",
-                    $"{plan.File}: node.role",
-                        "Set node.role to the kit's role, or give the path of this node's own kit."));
-            if (faults.Count > 0)
-                throw new FaultException(faults);
-            return "the key matches the certificate, which the federation's office signed";
-        });
-        if (kit is null)
-            return;
         var (until, now) = (new DateTimeOffset(kit.Certificate.NotAfter).ToUniversalTime(), clock.GetUtcNow());
         var left = string.Create(CultureInfo.InvariantCulture,
             $"expires on {until:u}, in {Math.Floor((until - now).TotalDays)} days");
@@ -149,23 +129,20 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     private bool CheckFolder(NodePlan plan)
     {
         var isRunning = false;
-        Check("data folder", () =>
+        try
         {
-            try
-            {
-                PrivateFile.MakeFolder(plan.Data);
-                using var held = FolderLock.Hold(plan.Data);
-                isRunning = held is null;
-                return isRunning ? $"{plan.Data}: in use by a running node"
-                    : $"{plan.Data}: writable, and no node is using it";
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                throw new FaultException(new Fault(FaultNumber.OutputUnwritable,
-                    $"The folder cannot be written: {e.Message.TrimEnd('.')}.",
-                    plan.Data, "Set node.data to a folder that this user may write."));
-            }
-        });
+            PrivateFile.MakeFolder(plan.Data);
+            using var held = FolderLock.Hold(plan.Data);
+            isRunning = held is null;
+            Add("data folder", isRunning ? $"{plan.Data}: in use by a running node"
+                : $"{plan.Data}: writable, and no node is using it");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            Fail("data folder", new Fault(FaultNumber.OutputUnwritable,
+                $"The folder cannot be written: {e.Message.TrimEnd('.')}.",
+                plan.Data, "Set node.data to a folder that this user may write."));
+        }
         if (!Directory.Exists(plan.Data))
             return isRunning;
         var free = new DriveInfo(Path.GetFullPath(plan.Data)).AvailableFreeSpace;
@@ -180,49 +157,43 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         return isRunning;
     }
 
-    private void CheckJournal(NodePlan plan, bool isRunning)
+    private static string ExamineJournal(NodePlan plan, bool isRunning)
     {
         var file = Path.Combine(plan.Data, "state.db");
         if (!File.Exists(file))
+            return "none yet; the node creates the journal at its first start";
+        try
         {
-            Add("journal", "none yet; the node creates the journal at its first start");
-            return;
-        }
-        Check("journal", () =>
-        {
-            try
-            {
-                using var connection = new SqliteConnection(
-                    new SqliteConnectionStringBuilder
-                    {
-                        DataSource = file,
-                        Mode = SqliteOpenMode.ReadWrite,
-                        Pooling = false
-                    }.ToString());
-                connection.Open();
-                var (mode, synchronous) = (Ask(connection, "PRAGMA journal_mode"),
-                    Ask(connection, "PRAGMA synchronous"));
-                if (mode != "wal" || synchronous != "2")
-                    throw new FaultException(new Fault(FaultNumber.JournalFailed,
-                        $"The journal has journal_mode = {mode} and synchronous = {synchronous}. With these settings, "
-                            + "a power failure could lose committed data.",
-                        file,
-                        "Start the node, which corrects the settings. If this error comes back, another program "
-                            + "changes the file."));
-                var check = isRunning ? "ok" : Ask(connection, "PRAGMA quick_check(1)");
-                return check == "ok"
-                    ? "SQLite in WAL mode, every commit is flushed"
-                        + (isRunning ? "; contents not checked while the node runs" : ", contents checked")
-                    : throw new FaultException(new Fault(FaultNumber.JournalFailed, $"The journal is damaged: {check}",
-                        file, "Restore the whole folder from a backup."));
-            }
-            catch (SqliteException e)
-            {
+            using var connection = new SqliteConnection(
+                new SqliteConnectionStringBuilder
+                {
+                    DataSource = file,
+                    Mode = SqliteOpenMode.ReadWrite,
+                    Pooling = false
+                }.ToString());
+            connection.Open();
+            var (mode, synchronous) = (Ask(connection, "PRAGMA journal_mode"),
+                Ask(connection, "PRAGMA synchronous"));
+            if (mode is not "wal" || synchronous is not 2L)
                 throw new FaultException(new Fault(FaultNumber.JournalFailed,
-                    $"The journal cannot be read: {e.Message.TrimEnd('.')}.",
-                    file, "Check whether another program uses the file, and whether this user may write it."));
-            }
-        });
+                    $"The journal has journal_mode = {mode} and synchronous = {synchronous}. With these settings, "
+                        + "a power failure could lose committed data.",
+                    file,
+                    "Start the node, which corrects the settings. If this error comes back, another program "
+                        + "changes the file."));
+            var check = isRunning ? "ok" : Ask(connection, "PRAGMA quick_check(1)");
+            return check is "ok"
+                ? "SQLite in WAL mode, every commit is flushed"
+                    + (isRunning ? "; contents not checked while the node runs" : ", contents checked")
+                : throw new FaultException(new Fault(FaultNumber.JournalFailed, $"The journal is damaged: {check}",
+                    file, "Restore the whole folder from a backup."));
+        }
+        catch (SqliteException e)
+        {
+            throw new FaultException(new Fault(FaultNumber.JournalFailed,
+                $"The journal cannot be read: {e.Message.TrimEnd('.')}.",
+                file, "Check whether another program uses the file, and whether this user may write it."));
+        }
     }
 
     // Connects as the node does at its start, and refuses a server that does not wait for its disk.
@@ -231,22 +202,12 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         var database = PostgresDatabase.Open(server);
         using var connection = database.Connect();
         // The connection is open by now, so only the time of the query itself counts.
-        using (var time = connection.CreateCommand())
-        {
-            time.CommandText = "SELECT clock_timestamp()";
-            var asked = clock.GetUtcNow();
-            var said = new DateTimeOffset((DateTime)time.ExecuteScalar()!);
-            Compare("the database's", Ahead(asked, said, clock.GetUtcNow()));
-        }
-        string Ask(string setting)
-        {
-            using var command = connection.CreateCommand();
-            command.CommandText = $"SHOW {setting}";
-            return Convert.ToString(command.ExecuteScalar(), CultureInfo.InvariantCulture) ?? "";
-        }
-        return Ask("synchronous_commit") == "on"
-            ? $"PostgreSQL {Ask("server_version")} at {server.Host}:{server.Port}, database '{server.Database}', every "
-                + "commit is flushed"
+        var asked = clock.GetUtcNow();
+        var said = new DateTimeOffset((DateTime)Ask(connection, "SELECT clock_timestamp()")!);
+        Compare("the database's", Ahead(asked, said, clock.GetUtcNow()));
+        return Ask(connection, "SHOW synchronous_commit") is "on"
+            ? $"PostgreSQL {Ask(connection, "SHOW server_version")} at {server.Host}:{server.Port}, database "
+                + $"'{server.Database}', every commit is flushed"
             : throw new FaultException(new Fault(FaultNumber.DatabaseNotDurable,
                 "The server ignores this user's setting synchronous_commit = on. A power failure could lose "
                     + "committed data.", server.Place,
@@ -263,7 +224,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         {
             var address = hub.Address ?? kit.HubAddress;
             if (mayLead && hub.PortTakenTwice(address, plan.File) is { } taken)
-                Check("ports", () => throw new FaultException(taken));
+                Fail("ports", taken);
             if (mayLead)
                 CheckPort("hospitals' port", hub.ListenBeside(address), address.Port, isRunning);
             if (hub.Management is { } management)
@@ -312,15 +273,10 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     }
 
     private void CheckPort(string check, string host, int port, bool isRunning,
-        string orElse = "node.hub.listen to an address of this machine")
-    {
-        if (isRunning)
+        string orElse = "node.hub.listen to an address of this machine") => Check(check, () =>
         {
-            Add(check, $"{port}: not checked while the node runs");
-            return;
-        }
-        Check(check, () =>
-        {
+            if (isRunning)
+                return $"{port}: not checked while the node runs";
             try
             {
                 var address = IPAddress.TryParse(host, out var known) ? known : Dns.GetHostAddresses(host).First();
@@ -335,16 +291,11 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
                     $"port {port}", $"Stop the program that uses the port, or set {orElse}."));
             }
         });
-    }
 
-    private async Task CheckHospitalAsync(NodePlan plan, HospitalPlan hospital, Kit? kit, bool isRunning)
+    private async Task CheckHospitalAsync(NodePlan plan, HospitalPlan hospital, Kit? kit, ECDsa? key, bool isRunning)
     {
-        LoadedTrainer? patients = null;
-        Check("patients", () =>
-        {
-            patients = HospitalPatients.Load(plan, trainers, isOnScreen: true).Loaded;
-            return $"{patients.Trained} available for training";
-        });
+        var patients = Check("patients", () => HospitalPatients.Load(plan, trainers, isOnScreen: true).Loaded,
+            loaded => $"{loaded.Trained} available for training");
         foreach (var note in patients?.Notes ?? [])
             Add("note", note);
         if (hospital.SecureSumsOnly)
@@ -364,9 +315,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         if (isRunning)
             CheckLine(Path.Combine(plan.Data, HubConnection.HeardMark));
         // Problems with the kit or the key were already reported above.
-        if (kit is null || kit.Faults(null, clock.GetUtcNow()).Any() || KeyOf(plan) is not { } key)
+        if (kit is null || kit.Faults(null, clock.GetUtcNow()).Any() || key is null)
             return;
-        using var _ = key;
         foreach (var hub in hospital.Hubs.IsEmpty ? [kit.HubAddress] : hospital.Hubs)
             await CheckHubAsync(hub, hospital.Proxy, kit, key);
     }
@@ -408,7 +358,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         }
         catch (FaultException refused)
         {
-            Check("proxy", () => throw refused);
+            Fail("proxy", refused.Faults);
         }
     }
 
@@ -434,14 +384,10 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
 
     private void CheckPrivacy(PrivacyFiles files, LoadedTrainer? patients, bool isRunning)
     {
-        HospitalPolicy? policy = null;
-        Check("policy file", () =>
-        {
-            policy = PolicyFile.Read(files.Policy);
-            return patients is not null && policy.Misjudges(patients.Trained) is { } fault
+        var policy = Check("policy file", () => PolicyFile.Read(files.Policy), read =>
+            patients is not null && read.Misjudges(patients.Trained) is { } fault
                 ? throw new FaultException(fault with { Where = $"{files.Policy}: policy.{fault.Where}" })
-                : $"for the patients of '{policy.Scope}'";
-        });
+                : $"for the patients of '{read.Scope}'");
         if (policy is null)
             return;
         // A running node holds the ledger's lock, so the ledger is only read then.
@@ -456,31 +402,29 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         });
     }
 
-    private static ECDsa? KeyOf(NodePlan plan)
-    {
-        try
-        {
-            return PrivateFile.Read(plan.Key);
-        }
-        catch (FaultException)
-        {
-            return null;
-        }
-    }
+    private void Check(string check, Func<string> examine) => Check(check, examine, what => what);
 
-    // A check that throws faults has failed. Each fault becomes a finding.
-    private void Check(string check, Func<string> examine)
+    // Adds a finding for each fault that is thrown. Returns the value for later checks, or null if it cannot be read.
+    private T? Check<T>(string check, Func<T> read, Func<T, string> examine) where T : class
     {
+        T? value = null;
         try
         {
-            Add(check, examine());
+            value = read();
+            Add(check, examine(value));
         }
         catch (FaultException refused)
         {
-            foreach (var fault in refused.Faults)
-                Add(check, Health.Fail, fault.Where.Length == 0 ? fault.What : $"{fault.What} ({fault.Where})",
-                    fault.Number, fault.Fix);
+            Fail(check, refused.Faults);
         }
+        return value;
+    }
+
+    private void Fail(string check, params IEnumerable<Fault> faults)
+    {
+        foreach (var fault in faults)
+            Add(check, Health.Fail, fault.Where.Length == 0 ? fault.What : $"{fault.What} ({fault.Where})",
+                fault.Number, fault.Fix);
     }
 
     private void Add(string check, string what) => _findings.Add(new Finding(check, Health.Ok, what, "", ""));
@@ -488,10 +432,10 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     private void Add(string check, Health health, string what, FaultNumber number, string fix) =>
         _findings.Add(new Finding(check, health, what, number.Code(), fix));
 
-    private static string Ask(SqliteConnection connection, string pragma)
+    private static object? Ask(DbConnection connection, string sql)
     {
         using var command = connection.CreateCommand();
-        command.CommandText = pragma;
-        return Convert.ToString(command.ExecuteScalar(), CultureInfo.InvariantCulture) ?? "";
+        command.CommandText = sql;
+        return command.ExecuteScalar();
     }
 }

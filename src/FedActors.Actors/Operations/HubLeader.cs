@@ -22,31 +22,19 @@ namespace FedActors.Actors.Operations;
 public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
 {
     /// <summary>Node → leader. This node leads from now on.</summary>
-    public sealed record Lead : INoSerializationVerificationNeeded
-    {
-        public static Lead Instance { get; } = new();
-    }
+    public sealed record Lead : INoSerializationVerificationNeeded;
 
     /// <summary>
     /// Node → leader. This node leads no longer. The answer is <see cref="Resigned"/>, once this actor's children no
     /// longer write or answer.
     /// </summary>
-    public sealed record Resign : INoSerializationVerificationNeeded
-    {
-        public static Resign Instance { get; } = new();
-    }
+    public sealed record Resign : INoSerializationVerificationNeeded;
 
     /// <summary>Leader → node.</summary>
-    public sealed record Resigned : INoSerializationVerificationNeeded
-    {
-        public static Resigned Instance { get; } = new();
-    }
+    public sealed record Resigned : INoSerializationVerificationNeeded;
 
     /// <summary>Anyone → leader. The answer is <see cref="Leading"/>, as soon as this node leads.</summary>
-    public sealed record WhenLeading : INoSerializationVerificationNeeded
-    {
-        public static WhenLeading Instance { get; } = new();
-    }
+    public sealed record WhenLeading : INoSerializationVerificationNeeded;
 
     /// <summary>Leader → requester.</summary>
     public sealed record Leading(long Epoch) : INoSerializationVerificationNeeded;
@@ -79,16 +67,10 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
 
     private sealed record NotClaimed(string Reason) : INoSerializationVerificationNeeded;
 
-    private sealed record ClaimAgain : INoSerializationVerificationNeeded
-    {
-        public static ClaimAgain Instance { get; } = new();
-    }
+    private sealed record ClaimAgain : INoSerializationVerificationNeeded;
 
     // Requests that arrived before this time have timed out.
-    private sealed record Late : INoSerializationVerificationNeeded
-    {
-        public static Late Instance { get; } = new();
-    }
+    private sealed record Late : INoSerializationVerificationNeeded;
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
@@ -109,7 +91,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         Receive<Lead>(_ =>
         {
             (_isLeading, _isLate) = (true, false);
-            Timers.StartSingleTimer(nameof(Late), Late.Instance, OperatorHub.Patience);
+            Timers.StartSingleTimer(nameof(Late), new Late(), OperatorHub.Patience);
             ClaimIfPossible();
         });
         Receive<Late>(_ =>
@@ -147,7 +129,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         {
             EndClaim();
             _log.Warning("This node cannot claim the lead of the hub: {Reason}", failed.Reason);
-            Timers.StartSingleTimer(nameof(ClaimAgain), ClaimAgain.Instance, Pause);
+            Timers.StartSingleTimer(nameof(ClaimAgain), new ClaimAgain(), Pause);
         });
         // Wait for a running claim before resigning. If it ended after another node's claim, it would take the lead
         // back.
@@ -271,7 +253,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         await _settings.Gateway.Ask<HospitalGateway.Closed>(HospitalGateway.Close.Instance, Patience);
         (_scheduler, _blobs, _claimed) = (ActorRefs.Nobody, ActorRefs.Nobody, null);
         Stash.UnstashAll();
-        sender.Tell(Resigned.Instance);
+        sender.Tell(new Resigned());
     }
 
     /// <summary>

@@ -20,5 +20,5 @@ public sealed class HubTurn : ReceiveActor
 
     public static Props Props(IActorRef leader) => Akka.Actor.Props.Create<HubTurn>(leader);
 
-    protected override void PreStart() => _leader.Tell(HubLeader.Lead.Instance);
+    protected override void PreStart() => _leader.Tell(new HubLeader.Lead());
 }

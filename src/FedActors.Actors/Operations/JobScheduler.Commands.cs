@@ -31,30 +31,21 @@ public sealed partial class JobScheduler
             return;
         }
         var job = plan.Name;
-        switch (DecideSubmit(plan, submit))
-        {
-            case Decision<SchedulerEvent>.Rejected rejected:
-                Refuse(ExitCode.BadInput,
-                [
-                    new Fault(FaultNumber.JobNameTaken, rejected.Reason, submit.Where,
-                        "Give the changed job another name. The existing job and its models stay unchanged."),
-                ]);
-                break;
-            case Decision<SchedulerEvent>.Accepted { Events: { IsEmpty: false } events }:
-                var sender = Sender;
-                Record(events, () =>
-                {
-                    _log.Info("Job {Job} is accepted", job);
-                    _accepted.Add((sender, job));
-                    if (!AsksForSurvivors(ShownPlanOf(_state.Find(job)!)!) || !AskForSurvivors())
-                        AnswerAccepted();
-                    LookFromNowOn(Rhythm);
-                });
-                break;
-            case Decision<SchedulerEvent>.Accepted:
-                Sender.Tell(new Accepted(job, WasNew: false));
-                break;
-        }
+        var (decision, sender) = (DecideSubmit(plan, submit), Sender);
+        if (decision is Decision<SchedulerEvent>.Rejected rejected)
+            Refuse(new Fault(FaultNumber.JobNameTaken, rejected.Reason, submit.Where,
+                "Give the changed job another name. The existing job and its models stay unchanged."));
+        else if (decision is Decision<SchedulerEvent>.Accepted { Events: { IsEmpty: false } events })
+            Record(events, () =>
+            {
+                _log.Info("Job {Job} is accepted", job);
+                _accepted.Add((sender, job));
+                if (!AsksForSurvivors(ShownPlanOf(_state.Find(job)!)!) || !AskForSurvivors())
+                    AnswerAccepted();
+                LookFromNowOn(Rhythm);
+            });
+        else
+            sender.Tell(new Accepted(job, WasNew: false));
     }
 
     // A job that leaves something open needs a statistics job, which gets an earlier turn. If the job starts from an
@@ -126,21 +117,18 @@ public sealed partial class JobScheduler
         var hospital = _hospitals.Members.FirstOrDefault(one => one.ToString() == asked.Hospital);
         if (hospital == default)
         {
-            Refuse(ExitCode.BadInput,
-            [
-                new Fault(FaultNumber.UnknownHospital, $"There is no hospital '{asked.Hospital}'.", "",
-                    $"The hospitals are: {string.Join(", ", _hospitals.Members)}."),
-            ]);
+            Refuse(new Fault(FaultNumber.UnknownHospital, $"There is no hospital '{asked.Hospital}'.", "",
+                $"The hospitals are: {string.Join(", ", _hospitals.Members)}."));
             return;
         }
         var now = _hub.Clock.GetUtcNow();
         Decide(asked.Reason is { } reason ? _state.DecideSuspend(hospital, reason, now)
-                : _state.DecideResume(hospital, now), asked.Hospital, asked.Hospital, FaultNumber.UnknownHospital, "",
+                : _state.DecideResume(hospital, now), asked.Hospital, FaultNumber.UnknownHospital, "",
             () => _log.Warning(asked.Reason is null ? "{Hospital} takes part in rounds again"
                 : "{Hospital} is suspended until it is resumed: {Reason}", hospital, asked.Reason));
     }
 
-    // Nobody needs the statistics of a job that ended. So the command also applies to them.
+    // Applies an operator's command to a job and to its statistics job.
     private void OfJob(
         string job, Func<string, DateTimeOffset, Decision<SchedulerEvent>> decide, string fix, Action<string> then) =>
         IfKnown(job, () =>
@@ -150,7 +138,7 @@ public sealed partial class JobScheduler
             if (statistics is not null && decision is Decision<SchedulerEvent>.Accepted { Events: var events }
                 && decide(statistics, now) is Decision<SchedulerEvent>.Accepted { Events: var more })
                 decision = Decision<SchedulerEvent>.Accept([.. events, .. more]);
-            Decide(decision, job, job, FaultNumber.JobIsOver, fix, () =>
+            Decide(decision, job, FaultNumber.JobIsOver, fix, () =>
             {
                 then(job);
                 if (statistics is not null)
@@ -161,31 +149,29 @@ public sealed partial class JobScheduler
     private void IfKnown(string job, Action then)
     {
         if (_state.Find(job) is null)
-            Refuse(ExitCode.BadInput, Unknown(job));
+            Refuse(new Fault(FaultNumber.UnknownJob, $"There is no job named '{job}'.", "",
+                _state.Jobs.IsEmpty ? "Submit a job first."
+                : $"The jobs are: {string.Join(", ", _state.Jobs.Select(known => known.Name))}."));
         else
             then();
     }
 
     // Sends the answer only after the write.
-    private void Decide(
-        Decision<SchedulerEvent> decision, string job, string where, FaultNumber number, string fix, Action then)
+    private void Decide(Decision<SchedulerEvent> decision, string name, FaultNumber number, string fix, Action then)
     {
         var sender = Sender;
-        switch (decision)
-        {
-            case Decision<SchedulerEvent>.Rejected rejected:
-                Refuse(ExitCode.BadInput, [new Fault(number, rejected.Reason, where, fix)]);
-                break;
-            case Decision<SchedulerEvent>.Accepted accepted:
-                Record(accepted.Events, () =>
-                {
-                    sender.Tell(new Accepted(job, !accepted.Events.IsEmpty));
-                    if (!accepted.Events.IsEmpty)
-                        then();
-                });
-                break;
-        }
+        if (decision is Decision<SchedulerEvent>.Rejected rejected)
+            Refuse(new Fault(number, rejected.Reason, name, fix));
+        else if (decision is Decision<SchedulerEvent>.Accepted { Events: var events })
+            Record(events, () =>
+            {
+                sender.Tell(new Accepted(name, !events.IsEmpty));
+                if (!events.IsEmpty)
+                    then();
+            });
     }
+
+    private void Refuse(Fault fault) => Refuse(ExitCode.BadInput, [fault]);
 
     private void Refuse(ExitCode exitCode, ImmutableArray<Fault> faults)
     {
@@ -193,11 +179,4 @@ public sealed partial class JobScheduler
             _log.Warning("Refused: {Fault}", fault);
         Sender.Tell(new Refused(exitCode, faults));
     }
-
-    private ImmutableArray<Fault> Unknown(string job) =>
-    [
-        new Fault(FaultNumber.UnknownJob, $"There is no job named '{job}'.", "",
-            _state.Jobs.IsEmpty ? "Submit a job first."
-            : $"The jobs are: {string.Join(", ", _state.Jobs.Select(known => known.Name))}."),
-    ];
 }

@@ -9,7 +9,7 @@ using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Operations;
 
-// What a job waits for before it begins: hospitals, their ledgers and their last sums.
+// Before a job begins, it waits for the hospitals, their ledgers and their last sums.
 public sealed partial class JobScheduler
 {
     // Tries the jobs in the order of submission. If a job waits for longer than the hub's patience, tries the next one.
@@ -116,7 +116,7 @@ public sealed partial class JobScheduler
                 _askedForSurvivors.Add(hospital);
         }
         if (_askedForSurvivors.Count > 0)
-            Timers.StartSingleTimer(nameof(SurvivorsDue), SurvivorsDue.Instance, SurvivorsAnswerDue);
+            Timers.StartSingleTimer(nameof(SurvivorsDue), new SurvivorsDue(), SurvivorsAnswerDue);
         return _askedForSurvivors.Count > 0;
     }
 
@@ -157,7 +157,7 @@ public sealed partial class JobScheduler
             if (_hospitals.TryTell(hospital, question, Self) && _hospitals.IsAttached(hospital))
                 _askedHospitals.Add(hospital);
         }
-        Timers.StartSingleTimer(nameof(LedgersDue), LedgersDue.Instance, AnswerDue);
+        Timers.StartSingleTimer(nameof(LedgersDue), new LedgersDue(), AnswerDue);
     }
 
     private void OnLedgersRemembered(WitnessProtocol.LedgersRemembered told)

@@ -29,20 +29,11 @@ namespace FedActors.Actors.Operations;
 /// </summary>
 public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWithTimers
 {
-    private sealed record Look : INoSerializationVerificationNeeded
-    {
-        public static Look Instance { get; } = new();
-    }
+    private sealed record Look : INoSerializationVerificationNeeded;
 
-    private sealed record LedgersDue : INoSerializationVerificationNeeded
-    {
-        public static LedgersDue Instance { get; } = new();
-    }
+    private sealed record LedgersDue : INoSerializationVerificationNeeded;
 
-    private sealed record SurvivorsDue : INoSerializationVerificationNeeded
-    {
-        public static SurvivorsDue Instance { get; } = new();
-    }
+    private sealed record SurvivorsDue : INoSerializationVerificationNeeded;
 
     // Akka hangs if the callback of a write starts another write. So this message starts the second write.
     private sealed record Conclude(string Job) : INoSerializationVerificationNeeded;
@@ -271,7 +262,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private void LookFromNowOn(TimeSpan first)
     {
         if (_state.Current is not null)
-            Timers.StartPeriodicTimer(nameof(Look), Look.Instance, first, Rhythm);
+            Timers.StartPeriodicTimer(nameof(Look), new Look(), first, Rhythm);
     }
 
     private void Begin(string job, JobPlan plan)

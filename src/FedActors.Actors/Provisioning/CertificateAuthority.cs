@@ -215,15 +215,8 @@ public sealed class CertificateAuthority
         static string HashOf(string path) => Digest.Of(File.ReadAllBytes(path)).ToString();
     }
 
-    /// <summary>Every site with a valid certificate, and its expiry date.</summary>
-    public ImmutableArray<(string Name, DateTimeOffset Until)> Members =>
-    [
-        .. _state.Members.Select(member =>
-        {
-            using var certificate = X509CertificateLoader.LoadCertificateFromFile(IssuedFile(member.Name));
-            return (member.Name, new DateTimeOffset(certificate.NotAfter));
-        }),
-    ];
+    /// <summary>Every site with a valid certificate.</summary>
+    public IEnumerable<string> Members => _state.Members.Select(member => member.Name);
 
     private X509Certificate2 Root(string file)
     {

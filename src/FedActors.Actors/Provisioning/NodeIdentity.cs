@@ -22,12 +22,7 @@ public sealed class NodeIdentity : IDisposable
     {
         var kit = Kit.Open(plan.Kit);
         var key = PrivateFile.Read(plan.Key);
-        var faults = kit.Faults(key, clock.GetUtcNow()).ToList();
-        if (kit.IsHub != (plan.Role == NodeRole.Hub))
-            faults.Add(new Fault(FaultNumber.KitOfAnotherSite,
-                $"The kit was made for a {(kit.IsHub ? "hub" : "hospital")}.",
-                $"{plan.File}: node.role",
-                    "Set node.role to the kit's role, or give the path of this node's own kit."));
+        var faults = Faults(plan, kit, key, clock.GetUtcNow());
         if (kit.FaultIfOlder(plan.Data) is { } older)
             faults.Add(older);
         // After a boot, the clock can be wrong for a moment. A service manager may start the node again.
@@ -36,6 +31,17 @@ public sealed class NodeIdentity : IDisposable
         if (faults.Count > 0)
             throw new FaultException(faults);
         return new NodeIdentity(kit, key, SiteKey.Own(PrivateFile.Read(plan.Key)));
+    }
+
+    /// <summary>The problems with this kit and this key at this node.</summary>
+    internal static List<Fault> Faults(NodePlan plan, Kit kit, ECDsa key, DateTimeOffset now)
+    {
+        var faults = kit.Faults(key, now).ToList();
+        if (kit.IsHub != (plan.Role == NodeRole.Hub))
+            faults.Add(new Fault(FaultNumber.KitOfAnotherSite,
+                $"The kit was made for a {(kit.IsHub ? "hub" : "hospital")}.", $"{plan.File}: node.role",
+                "Set node.role to the kit's role, or give the path of this node's own kit."));
+        return faults;
     }
 
     public void Dispose()

@@ -249,7 +249,7 @@ public sealed class HubClusterTests : IAsyncDisposable
 
     private static async Task<Node> Leading(Node node)
     {
-        await node.Scheduler.Ask<HubLeader.Leading>(HubLeader.WhenLeading.Instance, Patience);
+        await node.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), Patience);
         return node;
     }
 }

@@ -43,7 +43,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         _leader.Tell(new JobScheduler.Suspend("a", "new scanner"), TestActor);
         Assert.That(ExpectMsg<HubLeader.NotLeading>().IsBeginning, Is.False);
 
-        _leader.Tell(HubLeader.Lead.Instance);
+        _leader.Tell(new HubLeader.Lead());
         _leader.Tell(new JobScheduler.ViewWanted(), TestActor);
 
         Assert.That(ExpectMsg<JobScheduler.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
@@ -54,14 +54,14 @@ public sealed class HubLeaderTests : VirtualTimeTest
     {
         using var away = new ManualResetEventSlim();
         _claim = () => away.Wait(TimeSpan.FromMinutes(1));
-        _leader.Tell(HubLeader.Lead.Instance);
+        _leader.Tell(new HubLeader.Lead());
         _leader.Tell(new JobScheduler.Suspend("a", "new scanner"), TestActor);
         await Received(_leader);
 
         Advance(OperatorHub.Patience);
         Assert.That(ExpectMsg<HubLeader.NotLeading>().IsBeginning, Is.True);
         away.Set();
-        await _leader.Ask<HubLeader.Leading>(HubLeader.WhenLeading.Instance, TimeSpan.FromSeconds(30));
+        await _leader.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), TimeSpan.FromSeconds(30));
 
         _leader.Tell(new JobScheduler.ViewWanted(), TestActor);
         Assert.That(ExpectMsg<JobScheduler.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
@@ -72,9 +72,9 @@ public sealed class HubLeaderTests : VirtualTimeTest
     {
         _claim = () => throw new SqliteException("The database is away.", 14);
         var failed = LogLine.Of(Sys, "This node cannot claim the lead of the hub: The database is away.");
-        _leader.Tell(HubLeader.Lead.Instance);
+        _leader.Tell(new HubLeader.Lead());
         await failed;
-        _leader.Tell(HubLeader.Resign.Instance, TestActor);
+        _leader.Tell(new HubLeader.Resign(), TestActor);
         ExpectMsg<HubLeader.Resigned>();
 
         Advance(TimeSpan.FromMinutes(1));
@@ -95,10 +95,10 @@ public sealed class HubLeaderTests : VirtualTimeTest
             asked.SetResult();
             answer.Wait(TimeSpan.FromMinutes(1));
         };
-        _leader.Tell(HubLeader.Lead.Instance);
+        _leader.Tell(new HubLeader.Lead());
         await asked.Task;
 
-        _leader.Tell(HubLeader.Resign.Instance, TestActor);
+        _leader.Tell(new HubLeader.Resign(), TestActor);
         await Received(_leader);
         Assert.That(HasMessages, Is.False);
         answer.Set();
@@ -113,10 +113,10 @@ public sealed class HubLeaderTests : VirtualTimeTest
     {
         for (var claims = 1; claims <= 2; claims++)
         {
-            _leader.Tell(HubLeader.Lead.Instance);
-            await _leader.Ask<HubLeader.Leading>(HubLeader.WhenLeading.Instance, TimeSpan.FromSeconds(30));
+            _leader.Tell(new HubLeader.Lead());
+            await _leader.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), TimeSpan.FromSeconds(30));
             Assert.That(_claims, Is.EqualTo(claims));
-            _leader.Tell(HubLeader.Resign.Instance, TestActor);
+            _leader.Tell(new HubLeader.Resign(), TestActor);
             ExpectMsg<HubLeader.Resigned>();
         }
     }

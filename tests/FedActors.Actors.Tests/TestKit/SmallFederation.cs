@@ -162,7 +162,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     public async Task<Node> StartHub(string section, string node = "")
     {
         var hub = await StartAsync(WriteHub(section, node));
-        await hub.Scheduler.Ask<HubLeader.Leading>(HubLeader.WhenLeading.Instance, TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), TimeSpan.FromSeconds(60));
         return hub;
     }
 

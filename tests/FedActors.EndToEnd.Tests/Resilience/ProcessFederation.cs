@@ -135,7 +135,7 @@ public sealed class ProcessFederation(
     /// <summary>Installs the latest kit at the hub and at every member hospital.</summary>
     public void LayKits()
     {
-        foreach (var (site, _) in Office.Federation.Members)
+        foreach (var site in Office.Federation.Members)
             Office.Federation.Package(site, Office.KitOf(site));
     }
 
