@@ -2,12 +2,11 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Core.Faults;
 using FedActors.Simulation.Results;
 
 namespace FedActors.Cli;
 
-/// <summary>One command of <c>fedactors bench</c>. To add one, add it to the list in <c>Program.cs</c>.</summary>
+/// <summary>One command of <c>fedactors bench</c>. To add one, add it to <see cref="Benchmarks.All"/>.</summary>
 /// <param name="Example">A whole command line.</param>
 /// <param name="Run">Returns a record. Its properties are printed as text or as JSON.</param>
 internal sealed record Benchmark(
@@ -31,11 +30,7 @@ internal sealed record Benchmark(
         {
             var result =
                 JsonSerializer.SerializeToNode(await Run(parsed, cancellation), ResultJson.Indented)!.AsObject();
-            if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(result.ToJsonString(ResultJson.Indented));
-            else
-                Print(terminal.OutputText, result, "");
-            return (int)ExitCode.Done;
+            terminal.Answer(parsed.GetValue(json), result, () => Print(terminal.OutputText, result, ""));
         });
         return command;
     }

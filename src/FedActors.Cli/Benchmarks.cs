@@ -4,6 +4,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.SecureAggregation;
 using FedActors.Simulation.Benchmarks;
+using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
@@ -31,7 +32,7 @@ internal static class Benchmarks
     private static Benchmark Training()
     {
         var model = Model("logistic-regression or mlp (layers 784-256-10).", ModelKind.Mlp);
-        var @private = new Option<bool>("--dp") { Description = "Also measure training with clipping and noise." };
+        var @private = Switch("--dp", "Also measure training with clipping and noise.");
         return new Benchmark(
             "training",
             "Measures one pass over generated patients on one thread.",
@@ -41,17 +42,9 @@ internal static class Benchmarks
                 TrainingBench.Run(KindOf(parsed, model), parsed.GetValue(@private))));
     }
 
-    private static Option<string> Model(string description, ModelKind usual)
-    {
-        var model = new Option<string>("--model")
-        {
-            Description = description,
-            DefaultValueFactory = _ => Names.Of(usual),
-            HelpName = "MODEL",
-        };
-        model.AcceptOnlyFromAmong(Names.Of(ModelKind.LogisticRegression), Names.Of(ModelKind.Mlp));
-        return model;
-    }
+    private static Option<string> Model(string description, ModelKind usual) =>
+        WithDefault("--model", "MODEL", description, Names.Of(usual))
+            .AcceptOnlyFromAmong(Names.Of(ModelKind.LogisticRegression), Names.Of(ModelKind.Mlp));
 
     private static ModelKind KindOf(ParseResult parsed, Option<string> model) =>
         parsed.GetValue(model) == Names.Of(ModelKind.Mlp) ? ModelKind.Mlp : ModelKind.LogisticRegression;
@@ -60,7 +53,7 @@ internal static class Benchmarks
     {
         var vectors = Count("--vectors", "N", "Number of updates.", 100, 3, 10_000);
         var parameters = Count("--parameters", "D", "Number of coordinates in an update.", 1_000_000, 1, 100_000_000);
-        var rule = Value("--rule", "RULE", "How the updates are combined.", "mean");
+        var rule = WithDefault("--rule", "RULE", "How the updates are combined.", "mean");
         rule.AcceptOnlyFromAmong([.. AggregationBench.Rules]);
         return new Benchmark(
             "aggregation",
@@ -75,9 +68,9 @@ internal static class Benchmarks
     {
         var hospitals = Count("--hospitals", "N", "Number of hospitals.", 100, 3, 10_000);
         var parameters = Count("--parameters", "D", "Number of coordinates in an update.", 100_000, 2, 100_000_000);
-        var dropout = Value("--dropout", "P",
+        var dropout = WithDefault("--dropout", "P",
             "Share of hospitals that drop out after they sent their key shares.", 0.1);
-        var seed = Value("--seed", "S", "Seed of the generated keys and updates.", 1L);
+        var seed = WithDefault("--seed", "S", "Seed of the generated keys and updates.", 1L);
         return new Benchmark(
             "secagg",
             "Measures one secure sum in memory: the cost for a hospital and for the hub. Also checks the sum.",
@@ -98,15 +91,4 @@ internal static class Benchmarks
                 $"At most {most} of {hospitals} hospitals may drop out. Write a share from 0 to "
                     + $"{Math.Floor(100.0 * most / hospitals) / 100}."));
     }
-
-    private static Option<int> Count(
-        string name, string unit, string description, int usual, int least, int most)
-    {
-        var option = Value(name, unit, description, usual);
-        option.Validators.Add(Validate.Within(least, most));
-        return option;
-    }
-
-    private static Option<T> Value<T>(string name, string unit, string description, T usual) =>
-        new(name) { Description = description, DefaultValueFactory = _ => usual, HelpName = unit };
 }

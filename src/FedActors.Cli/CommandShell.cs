@@ -3,10 +3,8 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
-using System.Text.Json;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
-using FedActors.Simulation.Results;
 
 namespace FedActors.Cli;
 
@@ -100,18 +98,9 @@ internal sealed class CommandShell
 
     private int Tell(FaultException refused, bool json)
     {
-        if (json)
-            _terminal.OutputText.WriteLine(JsonSerializer.Serialize(
-                new
-                {
-                    Error = new
-                    {
-                        Faults = refused.Faults.Select(fault => new { fault.Code, fault.What, fault.Where, fault.Fix }),
-                        ExitCode = (int)refused.ExitCode,
-                    },
-                },
-                ResultJson.Indented));
-        else
+        var faults = refused.Faults.Select(fault => new { fault.Code, fault.What, fault.Where, fault.Fix });
+        _terminal.Answer(json, new { Error = new { faults, ExitCode = (int)refused.ExitCode } }, () =>
+        {
             foreach (var fault in refused.Faults)
             {
                 _terminal.ProgressText.WriteLine($"{fault.Code}  {fault.What}");
@@ -119,6 +108,7 @@ internal sealed class CommandShell
                     _terminal.ProgressText.WriteLine($"         where: {fault.Where}");
                 _terminal.ProgressText.WriteLine($"         fix:   {fault.Fix}");
             }
+        });
         return (int)refused.ExitCode;
     }
 

@@ -1,10 +1,9 @@
 using System.CommandLine;
-using System.Text.Json;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Core.Faults;
-using FedActors.Simulation.Results;
 using FedActors.Tabular;
+using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
@@ -16,12 +15,7 @@ internal static class ConfigCommands
 
     public static Command Doctor(Terminal terminal, Option<bool> json)
     {
-        var config = new Option<string>("--config")
-        {
-            Description = "The node's HOCON file.",
-            HelpName = "FILE.conf",
-            Required = true
-        };
+        var config = Required("--config", "FILE.conf", "The node's HOCON file.");
         var command = new CommandWithExample(
             "doctor",
             "Checks a node: its file, kit, key, clock, folder, disk, journal, ports, patients and policy. Exit code 3: "
@@ -31,23 +25,10 @@ internal static class ConfigCommands
         {
             var findings = await new Doctor(terminal.Clock, TabularTrainer.Load).ExamineAsync(parsed.GetValue(config)!);
             var isReady = findings.All(finding => finding.Health != Health.Fail);
-            if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(JsonSerializer.Serialize(
-                    new
-                    {
-                        Ready = isReady,
-                        Findings = findings.Select(finding => new
-                        {
-                            finding.Check,
-                            Health = Word(finding.Health),
-                            finding.What,
-                            finding.Code,
-                            finding.Fix,
-                        }),
-                    },
-                    ResultJson.Indented));
-            else
-                Print(terminal.OutputText, findings, isReady);
+            var shown = findings.Select(finding =>
+                new { finding.Check, Health = Word(finding.Health), finding.What, finding.Code, finding.Fix });
+            terminal.Answer(parsed.GetValue(json), new { Ready = isReady, Findings = shown },
+                () => Print(terminal.OutputText, findings, isReady));
             return (int)(isReady ? ExitCode.Done : ExitCode.NotReady);
         });
         return command;
@@ -64,10 +45,8 @@ internal static class ConfigCommands
         {
             var path = parsed.GetValue(file)!;
             var kind = ConfigFile.Check(path);
-            terminal.OutputText.WriteLine(parsed.GetValue(json)
-                ? JsonSerializer.Serialize(new { File = path, Kind = kind, Valid = true }, ResultJson.Indented)
-                : $"{path} is a valid {kind} file.");
-            return (int)ExitCode.Done;
+            terminal.Answer(parsed.GetValue(json), new { File = path, Kind = kind, Valid = true },
+                $"{path} is a valid {kind} file.");
         });
         return command;
     }

@@ -11,6 +11,7 @@ using FedActors.Simulation.Results;
 using FedActors.Tabular.Export;
 using FedActors.Tabular.Tables;
 using Spectre.Console;
+using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
@@ -31,11 +32,7 @@ internal static partial class DataCommands
             Arity = ArgumentArity.ZeroOrMore,
         };
         var query = Query();
-        var write = new Option<string?>("--write")
-        {
-            Description = "Writes a job that can be trained at once.",
-            HelpName = "JOB.conf",
-        };
+        var write = Optional<string?>("--write", "JOB.conf", "Writes a job that can be trained at once.");
         var command = new CommandWithExample(
             "describe",
             "Shows each column of a table: what it holds, missing values, range, and anything suspicious.",
@@ -54,8 +51,7 @@ internal static partial class DataCommands
                 terminal.ProgressText.WriteLine($"Counts as missing: {string.Join(", ", marks)}. In a query, write: "
                     + $"read_csv('FILE', nullstr = {Marks(marks)}).");
             }
-            foreach (var note in table.Notes)
-                terminal.ProgressText.WriteLine($"note: {note}");
+            terminal.Notes(table.Notes);
             var profiles = table.Columns
                 .Select(column =>
                 {
@@ -64,11 +60,8 @@ internal static partial class DataCommands
                         ? profile with { Remark = advice }
                         : profile;
                 }).ToList();
-            if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(JsonSerializer.Serialize(
-                    new { table.Rows, Columns = profiles }, ResultJson.Indented));
-            else
-                Print(terminal.Output, table.Rows, profiles);
+            terminal.Answer(parsed.GetValue(json), new { table.Rows, Columns = profiles },
+                () => Print(terminal.Output, table.Rows, profiles));
             if (parsed.GetValue(write) is { } path)
                 Write(terminal, path, names, marks, source, table, profiles);
             return Task.FromResult((int)ExitCode.Done);
@@ -100,7 +93,7 @@ internal static partial class DataCommands
         return files.Contains(isCsv) ? [.. files[isCsv]] : [name];
     }
 
-    // The files as they stand after FROM.
+    // The SQL that names the files after FROM.
     private static string TableOf(IEnumerable<string> files) => files.Select(Sql.Text).ToList() switch
     {
         [var one] => one,
@@ -192,29 +185,17 @@ internal static partial class DataCommands
         {
             Description = "The folder of a finished run, its model.json, or the result file of a hub.",
         };
-        var data = new Option<string[]>("--data")
-        {
-            Description = "The new patients: CSV, Parquet or JSON. They need the model's columns, not the target. "
-                + "A second --data names the folder of their images.",
-            HelpName = "FILE",
-        };
+        var data = Optional<string[]>("--data", "FILE",
+            "The new patients: CSV, Parquet or JSON. They need the model's columns, not the target. "
+                + "A second --data names the folder of their images.");
         var query = Query();
-        var output = new Option<string?>("--out")
-        {
-            Description = "The file for the result. Default: standard output.",
-            HelpName = "FILE.csv",
-        };
-        var report = new Option<string?>("--report")
-        {
-            Description = "Also writes a page with the images on which the model is right, wrong or unsure. The table "
-                + "needs the columns file and the target.",
-            HelpName = "PAGE.html",
-        };
-        var keeps = new Option<bool>("--keep-placeholders")
-        {
-            Description = "Takes values such as 999 as numbers, not as missing. Use this if the job had "
-                + "keep-placeholders = on.",
-        };
+        var output = Optional<string?>("--out", "FILE.csv", "The file for the result. Default: standard output.");
+        var report = Optional<string?>("--report", "PAGE.html",
+            "Also writes a page with the images on which the model is right, wrong or unsure. The table "
+                + "needs the columns file and the target.");
+        var keeps = Switch("--keep-placeholders",
+            "Takes values such as 999 as numbers, not as missing. Use this if the job had "
+                + "keep-placeholders = on.");
         var command = new CommandWithExample(
             "predict",
             "Applies a trained model to new patients. Repeats their table with one more column, prediction: "
@@ -261,13 +242,12 @@ internal static partial class DataCommands
             }
             int[] rows = [.. Enumerable.Range(0, table.Rows)];
             var records = new Records(table, rows, rows);
-            foreach (var note in notes.Concat(ColumnChecks.WordsAmongNumbers(preparation, records))
+            terminal.Notes(notes.Concat(ColumnChecks.WordsAmongNumbers(preparation, records))
                 .Concat(ColumnChecks.OutOfRange(preparation, table))
                 .Concat(ColumnChecks.RowsThatTrainingDrops(preparation, table))
                 .Concat(ColumnChecks.UnusualCells(preparation, records))
-                .Concat(ColumnChecks.UnknownWords(preparation, records)))
-                terminal.ProgressText.WriteLine($"note: {note}");
-            // As text, no value changes.
+                .Concat(ColumnChecks.UnknownWords(preparation, records)));
+            // Read the table again as text, so that the output repeats each value unchanged.
             var (path, isJson) = (parsed.GetValue(output), parsed.GetValue(json));
             var copy = path is null && isJson ? table
                 : AreRead("read_csv") ? ReadWith("all_varchar = true, header = true")
@@ -284,7 +264,6 @@ internal static partial class DataCommands
                 terminal.OutputText.WriteLine(Document(model, numbers, answers));
             else if (path is null)
                 WriteCsv(terminal.OutputText, table, answers);
-            return (int)ExitCode.Done;
 
             bool AreRead(string reader) => files.Length > 0 && files.All(file => PatientQuery.ReaderOf(file) == reader);
 
@@ -381,11 +360,8 @@ internal static partial class DataCommands
     // Without the empty text, empty cells would make words of a column of numbers.
     private static string Marks(List<string> marks) => $"['', {string.Join(", ", marks.Select(Sql.Text))}]";
 
-    private static Option<string?> Query() => new("--query")
-    {
-        Description = "A query in DuckDB's SQL instead of a file. It can name files: SELECT * FROM 'patients.csv'.",
-        HelpName = "SQL",
-    };
+    private static Option<string?> Query() => Optional<string?>("--query", "SQL",
+        "A query in DuckDB's SQL instead of a file. It can name files: SELECT * FROM 'patients.csv'.");
 
     private static PatientSource SourceOf(string[] files, string? query)
     {

@@ -6,30 +6,16 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
 using FedActors.Tabular.Statistics;
+using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
 /// <summary>Reads a job for a command that trains nothing. The job's data are read too if they are there.</summary>
 internal sealed class JobQuestion
 {
-    private readonly Option<string?> _data = new("--data")
-    {
-        Description = "The folder of the job's data files. Default: the job file's folder.",
-        HelpName = "DIR",
-    };
+    public Option<string?> Data { get; } = DataFolder();
 
-    private readonly Option<string[]> _set = new("--set")
-    {
-        Description = "Sets a key of the job file, for example job.training.l2=0.5. The option may be repeated. The "
-            + "last value of a key wins.",
-        HelpName = "path=value",
-    };
-
-    public void AddTo(Command command)
-    {
-        command.Add(_data);
-        command.Add(_set);
-    }
+    public Option<string[]> Set { get; } = SetKey();
 
     /// <summary>The statistics job that a hub runs before a job without noise; null if it needs none.</summary>
     public JobPlan? StatisticsBefore(ParseResult parsed, string job) =>
@@ -50,14 +36,14 @@ internal sealed class JobQuestion
         {
             if (file.HasData)
             {
-                var options = new SimulationOptions(job, parsed.GetValue(_data), null, overrides, Fresh: false);
+                var options = new SimulationOptions(job, parsed.GetValue(Data), null, overrides, Fresh: false);
                 var (plan, hospitals) = SimulatedJob.PlanOf(options, cancel);
                 var cohort = FederationState.CohortSize(hospitals, plan.Cohort);
                 return (plan, new JobSize(cohort, plan.Patients, plan.Model.Layout.Length));
             }
         }
         // A data officer has the job file, but not the researcher's data.
-        catch (FaultException e) when (parsed.GetValue(_data) is null
+        catch (FaultException e) when (parsed.GetValue(Data) is null
             && e.Faults.All(fault => fault.Number is FaultNumber.DataNotGiven or FaultNumber.DataFileMissing))
         {
         }
@@ -65,5 +51,5 @@ internal sealed class JobQuestion
     }
 
     private ImmutableArray<KeyValuePair<string, string>> OverridesIn(ParseResult parsed) =>
-        SimulateCommand.Overrides(parsed.GetValue(_set) ?? [], null, null);
+        SimulateCommand.Overrides(parsed.GetValue(Set) ?? [], null, null);
 }

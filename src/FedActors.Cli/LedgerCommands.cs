@@ -7,7 +7,7 @@ using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
-using FedActors.Simulation.Results;
+using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
@@ -46,25 +46,20 @@ internal static class LedgerCommands
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 if (PrivacyLedgerFile.RefusalOf(e) is PrivacyRefusal.LedgerLocked locked)
-                    throw new FaultException(ExitOf(locked), locked.ToFault(path));
+                    throw Refused(locked, path);
                 throw new FaultException(
                     new Fault(FaultNumber.LedgerUnavailable, $"The ledger cannot be created: {e.Message}",
                         path, "Give the path of a new file in a folder that this user may write."));
             }
             Show(terminal, parsed.GetValue(json), created, null);
-            return (int)ExitCode.Done;
         });
         return command;
     }
 
     public static Command HoldoutKey(Terminal terminal)
     {
-        var file = new Option<string>("--file")
-        {
-            Description = "The file where the node looks for the key. The node's error message names the file.",
-            Required = true,
-            HelpName = "FILE",
-        };
+        var file = Required("--file", "FILE",
+            "The file where the node looks for the key. The node's error message names the file.");
         var command = new CommandWithExample(
             "holdout-key",
             "Creates the holdout key for a ledger of an earlier version. The key decides which patients are held out "
@@ -84,7 +79,6 @@ internal static class LedgerCommands
                     path, "Give the path of a new file in a folder that this user may write."));
             }
             terminal.OutputText.WriteLine($"The holdout key is in {path}. Back up this file together with the ledger.");
-            return (int)ExitCode.Done;
         });
         return command;
     }
@@ -107,7 +101,7 @@ internal static class LedgerCommands
             var reading = LedgerReading.Of(path);
             var rules = parsed.GetValue(policy) is { } file ? PolicyFile.Read(file) : null;
             if (reading.Ledger is not { } read)
-                throw new FaultException(ExitOf(reading.Damage!), reading.Damage!.ToFault(path));
+                throw Refused(reading.Damage!, path);
             if (rules is not null && rules.Scope != read.Scope)
                 throw new FaultException(
                     new PrivacyRefusal.LedgerOfAnotherScope(rules.Scope, read.Scope).ToFault(path));
@@ -116,7 +110,7 @@ internal static class LedgerCommands
                 refusal = new PrivacyRefusal.LedgerRollback(read.Head, witnessed);
             Show(terminal, parsed.GetValue(json), read, rules?.Lifetime, refusal);
             if (refusal is not null && !parsed.GetValue(json))
-                throw new FaultException(ExitOf(refusal), refusal.ToFault(path));
+                throw Refused(refusal, path);
             return (int)(refusal is null ? ExitCode.Done : ExitOf(refusal));
         });
         return command;
@@ -125,45 +119,23 @@ internal static class LedgerCommands
     public static Command Reconcile(Terminal terminal, Option<bool> json)
     {
         var ledger = Ledger;
-        var who = new Option<string>("--operator")
-        {
-            Description = "The name of the person who is responsible.",
-            Required = true,
-            HelpName = "NAME",
-        };
-        var why = new Option<string>("--reason")
-        {
-            Description = "Why the ledger needs this correction.",
-            Required = true,
-            HelpName = "TEXT",
-        };
-        var witness = new Option<string?>("--witness")
-        {
-            Description =
-                "The newest ledger head that the hub or another hospital knows: number, hash, epsilon and delta, "
-                    + "joined by ':'. Default: the head that the ledger recorded.",
-            HelpName = "HEAD",
-        };
-        var shared = new Option<long?>("--shared-up-to")
-        {
-            Description =
-                "The last record that this ledger shares with the missing one, such as the last record of the backup. "
-                    + "Default: no record is shared, and the whole amount of the head is charged.",
-            HelpName = "N",
-        };
-        var epsilon = new Option<double>("--epsilon")
-        {
-            Description =
-                "An extra charge for spending that no witness knows.\nA ledger was charged too little if the hospital "
-                    + "took part in jobs with noise while its node file had holdout = shuffled, evenly-spaced or "
-                    + "listed, sites = label-counts or listed, or minimum-rows above 1. The shipped hospital.conf had "
-                    + "holdout = shuffled. Then one patient changed which other patients were trained on. The true "
-                    + "loss is unknown: we measured 10 to 24 times the epsilon charged. The safe way is to charge "
-                    + "everything that is left. Take both numbers from 'fedactors privacy status', for this option and "
-                    + "for --delta. Then no job with noise runs until the data officer raises the limit in the policy.",
-            HelpName = "E",
-        };
-        var delta = new Option<double>("--delta") { Description = "An extra charge of delta.", HelpName = "D" };
+        var who = Required("--operator", "NAME", "The name of the person who is responsible.");
+        var why = Required("--reason", "TEXT", "Why the ledger needs this correction.");
+        var witness = Optional<string?>("--witness", "HEAD",
+            "The newest ledger head that the hub or another hospital knows: number, hash, epsilon and delta, "
+                + "joined by ':'. Default: the head that the ledger recorded.");
+        var shared = Optional<long?>("--shared-up-to", "N",
+            "The last record that this ledger shares with the missing one, such as the last record of the backup. "
+                + "Default: no record is shared, and the whole amount of the head is charged.");
+        var epsilon = Optional<double>("--epsilon", "E",
+            "An extra charge for spending that no witness knows.\nA ledger was charged too little if the hospital "
+                + "took part in jobs with noise while its node file had holdout = shuffled, evenly-spaced or "
+                + "listed, sites = label-counts or listed, or minimum-rows above 1. The shipped hospital.conf had "
+                + "holdout = shuffled. Then one patient changed which other patients were trained on. The true "
+                + "loss is unknown: we measured 10 to 24 times the epsilon charged. The safe way is to charge "
+                + "everything that is left. Take both numbers from 'fedactors privacy status', for this option and "
+                + "for --delta. Then no job with noise runs until the data officer raises the limit in the policy.");
+        var delta = Optional<double>("--delta", "D", "An extra charge of delta.");
         var command = new CommandWithExample(
             "reconcile",
             "Corrects a ledger that was restored, forked, damaged or charged too little. Charges the budget that may "
@@ -190,7 +162,6 @@ internal static class LedgerCommands
                 path, parsed.GetValue(who)!, parsed.GetValue(why)!, known, parsed.GetValue(shared), charge,
                 terminal.Clock.GetUtcNow());
             Show(terminal, parsed.GetValue(json), mended, null);
-            return (int)ExitCode.Done;
         });
         return command;
     }
@@ -207,7 +178,7 @@ internal static class LedgerCommands
                 "If that reconciliation charged too little, give the missing amount as --epsilon and --delta."));
         if (reading is { Damage: PrivacyRefusal.LedgerDamaged damage, Ledger: not null })
         {
-            // Nobody here knows what the damaged part held. Only a person may decide to charge nothing for it.
+            // The content of the damaged part is unknown. Only a person may decide to charge nothing for it.
             if (known is null && charge == default)
                 throw new FaultException(new Fault(FaultNumber.LedgerDamaged,
                     $"{damage.What} The amount that is missing is unknown.", path,
@@ -222,15 +193,15 @@ internal static class LedgerCommands
             return Try(path, () => PrivacyLedgerFile.Mend(path, who, why, known, charge, now, out _, shared));
         }
         if (reading.Ledger is not { } ledger)
-            throw new FaultException(ExitOf(reading.Damage!), reading.Damage!.ToFault(path));
+            throw Refused(reading.Damage!, path);
         if (ledger.Contradiction is null && known is null && charge == default)
             throw new FaultException(new Fault(FaultNumber.Usage,
                 "The ledger is intact and no witness contradicts it, so there is nothing to reconcile.",
                 path, "If you know that a charge is missing, give --witness, or --epsilon and --delta."));
         using var file = PrivacyLedgerFile.Open(path, ledger.Scope, isFlushed: true, out var refusal)
-            ?? throw new FaultException(ExitOf(refusal!), refusal!.ToFault(path));
+            ?? throw Refused(refusal!, path);
         return file.Reconcile(who, why, known, shared, charge, now) is LedgerDecision.Refused refused
-            ? throw new FaultException(ExitOf(refused.Reason), refused.Reason.ToFault(path))
+            ? throw Refused(refused.Reason, path)
             : file.Ledger;
     }
 
@@ -242,8 +213,7 @@ internal static class LedgerCommands
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            var refusal = PrivacyLedgerFile.RefusalOf(e);
-            throw new FaultException(ExitOf(refusal), refusal.ToFault(path));
+            throw Refused(PrivacyLedgerFile.RefusalOf(e), path);
         }
     }
 
@@ -266,10 +236,8 @@ internal static class LedgerCommands
         Terminal terminal, bool isJson, PrivacyLedger ledger, PrivacyBudget? policy, PrivacyRefusal? refusal = null)
     {
         var cap = policy ?? ledger.Limit;
-        if (isJson)
-            terminal.OutputText.WriteLine(Document(ledger, cap, refusal).ToJsonString(ResultJson.Indented));
-        else
-            Print(terminal.OutputText, ledger, cap, policy is null);
+        terminal.Answer(isJson, Document(ledger, cap, refusal),
+            () => Print(terminal.OutputText, ledger, cap, policy is null));
     }
 
     private static JsonObject Document(PrivacyLedger ledger, PrivacyBudget cap, PrivacyRefusal? refusal) => new()
@@ -335,6 +303,9 @@ internal static class LedgerCommands
         foreach (var loss in ledger.Reconciliations)
             Line("reconciled", $"{loss}");
     }
+
+    private static FaultException Refused(PrivacyRefusal refusal, string path) =>
+        new(ExitOf(refusal), refusal.ToFault(path));
 
     // A rollback or a lock means that the file is intact but may not be used now. Every other refusal means that the
     // file is unusable.

@@ -10,6 +10,7 @@ using FedActors.Simulation.Results;
 using FedActors.Tabular.Export;
 using FedActors.Tabular.Programs;
 using FedActors.Tabular.Tables;
+using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
@@ -22,14 +23,10 @@ internal static class OperatorCommands
     /// <summary>The environment variable that names the management endpoint.</summary>
     public const string NodeVariable = "FEDACTORS_NODE";
 
-    public static Option<string> Node => new("--node")
-    {
-        Description = $"The hub's management endpoint. Default: the environment variable {NodeVariable}, or "
+    public static Option<string> Node => WithDefault("--node", "HOST:PORT",
+        $"The hub's management endpoint. Default: the environment variable {NodeVariable}, or "
             + "127.0.0.1:7072 if the variable is not set.",
-        HelpName = "HOST:PORT",
-        DefaultValueFactory = _ =>
-            Environment.GetEnvironmentVariable(NodeVariable) is { Length: > 0 } named ? named : "127.0.0.1:7072",
-    };
+        Environment.GetEnvironmentVariable(NodeVariable) is { Length: > 0 } named ? named : "127.0.0.1:7072");
 
     public static IEnumerable<Command> Create(Terminal terminal, Option<bool> json) =>
         OperatorPalette.All.Where(command => command.Group != "privacy").GroupBy(command =>
@@ -88,52 +85,18 @@ internal static class OperatorCommands
     private static CommandWithExample Create(OperatorCommand command, Terminal terminal, Option<bool> json)
     {
         var made = new CommandWithExample(command.Name, command.Description, $"fedactors {command.Example}");
-        var words = command.Arguments.Where(argument => argument.Kind is ArgumentKind.Word or ArgumentKind.File);
-        var arguments = words.Select(argument =>
-        {
-            var word = new Argument<string?>(argument.Value)
-            {
-                Description = argument.Description,
-                Arity = argument.IsRequired ? ArgumentArity.ExactlyOne : ArgumentArity.ZeroOrOne,
-            };
-            made.Add(word);
-            return (Definition: argument, Word: word);
-        }).ToArray();
-        var options = command.Arguments.Where(argument => argument.Kind == ArgumentKind.Option).Select(argument =>
-        {
-            var option = new Option<string?>("--" + argument.Name)
-            {
-                Description = argument.Description,
-                HelpName = argument.Value,
-                Required = argument.IsRequired,
-            };
-            made.Add(option);
-            return (Definition: argument, Option: option);
-        }).ToArray();
-        var switches = command.Arguments.Where(argument => argument.Kind == ArgumentKind.Switch).Select(argument =>
-        {
-            var option = new Option<bool>("--" + argument.Name) { Description = argument.Description };
-            made.Add(option);
-            return (Definition: argument, Option: option);
-        }).ToArray();
+        var readers = command.Arguments.Select(argument => (argument, Declare(made, argument))).ToArray();
         var node = Node;
         made.Add(node);
-        var output = new Option<string?>("--out")
-        {
-            Description = "Writes model.json, model.safetensors and model.onnx into this folder, as a simulation does.",
-            HelpName = "DIR",
-        };
+        var output = Optional<string?>("--out", "DIR",
+            "Writes model.json, model.safetensors and model.onnx into this folder, as a simulation does.");
         if (command is { Group: "job", Name: "export" })
             made.Add(output);
         made.SetAction(async (parsed, cancel) =>
         {
             var values = new Dictionary<string, string>();
-            foreach (var (definition, word) in arguments)
-                Add(values, definition, parsed.GetValue(word));
-            foreach (var (definition, option) in options)
-                Add(values, definition, parsed.GetValue(option));
-            foreach (var (definition, option) in switches)
-                Add(values, definition, parsed.GetValue(option) ? "true" : null);
+            foreach (var (argument, read) in readers)
+                Add(values, argument, read(parsed));
             if (command is { Group: "job", Name: "submit" })
             {
                 values["file"] = WithInputs(values["file"], values[OperatorRequest.PathOf("file")], terminal, cancel);
@@ -147,6 +110,29 @@ internal static class OperatorCommands
         return made;
     }
 
+    // Adds an argument to a command. Returns the function that reads its value.
+    private static Func<ParseResult, string?> Declare(Command command, OperatorArgument argument)
+    {
+        var (name, value, description, kind, isRequired) = argument;
+        if (kind is ArgumentKind.Word or ArgumentKind.File)
+        {
+            var arity = isRequired ? ArgumentArity.ExactlyOne : ArgumentArity.ZeroOrOne;
+            var word = new Argument<string?>(value) { Description = description, Arity = arity };
+            command.Add(word);
+            return parsed => parsed.GetValue(word);
+        }
+        if (kind == ArgumentKind.Switch)
+        {
+            var flag = Switch($"--{name}", description);
+            command.Add(flag);
+            return parsed => parsed.GetValue(flag) ? "true" : null;
+        }
+        var option = Optional<string?>($"--{name}", value, description);
+        option.Required = isRequired;
+        command.Add(option);
+        return parsed => parsed.GetValue(option);
+    }
+
     private static async Task<int> ExportAsync(
         string node, Dictionary<string, string> values, string folder, Terminal terminal, bool isJson,
         CancellationToken cancel)
@@ -156,16 +142,15 @@ internal static class OperatorCommands
                 "The folder holds the results of a simulation.", folder, "Give another folder with --out."));
         var model = TrainedModel.Of(await AnswerAsync(node, "job", "export", values, cancel));
         new ResultFolder(folder).WriteModel(model);
-        foreach (var note in model.Notes)
-            terminal.ProgressText.WriteLine($"note: {note}");
+        terminal.Notes(model.Notes);
         terminal.OutputText.WriteLine(isJson
             ? new JsonObject { ["job"] = model.Job, ["modelSha256"] = model.Sha256, ["folder"] = folder }.ToJsonString()
             : $"The model of {model.Job} is in {folder}.");
         return (int)ExitCode.Done;
     }
 
-    /// <summary>A job with a list of its inputs. A hub has no table, so it cannot find them. If the job lists none,
-    /// they are those of a simulation on this machine. Without data here, the hub says what is missing.</summary>
+    /// <summary>If a job lists no inputs, adds those of a simulation on this machine. A hub has no table, so it cannot
+    /// find them. Without local data, the text stays unchanged and the hub reports the missing inputs.</summary>
     /// <param name="text">The text of the job file.</param>
     /// <param name="path">Its path.</param>
     /// <param name="terminal">Shows the number of inputs.</param>
@@ -174,10 +159,8 @@ internal static class OperatorCommands
     {
         try
         {
-            var faults = new List<Fault>();
-            var model = JobFile.Of(text, path, []).Read(faults).Model;
-            if (faults.Count > 0 || model.Kind is ModelKind.External or ModelKind.Statistics
-                || !Preparation.Of(model).Inputs.IsEmpty)
+            var model = JobFile.Of(text, path, []).ReadOrThrow().Model;
+            if (model.Kind is ModelKind.External or ModelKind.Statistics || !Preparation.Of(model).Inputs.IsEmpty)
                 return text;
             var inputs = Preparation.Of(SimulatedJob.PlanOf(new(path, null, null, [], Fresh: false), cancel).Plan.Model)
                 .Inputs.Select(input => input.Column).ToList();

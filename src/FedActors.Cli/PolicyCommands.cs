@@ -7,7 +7,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
-using FedActors.Simulation.Results;
+using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
@@ -19,12 +19,7 @@ internal static class PolicyCommands
 
     private static CommandWithExample ClearHospitals(Terminal terminal)
     {
-        var config = new Option<string>("--config")
-        {
-            Description = "The hospital's node file.",
-            Required = true,
-            HelpName = "FILE",
-        };
+        var config = Required("--config", "FILE", "The hospital's node file.");
         var command = new CommandWithExample(
             "clear-hospitals",
             "For without-noise = same-hospitals: allows the next sum without noise to include different hospitals than "
@@ -52,37 +47,23 @@ internal static class PolicyCommands
             terminal.OutputText.WriteLine(
                 "At the hub's next request, the hospital will forget the hospitals of its last sum. It will write a "
                     + "line to its log.");
-            return (int)ExitCode.Done;
         });
         return command;
     }
 
     private static CommandWithExample Test(Terminal terminal, Option<bool> json)
     {
-        var policy = new Option<string>("--policy")
-        {
-            Description = "The hospital's policy file.",
-            Required = true,
-            HelpName = "FILE",
-        };
-        var job = new Option<string>("--job")
-        {
-            Description = "The job's HOCON file.",
-            Required = true,
-            HelpName = "JOB.conf",
-        };
-        var ledger = new Option<string?>("--ledger")
-        {
-            Description = "The hospital's privacy ledger. Without this option, the budget counts as unspent.",
-            HelpName = "FILE",
-        };
+        var policy = Required("--policy", "FILE", "The hospital's policy file.");
+        var job = Required("--job", "JOB.conf", "The job's HOCON file.");
+        var ledger = Optional<string?>("--ledger", "FILE",
+            "The hospital's privacy ledger. Without this option, the budget counts as unspent.");
         var question = new JobQuestion();
         var command = new CommandWithExample(
             "test",
             "Checks a job against every rule of a policy. Exit code 0: the hospital would take part. Exit code 2: it "
                 + "would decline.",
-            "fedactors policy test --policy policy.conf --job samples/breast-tumour/job.conf") { policy, job, ledger };
-        question.AddTo(command);
+            "fedactors policy test --policy policy.conf --job samples/breast-tumour/job.conf")
+        { policy, job, ledger, question.Data, question.Set };
         command.SetAction((parsed, cancel) =>
         {
             var rules = PolicyFile.Read(parsed.GetValue(policy)!);
@@ -107,11 +88,8 @@ internal static class PolicyCommands
                 verdicts.Add(
                     Budget(rules, plan, terms, size is not null, parsed.GetValue(ledger), terminal.Clock.GetUtcNow()));
             var isAllowed = verdicts.All(verdict => verdict.Refusal is null);
-            if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(
-                    Document(rules, plan, isAllowed, verdicts).ToJsonString(ResultJson.Indented));
-            else
-                Print(terminal.OutputText, rules, plan, plan.Patients > 0, isAllowed, verdicts);
+            terminal.Answer(parsed.GetValue(json), Document(rules, plan, isAllowed, verdicts),
+                () => Print(terminal.OutputText, rules, plan, plan.Patients > 0, isAllowed, verdicts));
             if (rules.AllowedJobs is not null && (statistics is not null || plan.StartFrom is not null
                 || plan is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off }))
                 terminal.ProgressText.WriteLine("note: The hub completes this job's plan, or adds a second one. That "

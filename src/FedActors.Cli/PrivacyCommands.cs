@@ -7,6 +7,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Simulation.Results;
+using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
@@ -16,7 +17,13 @@ namespace FedActors.Cli;
 /// </summary>
 internal static class PrivacyCommands
 {
-    private static readonly string[] Accountants = ["rdp", "rdp-integer", "pld"];
+    private static readonly Dictionary<string, (IPrivacyAccountant Empty, string Description)> Accountants = new()
+    {
+        ["rdp"] = (RdpAccountant.Standard, "uses Renyi orders from 1.1 to 1024."),
+        ["rdp-integer"] =
+            (RdpAccountant.Integer, "uses only the whole Renyi orders, which are proven for discrete noise."),
+        ["pld"] = (PldAccountant.Empty, "gives the smallest epsilon, for information only."),
+    };
 
     public static Command Create(Terminal terminal, Option<bool> json) =>
         new("privacy", "Computes and tracks how much training can reveal about one patient.")
@@ -24,7 +31,8 @@ internal static class PrivacyCommands
         Question(
             terminal, json, "epsilon", "Computes the epsilon of a number of steps at a given noise and sampling rate.",
             "fedactors privacy epsilon --sampling-rate 0.01 --noise-multiplier 1.1 --steps 1000 --delta 1e-6",
-            [SamplingRate, NoiseMultiplier, Steps, Delta], Accountants, Epsilon, ["epsilon", "accountant", "order"]),
+            [SamplingRate, NoiseMultiplier, Steps, Delta], [.. Accountants.Keys], Epsilon,
+            ["epsilon", "accountant", "order"]),
         Question(
             terminal, json, "noise", "Computes the smallest noise for a target epsilon.",
             "fedactors privacy noise --epsilon 2 --delta 1e-6 --sampling-rate 0.01 --steps 1000",
@@ -73,7 +81,7 @@ internal static class PrivacyCommands
     /// <summary>The results as JSON. A CSV column is found by its name in camel case.</summary>
     private static JsonObject Epsilon(Row row)
     {
-        var spent = AccountantOf(row.Accountant)
+        var spent = Accountants[row.Accountant].Empty
             .Compose(new DpEvent.SampledGaussian(row["sampling-rate"], row["noise-multiplier"], row.Steps))
             .Spent(row["delta"]);
         return new()
@@ -88,28 +96,12 @@ internal static class PrivacyCommands
     private static JsonObject Noise(Row row)
     {
         var (noise, spent) = Calibration.Noise(
-            AccountantOf(row.Accountant), row["epsilon"], row["delta"], row["sampling-rate"], row.Steps);
+            Accountants[row.Accountant].Empty, row["epsilon"], row["delta"], row["sampling-rate"], row.Steps);
         return new() { ["noiseMultiplier"] = noise, ["epsilon"] = spent.Epsilon };
     }
 
     private static JsonObject Gaussian(Row row) =>
         new() { ["noiseMultiplier"] = AnalyticGaussian.Sigma(row["epsilon"], row["delta"]) };
-
-    private static string DescriptionOf(string accountant) => accountant switch
-    {
-        "pld" => "pld: gives the smallest epsilon, for information only.",
-        "rdp-integer" => "rdp-integer: uses only the whole Renyi orders, which are proven for discrete noise.",
-        "rdp" => "rdp: uses Renyi orders from 1.1 to 1024.",
-        _ => throw new ArgumentOutOfRangeException(nameof(accountant), accountant, "Unknown accountant."),
-    };
-
-    private static IPrivacyAccountant AccountantOf(string name) => name switch
-    {
-        "pld" => PldAccountant.Empty,
-        "rdp-integer" => RdpAccountant.Integer,
-        "rdp" => RdpAccountant.Standard,
-        _ => throw new ArgumentOutOfRangeException(nameof(name), name, "Unknown accountant."),
-    };
 
     private static CommandWithExample Question(
         Terminal terminal, Option<bool> json, string name, string description, string example,
@@ -117,25 +109,12 @@ internal static class PrivacyCommands
     {
         var options = parameters.ToDictionary(
             parameter => parameter.Name,
-            parameter => new Option<string?>($"--{parameter.Name}")
-            {
-                Description = parameter.Description,
-                HelpName = "NUMBER"
-            });
-        var accountant = new Option<string?>("--accountant")
-        {
-            Description =
-                "The method that computes epsilon. Default: rdp. "
-                    + string.Join(' ', accountants.Select(DescriptionOf)),
-            HelpName = "NAME",
-        };
-        var from = new Option<string?>("--from")
-        {
-            Description =
-                $"Read a CSV file with the columns {string.Join(", ", parameters.Select(p => p.Column))}. Print each "
-                    + "row with its results.",
-            HelpName = "FILE.csv",
-        };
+            parameter => Optional<string?>($"--{parameter.Name}", "NUMBER", parameter.Description));
+        var accountant = Optional<string?>("--accountant", "NAME", "The method that computes epsilon. Default: rdp. "
+            + string.Join(' ', accountants.Select(one => $"{one}: {Accountants[one].Description}")));
+        var from = Optional<string?>("--from", "FILE.csv",
+            $"Read a CSV file with the columns {string.Join(", ", parameters.Select(p => p.Column))}. Print each "
+                + "row with its results.");
         var command = new CommandWithExample(name, description, example);
         foreach (var option in options.Values)
             command.Add(option);
@@ -153,11 +132,9 @@ internal static class PrivacyCommands
                 if (faults.Count > 0)
                     throw new FaultException(faults);
                 var answers = rows.AsParallel().AsOrdered().Select(answer).ToArray();
-                if (parsed.GetValue(json))
-                    terminal.OutputText.WriteLine(new JsonArray([.. answers]).ToJsonString(ResultJson.Indented));
-                else
-                    table.Write(terminal.OutputText, answers, columns);
-                return (int)ExitCode.Done;
+                terminal.Answer(parsed.GetValue(json), new JsonArray([.. answers]),
+                    () => table.Write(terminal.OutputText, answers, columns));
+                return;
             }
 
             var found = new List<Fault>();
@@ -175,7 +152,6 @@ internal static class PrivacyCommands
                         JsonValueKind.Number => NumberText.Of(value.GetValue<double>()),
                         _ => value.ToString(),
                     }}");
-            return (int)ExitCode.Done;
         });
         return command;
     }

@@ -25,8 +25,7 @@ internal static class PrivacyPlanCommand
             "Shows a job's privacy guarantee and its cost: the noise, epsilon after each part of the training, the "
                 + "ratio of signal to noise, and the effect of dropouts.",
             "fedactors privacy plan samples/heart-disease/job.conf --data DIR --set job.privacy.mode=patient-local "
-                + "--set job.privacy.epsilon=1") { job };
-        question.AddTo(command);
+                + "--set job.privacy.epsilon=1") { job, question.Data, question.Set };
         command.SetAction((parsed, cancel) =>
         {
             var file = parsed.GetValue(job)!;
@@ -38,10 +37,8 @@ internal static class PrivacyPlanCommand
                     "Set a mode and an epsilon, for example --set job.privacy.mode=patient-local --set "
                         + "job.privacy.epsilon=2."));
             var forecast = PrivacyForecast.Of(plan, size);
-            if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(Document(plan, size, forecast).ToJsonString(ResultJson.Indented));
-            else
-                Print(terminal.OutputText, plan, size, forecast);
+            terminal.Answer(parsed.GetValue(json), Document(plan, size, forecast),
+                () => Print(terminal.OutputText, plan, size, forecast));
             return Task.FromResult((int)ExitCode.Done);
         });
         return command;

@@ -1,10 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Simulation.Results;
+using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
@@ -31,31 +30,11 @@ internal static class ProvisionCommands
     private static CommandWithExample Init(Terminal terminal, Option<bool> json)
     {
         var office = Office();
-        var federation = new Option<string>("--federation")
-        {
-            Description = "The federation's name.",
-            HelpName = "NAME",
-            Required = true,
-        };
-        var hub = new Option<string>("--hub")
-        {
-            Description = "The hub's name.",
-            HelpName = "NAME",
-            DefaultValueFactory = _ => "hub",
-        };
-        var host = new Option<string>("--host")
-        {
-            Description = "The hub's address for hospitals: a DNS name or an IPv4 address.",
-            HelpName = "HOST",
-            Required = true,
-        };
-        var port = new Option<int>("--port")
-        {
-            Description = "The hub's port. Many hospital firewalls and proxies allow only 443.",
-            HelpName = "N",
-            DefaultValueFactory = _ => 7071,
-        };
-        port.Validators.Add(Validate.Within(1, 65_535));
+        var federation = Required("--federation", "NAME", "The federation's name.");
+        var hub = WithDefault("--hub", "NAME", "The hub's name.", "hub");
+        var host = Required("--host", "HOST", "The hub's address for hospitals: a DNS name or an IPv4 address.");
+        var port = Count("--port", "N", "The hub's port. Many hospital firewalls and proxies allow only 443.",
+            usual: 7071, least: 1, most: 65_535);
         var command = new CommandWithExample(
             "init",
             "At the office: creates a federation with two root certificates, one for hubs and one for hospitals.",
@@ -66,7 +45,7 @@ internal static class ProvisionCommands
             var folder = parsed.GetValue(office)!;
             CertificateAuthority.Init(folder, parsed.GetValue(federation)!, parsed.GetValue(hub)!,
                 parsed.GetValue(host)!, parsed.GetValue(port), terminal.Clock);
-            return Say(terminal, parsed.GetValue(json),
+            terminal.Answer(parsed.GetValue(json),
                 new { Office = folder, Federation = parsed.GetValue(federation) },
                 $"The federation is created in {folder}. Keep this folder off the network: anyone with its keys can "
                     + "admit hubs and hospitals.");
@@ -76,18 +55,8 @@ internal static class ProvisionCommands
 
     private static CommandWithExample Request(Terminal terminal, Option<bool> json)
     {
-        var name = new Option<string>("--name")
-        {
-            Description = "The name of the hospital or the hub.",
-            HelpName = "NAME",
-            Required = true,
-        };
-        var folder = new Option<string>("--dir")
-        {
-            Description = "The folder for the key and the request.",
-            HelpName = "DIR",
-            DefaultValueFactory = _ => ".",
-        };
+        var name = Required("--name", "NAME", "The name of the hospital or the hub.");
+        var folder = WithDefault("--dir", "DIR", "The folder for the key and the request.", ".");
         var command = new CommandWithExample(
             "csr",
             "At a site: makes the site's private key and a certificate request. Send only the request to the office.",
@@ -96,7 +65,7 @@ internal static class ProvisionCommands
         command.SetAction(parsed =>
         {
             var request = CertificateAuthority.Request(parsed.GetValue(folder)!, parsed.GetValue(name)!);
-            return Say(terminal, parsed.GetValue(json),
+            terminal.Answer(parsed.GetValue(json),
                 new { Request = request, Key = Path.ChangeExtension(request, ".key") },
                 $"Send {request} to the office. Keep {Path.ChangeExtension(request, ".key")} on this machine.");
         });
@@ -108,19 +77,13 @@ internal static class ProvisionCommands
     {
         var request = new Argument<string>("REQUEST.csr") { Description = "The site's certificate request." };
         var office = Office();
-        var days = new Option<int>("--days")
-        {
-            Description = "Days until the certificate expires.",
-            HelpName = "N",
-            DefaultValueFactory = _ => 365,
-        };
-        days.Validators.Add(Validate.Within(1, 3_650));
+        var days = Count("--days", "N", "Days until the certificate expires.", usual: 365, least: 1, most: 3_650);
         var command = new CommandWithExample(verb, description, example) { request, office, days };
         command.SetAction(parsed =>
         {
             var (name, hasNewKey) = CertificateAuthority.Open(parsed.GetValue(office)!, terminal.Clock)
                 .Sign(parsed.GetValue(request)!, isRotation, TimeSpan.FromDays(parsed.GetValue(days)));
-            return Say(terminal, parsed.GetValue(json), new { Site = name, Days = parsed.GetValue(days) },
+            terminal.Answer(parsed.GetValue(json), new { Site = name, Days = parsed.GetValue(days) },
                 $"'{name}' has a certificate for {parsed.GetValue(days)} days. " + (hasNewKey
                     ? "Its key is new. Package the kits of all sites again, because each kit holds the list of members."
                     : "Its key is the same as before. Package only its own kit again."));
@@ -130,9 +93,9 @@ internal static class ProvisionCommands
 
     private static CommandWithExample Package(Terminal terminal, Option<bool> json)
     {
-        var site = new Option<string>("--site") { Description = "The site.", HelpName = "NAME", Required = true };
+        var site = Required("--site", "NAME", "The site.");
         var office = Office();
-        var to = new Option<string>("--out") { Description = "The kit's folder.", HelpName = "DIR", Required = true };
+        var to = Required("--out", "DIR", "The kit's folder.");
         var command = new CommandWithExample(
             "package",
             "At the office: writes a site's signed kit. The kit holds no private key.",
@@ -143,7 +106,7 @@ internal static class ProvisionCommands
             CertificateAuthority.Open(parsed.GetValue(office)!, terminal.Clock)
                 .Package(parsed.GetValue(site)!, parsed.GetValue(to)!);
             var kit = Kit.Open(parsed.GetValue(to)!);
-            return Say(terminal, parsed.GetValue(json), new { Kit = kit.Folder, kit.Manifest.Version, kit.Fingerprint },
+            terminal.Answer(parsed.GetValue(json), new { Kit = kit.Folder, kit.Manifest.Version, kit.Fingerprint },
                 $"The kit of '{kit.Manifest.Site}' is in {kit.Folder}. Read this fingerprint to the site by "
                     + $"telephone:\n{kit.Fingerprint}");
         });
@@ -153,16 +116,10 @@ internal static class ProvisionCommands
     private static CommandWithExample Verify(Terminal terminal, Option<bool> json)
     {
         var folder = new Argument<string>("KIT") { Description = "The kit's folder." };
-        var key = new Option<string?>("--key")
-        {
-            Description = "The site's private key. The command checks that the key matches the certificate.",
-            HelpName = "FILE",
-        };
-        var fingerprint = new Option<string?>("--fingerprint")
-        {
-            Description = "The fingerprint that the office read out by telephone.",
-            HelpName = "HEX",
-        };
+        var key = Optional<string?>("--key", "FILE",
+            "The site's private key. The command checks that the key matches the certificate.");
+        var fingerprint = Optional<string?>("--fingerprint", "HEX",
+            "The fingerprint that the office read out by telephone.");
         var command = new CommandWithExample(
             "verify",
             "At a site: checks a kit before the first start, and warns if the certificate expires soon.",
@@ -181,7 +138,7 @@ internal static class ProvisionCommands
             var until = new DateTimeOffset(kit.Certificate.NotAfter).ToUniversalTime();
             if (kit.NoticeOf(terminal.Clock.GetUtcNow()) is { } notice)
                 terminal.ProgressText.WriteLine(notice);
-            return Say(terminal, parsed.GetValue(json),
+            terminal.Answer(parsed.GetValue(json),
                 new
                 {
                     kit.Manifest.Federation,
@@ -199,12 +156,7 @@ internal static class ProvisionCommands
 
     private static CommandWithExample Revoke(Terminal terminal, Option<bool> json)
     {
-        var site = new Option<string>("--site")
-        {
-            Description = "The site whose certificate is revoked.",
-            HelpName = "NAME",
-            Required = true,
-        };
+        var site = Required("--site", "NAME", "The site whose certificate is revoked.");
         var office = Office();
         var command = new CommandWithExample(
             "revoke",
@@ -214,7 +166,7 @@ internal static class ProvisionCommands
         command.SetAction(parsed =>
         {
             CertificateAuthority.Open(parsed.GetValue(office)!, terminal.Clock).Revoke(parsed.GetValue(site)!);
-            return Say(terminal, parsed.GetValue(json), new { Site = parsed.GetValue(site) },
+            terminal.Answer(parsed.GetValue(json), new { Site = parsed.GetValue(site) },
                 $"'{parsed.GetValue(site)}' is revoked in all kits that you package from now on. Package a new kit for "
                     + "every other site. Replace the hub's kit first, then the others. No node needs a restart. A "
                     + "hospital takes part in no secure sum until it has the new kit.");
@@ -222,16 +174,5 @@ internal static class ProvisionCommands
         return command;
     }
 
-    private static Option<string> Office() => new("--office")
-    {
-        Description = "The federation's folder.",
-        HelpName = "DIR",
-        DefaultValueFactory = _ => "office",
-    };
-
-    private static int Say(Terminal terminal, bool json, object document, string sentence)
-    {
-        terminal.OutputText.WriteLine(json ? JsonSerializer.Serialize(document, ResultJson.Indented) : sentence);
-        return (int)ExitCode.Done;
-    }
+    private static Option<string> Office() => WithDefault("--office", "DIR", "The federation's folder.", "office");
 }

@@ -5,6 +5,7 @@ using System.Text.Json;
 using FedActors.Core.Faults;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
+using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
@@ -14,50 +15,20 @@ internal static class SimulateCommand
     public static Command Create(Terminal terminal, Simulate simulate, Option<bool> json)
     {
         var job = new Argument<string>("JOB.conf") { Description = "The job's HOCON file." };
-        var data = new Option<string?>("--data")
-        {
-            Description = "The folder of the job's data files. Default: the job file's folder.",
-            HelpName = "DIR",
-        };
-        var output = new Option<string?>("--out")
-        {
-            Description = "The folder for results. Default: out/<job name>.",
-            HelpName = "DIR",
-        };
-        var seed = new Option<long?>("--seed")
-        {
-            Description = "Seed of the random choice of hospitals, batches and first weights.",
-            HelpName = "N",
-        };
-        var rounds = new Option<long?>("--rounds") { Description = "Number of training rounds.", HelpName = "N" };
-        var set = new Option<string[]>("--set")
-        {
-            Description =
-                "Sets a key of the job file, for example job.training.l2=0.5. The option may be repeated. The last "
-                    + "value of a key wins.",
-            HelpName = "path=value",
-        };
-        var fresh = new Option<bool>("--fresh") { Description = "Start over and replace an earlier run." };
-        var only = new Option<bool>("--no-comparison")
-        {
-            Description = "Train only the federated model, and no models of single hospitals or of pooled data.",
-        };
-        var folds = new Option<int?>("--folds")
-        {
-            Description = "Cross-validation: divides the patients of each hospital into K parts. Each part tests once.",
-            HelpName = "K",
-        };
-        var repeat = new Option<int?>("--repeat")
-        {
-            Description = "Repeats the job with N seeds. Each seed also draws other test patients.",
-            HelpName = "N",
-        };
-        var sweep = new Option<string[]>("--sweep")
-        {
-            Description =
-                "Runs the job once for each value of a key, and prints one table. The option may be repeated.",
-            HelpName = "path=a,b,c",
-        };
+        var data = DataFolder();
+        var output = Optional<string?>("--out", "DIR", "The folder for results. Default: out/<job name>.");
+        var seed = Optional<long?>("--seed", "N", "Seed of the random choice of hospitals, batches and first weights.");
+        var rounds = Optional<long?>("--rounds", "N", "Number of training rounds.");
+        var set = SetKey();
+        var fresh = Switch("--fresh", "Start over and replace an earlier run.");
+        var only = Switch("--no-comparison",
+            "Train only the federated model, and no models of single hospitals or of pooled data.");
+        var folds = Optional<int?>("--folds", "K",
+            "Cross-validation: divides the patients of each hospital into K parts. Each part tests once.");
+        var repeat = Optional<int?>("--repeat", "N",
+            "Repeats the job with N seeds. Each seed also draws other test patients.");
+        var sweep = Optional<string[]>("--sweep", "path=a,b,c",
+            "Runs the job once for each value of a key, and prints one table. The option may be repeated.");
         var command = new CommandWithExample(
             "simulate",
             "Trains a job on simulated hospitals. Compares the federated model with a model of each hospital alone and "

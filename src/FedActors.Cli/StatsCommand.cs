@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -9,6 +8,7 @@ using FedActors.Simulation;
 using FedActors.Simulation.Results;
 using FedActors.Tabular.Statistics;
 using Spectre.Console;
+using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
@@ -21,22 +21,11 @@ internal static class StatsCommand
         {
             Description = "A job file. Its inputs and its target are described.",
         };
-        var data = new Option<string?>("--data")
-        {
-            Description = "The folder of the job's data files. Default: the job file's folder.",
-            HelpName = "DIR",
-        };
-        var output = new Option<string?>("--out")
-        {
-            Description = "The folder for the page. Default: out/<job name>.patients.",
-            HelpName = "DIR",
-        };
-        var node = new Option<string?>("--node")
-        {
-            Description = "Asks the hospitals of a federation, through the hub's management endpoint. "
-                + "Without this option, the job's own data are used.",
-            HelpName = "HOST:PORT",
-        };
+        var data = DataFolder();
+        var output = Optional<string?>("--out", "DIR", "The folder for the page. Default: out/<job name>.patients.");
+        var node = Optional<string?>("--node", "HOST:PORT",
+            "Asks the hospitals of a federation, through the hub's management endpoint. "
+                + "Without this option, the job's own data are used.");
         var command = new CommandWithExample(
             "stats",
             "Describes the patients of all hospitals together: "
@@ -50,14 +39,9 @@ internal static class StatsCommand
             var patients = parsed.GetValue(node) is { } hub
                 ? await AskAsync(terminal, hub, file, cancel)
                 : SimulatedJob.Describe(options, cancel);
-            foreach (var note in patients.Notes)
-                terminal.ProgressText.WriteLine($"note: {note}");
+            terminal.Notes(patients.Notes);
             var page = new ResultFolder(options.FolderOf(patients.Plan)).WritePatients(patients);
-            if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(JsonSerializer.Serialize(patients.Shown, ResultJson.Indented));
-            else
-                Print(terminal.Output, patients, page);
-            return (int)ExitCode.Done;
+            terminal.Answer(parsed.GetValue(json), patients.Shown, () => Print(terminal.Output, patients, page));
         });
         return command;
     }
@@ -67,10 +51,8 @@ internal static class StatsCommand
         Terminal terminal, string node, string file, CancellationToken cancel)
     {
         var text = OperatorCommands.WithInputs(OperatorRequest.TextOf(file), file, terminal, cancel);
-        var (faults, read) = (new List<Fault>(), Actors.Configuration.JobFile.Open(file, []));
-        var plan = read.Read(faults);
-        if (faults.Count > 0)
-            throw new FaultException(faults);
+        var read = Actors.Configuration.JobFile.Open(file, []);
+        var plan = read.ReadOrThrow();
         var name = StatisticsJob.NameFor(plan);
         // A later value of a key wins in HOCON.
         text += $"\njob {{ kind = statistics, name = \"{name}\" }}\n";
@@ -117,10 +99,7 @@ internal static class StatsCommand
         console.WriteLine($"{patients.Count} patients{records}{hospitals}");
         if (statistics.Patients < 0)
             console.WriteLine("These are too few to describe. Check which patients the job leaves out.");
-        if (patients.LeftOut("patients") is { Length: > 0 } leftOut)
-            console.WriteLine(leftOut);
-        if (patients.Shared is { Length: > 0 } shared)
-            console.WriteLine(shared);
+        Lines(patients.LeftOut("patients"), patients.Shared);
         var groups = statistics.Groups;
         var table = new Table().Border(TableBorder.Simple).AddColumns("", "All");
         foreach (var group in groups)
@@ -153,19 +132,18 @@ internal static class StatsCommand
         if (statistics.Survival is { } curve)
             console.WriteLine($"Survival: {string.Join(", ", patients.SurvivalTimes.Select(time =>
                 $"{ResultText.Percent(curve.ShareAt(time.At))} after {time.Text}"))} (times as in '{curve.Time}').");
-        if (patients.HiddenSurvival is { Length: > 0 } hidden)
-            console.WriteLine(hidden);
-        if (!statistics.Columns.IsEmpty && patients.SeveralRecords is { Length: > 0 } several)
-            console.WriteLine(several);
-        if (patients.Noise is { Length: > 0 } noise)
-            console.WriteLine(noise);
+        Lines(patients.HiddenSurvival, statistics.Columns.IsEmpty ? "" : patients.SeveralRecords, patients.Noise);
         if (!statistics.Columns.IsEmpty)
-        {
-            console.WriteLine("Medians, quartiles and survival are estimated from counts in narrow ranges.");
-            console.WriteLine($"A dash hides a number that tells of fewer than {patients.Minimum} patients.");
-        }
+            Lines("Medians, quartiles and survival are estimated from counts in narrow ranges.",
+                $"A dash hides a number that tells of fewer than {patients.Minimum} patients.");
         console.WriteLine();
         console.WriteLine($"Report: {page}");
+
+        void Lines(params string?[] lines)
+        {
+            foreach (var line in lines.Where(line => !string.IsNullOrEmpty(line)))
+                console.WriteLine(line!);
+        }
 
         void Row(string name, string all, string[] byTarget, string missing) => table.AddRow(
             [new Text(name), new Text(all),

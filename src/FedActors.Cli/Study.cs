@@ -92,7 +92,8 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
         SimulationOptions options, Func<SimulationOptions, Task<RunOutcome>> simulate, Terminal terminal, bool isJson)
     {
         // Read all settings first, so that a wrong value stops the study before its first run.
-        var settings = Settings().Select(setting => (Keys: setting, Plan: PlanOf(options, setting))).ToList();
+        var settings = Settings().Select(setting => (Keys: setting,
+            Plan: JobFile.Open(options.JobFile, [.. options.Overrides, .. setting]).ReadOrThrow())).ToList();
         var top = options.OutDirectory ?? Path.Combine("out", $"{settings[0].Plan.Name}.study");
         var (rows, runsOfEach) = (new List<Row>(), Repeats * Folds);
         foreach (var (keys, plan) in settings)
@@ -124,18 +125,8 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
         }
         if (rows.TrueForAll(row => row.Failure is not null))
             throw rows[0].Failure!;
-        if (isJson)
-            terminal.OutputText.WriteLine(Document(rows).ToJsonString(ResultJson.Indented));
-        else
-            Print(terminal.Output, rows);
+        terminal.Answer(isJson, Document(rows), () => Print(terminal.Output, rows));
         return rows.Find(row => row.Failure is not null)?.Failure!.ExitCode ?? ExitCode.Done;
-    }
-
-    private static JobPlan PlanOf(SimulationOptions options, ImmutableArray<KeyValuePair<string, string>> setting)
-    {
-        var faults = new List<Fault>();
-        var plan = JobFile.Open(options.JobFile, [.. options.Overrides, .. setting]).Read(faults);
-        return faults.Count == 0 ? plan : throw new FaultException(faults);
     }
 
     private IEnumerable<SimulationOptions> RunsOf(

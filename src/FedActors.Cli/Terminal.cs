@@ -1,4 +1,6 @@
 using System.Text;
+using System.Text.Json;
+using FedActors.Simulation.Results;
 using Microsoft.Win32.SafeHandles;
 using Spectre.Console;
 
@@ -22,6 +24,24 @@ internal sealed record Terminal(
     public TextWriter OutputText => Output.Profile.Out.Writer;
 
     public TextWriter ProgressText => Progress.Profile.Out.Writer;
+
+    /// <summary>Writes a command's result: the document for <c>--json</c>, else the text for people.</summary>
+    public void Answer(bool isJson, object document, Action print)
+    {
+        if (isJson)
+            OutputText.WriteLine(JsonSerializer.Serialize(document, ResultJson.Indented));
+        else
+            print();
+    }
+
+    public void Answer(bool isJson, object document, string text) =>
+        Answer(isJson, document, () => OutputText.WriteLine(text));
+
+    public void Notes(IEnumerable<string> notes)
+    {
+        foreach (var note in notes)
+            ProgressText.WriteLine($"note: {note}");
+    }
 
     /// <summary>The process's own streams. NO_COLOR and the terminal's capabilities decide about colours.</summary>
     public static Terminal OfProcess()
