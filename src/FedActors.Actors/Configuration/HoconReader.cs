@@ -118,8 +118,11 @@ public sealed class HoconReader
     public string OneOf(string key, IReadOnlyCollection<string> names, string? otherwise = null)
     {
         var text = Text(key, otherwise);
-        if (names.Contains(text) || text.Length == 0)
-            return text.Length == 0 ? names.First() : text;
+        if (names.Contains(text))
+            return text;
+        // A missing key or a wrong type already has its fault.
+        if (!Has(key) || IsFaulty(key))
+            return names.First();
         var nearest = NearestName.Of(text, names);
         Report(FaultNumber.UnknownName, $"'{text}' is not an accepted value.",
             key, (nearest is null ? "" : $"Did you mean '{nearest}'? ") + "Accepted values: "

@@ -93,6 +93,7 @@ public sealed class PolicyFileTests
         "FA-6035", "policy.restrict-jobs")]
     [TestCase(Least + ", without-nose = refuse", "FA-1003", "policy.without-nose")]
     [TestCase(Least + ", privacy-required = off", "FA-1003", "policy.privacy-required")]
+    [TestCase(Least + ", without-noise = \"\"", "FA-1007", "policy.without-noise")]
     [TestCase(Least + ", without-noise = off", "FA-1007", "policy.without-noise")]
     [TestCase(Least + ", algorithms = [fedavg; sgd]", "FA-1007", "policy.algorithms")]
     public void A_policy_with_a_fault_is_refused(string body, string code, string path)

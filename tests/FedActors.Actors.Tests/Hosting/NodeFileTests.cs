@@ -104,6 +104,7 @@ public sealed class NodeFileTests
         yield return Case(Hub("strategy = static-quorum"), FaultNumber.UnknownKey, "node.hub.cluster.strategy");
         yield return Case("node { role = hub, hub { address = \"hub.example.org\" } }", FaultNumber.AddressMalformed,
             "node.hub.address");
+        yield return Case(Hospital("", "without-noise = \"\""), FaultNumber.UnknownName, "node.hospital.without-noise");
         yield return Case(Hospital("", "hub = [\"a b:1\"]"), FaultNumber.AddressMalformed, "node.hospital.hub");
         yield return Case("node { role = hub, hub { listen = \"1.2.3.4:7071\" } }", FaultNumber.AddressMalformed,
             "node.hub.listen");
