@@ -163,7 +163,9 @@ public static class SimulationRun
             switch (message)
             {
                 case JobProtocol.JobStarted started:
-                    committedBefore = started.Committed.Length;
+                    // After a restart, the coordinator reports all committed rounds again.
+                    (committedBefore, releases) = (started.Committed.Length, 0);
+                    lines.Clear();
                     lines.AddRange(started.Committed.Select(NextLine));
                     observer.Started(new RunHeader(
                         plan.Name, Names.Of(plan.Training.Algorithm), data.Hospitals.Length, plan.LastRound,

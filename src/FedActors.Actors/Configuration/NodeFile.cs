@@ -60,7 +60,7 @@ public static class NodeFile
         {
             var job = reader.FilePath("job", "");
             // Earlier versions called this key door. Their files stay valid.
-            var key = reader.Text("address", "").Length == 0 && reader.Has("door") ? "door" : "address";
+            var key = reader.Keys.Contains("door") && reader.Text("address", "").Length == 0 ? "door" : "address";
             var hub = new HubPlan(
                 ReadListen(reader), job.Length == 0 ? null : job,
                 reader.Duration("patience", TimeSpan.FromSeconds(5), TimeSpan.FromDays(1)),
