@@ -83,7 +83,7 @@ public sealed class HoconReader
     public bool Has(string key)
     {
         _asked.Add(key);
-        return _values.TryGetValue(key, out var value) && !IsAbsent(value);
+        return _values.TryGetValue(key, out var value) && !value.IsEmpty;
     }
 
     /// <summary>Whether the key holds a section, and not a value.</summary>
@@ -93,7 +93,7 @@ public sealed class HoconReader
     {
         if (!Find(key, otherwise is not null, out var value))
             return otherwise ?? "";
-        if (value.IsString())
+        if (IsText(value))
             return value.GetString();
         Report(FaultNumber.WrongType, $"'{Show(value)}' is not a text.",
             key, "Write one word or a text in quotes.");
@@ -140,7 +140,7 @@ public sealed class HoconReader
     {
         if (!Find(key, otherwise is not null, out var value))
             return otherwise ?? false;
-        switch (value.IsString() ? value.GetString() : "")
+        switch (IsText(value) ? value.GetString() : "")
         {
             case "on" or "true" or "yes": return true;
             case "off" or "false" or "no": return false;
@@ -155,7 +155,7 @@ public sealed class HoconReader
     {
         if (!Find(key, otherwise is not null, out var value))
             return otherwise ?? minimum;
-        if (!value.IsString() || DurationOf(value.GetString().Trim()) is not { } duration)
+        if (!IsText(value) || DurationOf(value.GetString().Trim()) is not { } duration)
         {
             Report(FaultNumber.WrongType, $"'{Show(value)}' is not a duration.",
                 key, "Write a number with a unit, for example 500ms, 60s, 5m or 1h.");
@@ -173,7 +173,7 @@ public sealed class HoconReader
     {
         if (!Find(key, true, out var value))
             return [];
-        if (IsList(value) && value.GetArray().All(item => item.IsString()))
+        if (IsList(value) && value.GetArray().All(IsText))
             return [.. value.GetArray().Select(item => item.GetString())];
         Report(FaultNumber.WrongType, $"'{Show(value)}' is not a list.", key, "Write [a, b, c].");
         return [];
@@ -254,7 +254,7 @@ public sealed class HoconReader
         if (!Find(key, otherwise is not null, out var value))
             return otherwise ?? minimum;
         var fix = $"Write {kind} from {minimum} to {maximum}.";
-        if (!value.IsString() || !T.TryParse(value.GetString(), null, out var number) || !T.IsFinite(number))
+        if (!IsText(value) || !T.TryParse(value.GetString(), null, out var number) || !T.IsFinite(number))
         {
             Report(FaultNumber.WrongType, $"'{Show(value)}' is not {kind}.", key, fix);
             return otherwise ?? minimum;
@@ -277,8 +277,8 @@ public sealed class HoconReader
     // Akka's IsArray() returns false for [].
     private static bool IsList(HoconValue value) => value.Values.OfType<HoconArray>().Any();
 
-    private static bool IsAbsent(HoconValue value) =>
-        value.IsEmpty || (value.IsString() && value.GetString() == "null");
+    // Akka counts null as a text. Here null is a fault, so that it cannot silently remove a limit.
+    private static bool IsText(HoconValue value) => value.IsString() && value.GetString() is not null;
 
     // Akka's reader takes a number without a unit as milliseconds, and "infinite" as -1. Here a unit is required,
     // because a deadline that is wrong by a factor of 1,000 is noticed too late.
@@ -301,7 +301,8 @@ public sealed class HoconReader
 
     private static string Show(HoconValue value)
     {
-        var text = value.IsString() ? value.GetString() : value.IsArray() ? "[...]" : value.IsObject() ? "{...}" : "";
+        var text = value.IsString() ? value.GetString() ?? "null"
+            : value.IsArray() ? "[...]" : value.IsObject() ? "{...}" : "";
         if (Fault.MayHoldPassword(text))
             return "...";
         return text.Length <= 60 ? text : text[..60] + "...";

@@ -49,7 +49,7 @@ public sealed class JobFile
                 own = Parse($"{key} = []", path).WithFallback(own);
             set = Merge(Parse($"{key} = {Hocon(value)}", $"--set {key}={value}"), set);
         }
-        var kind = KindOf(Merge(set, own));
+        var kind = TextAt(Merge(set, own), "job.model.kind");
         if (Networks.ContainsKey(kind))
             set = Merge(Parse($"job.model {{ kind = external, network = {kind} }}", path), set);
         var file = own.WithFallback(DefaultsOf(kind)).WithFallback(Reference.Config);
@@ -61,10 +61,9 @@ public sealed class JobFile
     internal static readonly Dictionary<string, NetworkKind> Networks =
         new() { ["cnn"] = NetworkKind.Cnn, ["resnet-18"] = NetworkKind.ResNet18 };
 
-    private static string KindOf(Config config) =>
-        config.HasPath("job.model.kind") && config.GetValue("job.model.kind").IsString()
-            ? config.GetString("job.model.kind")
-            : "";
+    // Empty if the key holds no text. The reader reports that fault later.
+    private static string TextAt(Config config, string path) =>
+        config.HasPath(path) && config.GetValue(path).IsString() ? config.GetString(path) ?? "" : "";
 
     // A program may train for hours. A network needs other steps than a regression.
     private static Config DefaultsOf(string kind) =>
@@ -99,7 +98,7 @@ public sealed class JobFile
     // The profile of the job's privacy mode. It replaces the job's own values, but command-line overrides win.
     private static Config? ProfileOf(Config config)
     {
-        var mode = config.HasPath("job.privacy.mode") ? config.GetString("job.privacy.mode") : "";
+        var mode = TextAt(config, "job.privacy.mode");
         var profile = $"job.privacy.profiles.{mode}";
         var isName = mode.Length > 0 && mode.All(c => char.IsAsciiLetterLower(c) || c == '-');
         return isName && config.HasPath(profile) && config.GetValue(profile).IsObject()
