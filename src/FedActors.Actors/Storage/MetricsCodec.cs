@@ -30,19 +30,6 @@ internal static class MetricsCodec
     private static readonly HashSet<string> WholeNumbers =
         ["N", "Missed", "FalseAlarms", "Outcome", "Events", "Hospitals", "Positives", "Beyond"];
 
-    // The metrics of each outcome. The others stay null.
-    private static readonly Dictionary<OutcomeKind, string[]> OfOutcome = new()
-    {
-        [OutcomeKind.Binary] =
-        [
-            "Auroc", "AurocError", "Accuracy", "LogLoss", "Sensitivity", "Specificity", "CalibrationError", "Missed",
-            "FalseAlarms", "Positives",
-        ],
-        [OutcomeKind.Class] = ["MacroAuroc", "AurocError", "Accuracy", "LogLoss", "CalibrationError"],
-        [OutcomeKind.Real] = ["Rmse", "RmseError", "RSquared", "RSquaredError", "Beyond"],
-        [OutcomeKind.Survival] = ["CIndex", "PartialLogLoss", "Events"],
-    };
-
     public static ValueCodec Codec { get; } =
         ValueCodec.Message("Metrics", value => Write((Metrics)value), bytes => Read(bytes));
 
@@ -96,20 +83,49 @@ internal static class MetricsCodec
                 values[names[number - 1]] =
                     WholeNumbers.Contains(names[number - 1]) ? input.ReadInt64() : input.ReadDouble();
         }
-        var outcome = values.GetValueOrDefault("Outcome") is not 0 and var kind
-            ? (OutcomeKind)kind
-            : OutcomeKind.Binary;
-        if (!OfOutcome.TryGetValue(outcome, out var present))
-            throw new SerializationException($"There are no metrics of outcome {outcome}.");
-        if (outcome == OutcomeKind.Class)
-            values.TryAdd("CalibrationError", double.NaN);
-        var metrics = new Metrics();
-        foreach (var name in names.Intersect(["N", "Hospitals", .. present]))
+        var shared = new Metrics { N = (long)Of("N"), Hospitals = isByHospitals ? (int)Of("Hospitals") : null };
+        return (OutcomeKind)Of("Outcome") switch
         {
-            var property = typeof(Metrics).GetProperty(name)!;
-            var type = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
-            property.SetValue(metrics, Convert.ChangeType(values.GetValueOrDefault(name), type, null));
-        }
-        return metrics;
+            0 or OutcomeKind.Binary => shared with
+            {
+                Auroc = Of("Auroc"),
+                AurocError = Counted("AurocError"),
+                Accuracy = Of("Accuracy"),
+                LogLoss = Of("LogLoss"),
+                Sensitivity = Of("Sensitivity"),
+                Specificity = Of("Specificity"),
+                CalibrationError = Counted("CalibrationError"),
+                Missed = isByHospitals ? null : Of("Missed"),
+                FalseAlarms = isByHospitals ? null : Of("FalseAlarms"),
+                Positives = (long?)Counted("Positives"),
+            },
+            OutcomeKind.Class => shared with
+            {
+                MacroAuroc = Of("MacroAuroc"),
+                AurocError = Counted("AurocError"),
+                Accuracy = Of("Accuracy"),
+                LogLoss = Of("LogLoss"),
+                CalibrationError = isByHospitals ? values.GetValueOrDefault("CalibrationError", double.NaN) : null,
+            },
+            OutcomeKind.Real => shared with
+            {
+                Rmse = Of("Rmse"),
+                RmseError = Counted("RmseError"),
+                RSquared = Of("RSquared"),
+                RSquaredError = Counted("RSquaredError"),
+                Beyond = Counted("Beyond"),
+            },
+            OutcomeKind.Survival => shared with
+            {
+                CIndex = Of("CIndex"),
+                PartialLogLoss = Counted("PartialLogLoss"),
+                Events = Of("Events"),
+            },
+            var other => throw new SerializationException($"There are no metrics of outcome {other}."),
+        };
+
+        double Of(string name) => values.GetValueOrDefault(name);
+
+        double? Counted(string name) => isByHospitals ? Of(name) : null;
     }
 }
