@@ -15,12 +15,12 @@ public sealed partial class RoundSupervisor
             return;
         if (!IsSecure || _applied.Count >= ToldByHonest)
         {
-            Timers.Cancel(nameof(NotFollowed));
+            Timers.Cancel(nameof(NotApplied));
             Finish(opened);
         }
-        else if (!Timers.IsTimerActive(nameof(NotFollowed)))
+        else if (!Timers.IsTimerActive(nameof(NotApplied)))
             Timers.StartSingleTimer(
-                nameof(NotFollowed), new NotFollowed(), _order!.Plan.SecureAggregation.PhaseDeadline);
+                nameof(NotApplied), new NotApplied(), _order!.Plan.SecureAggregation.PhaseDeadline);
     }
 
     // n_c + 1: at least one of so many hospitals is honest.

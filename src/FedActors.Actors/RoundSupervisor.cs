@@ -22,7 +22,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
 {
     private sealed record DeadlinePassed : INoSerializationVerificationNeeded;
 
-    private sealed record NotFollowed : INoSerializationVerificationNeeded;
+    private sealed record NotApplied : INoSerializationVerificationNeeded;
 
     private sealed record Look : INoSerializationVerificationNeeded;
 
@@ -89,7 +89,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
             _applied = _applied.Add(applied.Hospital);
             FinishIfFollowed();
         });
-        Command<NotFollowed>(_ => Abort(FaultNumber.SecaggTooFew,
+        Command<NotApplied>(_ => Abort(FaultNumber.SecaggTooFew,
             $"The sum is open, but only {_applied.Count} hospitals confirmed the next model."));
         Command<RoundProtocol.ModelUnknown>(OnModelUnknown);
         Command<RoundProtocol.ModelSigned>(signed => _proofs.ContainsKey(signed.Claim), signed =>

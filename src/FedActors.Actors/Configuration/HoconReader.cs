@@ -277,7 +277,7 @@ public sealed class HoconReader
     // Akka's IsArray() returns false for [].
     private static bool IsList(HoconValue value) => value.Values.OfType<HoconArray>().Any();
 
-    // Akka counts null as a text. Here null is a fault, so that it cannot silently remove a limit.
+    // Akka treats null as a text. This reader refuses null, so that null cannot silently remove a limit.
     private static bool IsText(HoconValue value) => value.IsString() && value.GetString() is not null;
 
     // Akka's reader takes a number without a unit as milliseconds, and "infinite" as -1. Here a unit is required,

@@ -63,10 +63,9 @@ internal static class InputSection
         }
         var section = job.Section("target");
         var isSurvival = section.Has("time") || section.Has("event") || kind == ModelKind.Cox;
-        target = SettingReader.Read<TargetPlan>(section, (_, setting) => setting.Of == ModelKind.Cox == isSurvival) with
-        {
-            Kind = isSurvival ? OutcomeKind.Survival : target.Kind,
-        };
+        var read = SettingReader.Read<TargetPlan>(
+            section, (_, setting) => isSurvival ? setting.Of == ModelKind.Cox : setting.Of != ModelKind.Cox);
+        target = read with { Kind = isSurvival ? OutcomeKind.Survival : target.Kind };
         string[] required = isSurvival ? ["time", "event"] : ["column"];
         foreach (var key in required.Where(key => !section.IsFaulty(key)))
             ColumnOf(section, key);
@@ -78,12 +77,8 @@ internal static class InputSection
         return target;
     }
 
-    private static string ColumnOf(HoconReader reader, string key)
-    {
-        var column = reader.Text(key);
-        if (column.Length == 0 && reader.Has(key) && !reader.IsFaulty(key))
-            reader.Report(FaultNumber.MissingKey, "The name of the column is empty.",
-                key, "Name a column of the query.");
-        return column;
-    }
+    // Text reports a missing key.
+    private static string ColumnOf(HoconReader reader, string key) => reader.Has(key)
+        ? reader.Filled(key, "The name of the column is empty.", "Name a column of the query.")
+        : reader.Text(key);
 }

@@ -434,8 +434,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
 
     private static object? Ask(DbConnection connection, string sql)
     {
-        using var command = connection.CreateCommand();
-        command.CommandText = sql;
+        using var command = connection.Command(sql);
         return command.ExecuteScalar();
     }
 }

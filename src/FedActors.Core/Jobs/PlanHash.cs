@@ -99,7 +99,7 @@ public static class PlanHash
         if (plan.HospitalsEvaluate)
         {
             Line("evaluation-every", plan.Evaluation.Every);
-            // This setting decides which metrics are published. So a policy that allows a hash also fixes it.
+            // This setting decides which metrics are published. So the hash includes this setting.
             Line("evaluation-minimum-patients", plan.Evaluation.MinimumPatients);
         }
         if (plan.Privacy is { Mode: not PrivacyMode.Off } privacy)

@@ -5,7 +5,8 @@
 //            the upper bits of y; if y has more than 15 bits, 64 more words with the lower bits.
 //  Speed:    a plain exact sampler makes 11 million draws a second, and this one 270 million. With the plain one, the
 //            noise for a step of a perceptron 784-256-10 would take 18 ms. The step itself takes 0.3 ms.
-//            That makes 1.2 s for 65 steps. A whole secure round with 65 such steps takes 0.14 s on two cores.
+//            A whole secure round with 65 such steps takes 0.14 s on two cores. By these rates, the plain sampler
+//            would add 1.2 s of CPU time.
 //  Repeats:  all vector forms give the same values and marks from the same bits.
 
 using System.Runtime.CompilerServices;

@@ -54,7 +54,7 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     /// <param name="group">From 0.</param>
     public Records GroupOf(int group, int groups)
     {
-        var lots = Table.Lots?.Value ?? throw new InvalidOperationException("The rows have no patient ids.");
+        var lots = Table.Lots?.Value ?? throw new InvalidOperationException("The rows are not assigned to patients.");
         return Where(row => KeyedHoldout.PartOf(lots[row], groups) == group);
     }
 
