@@ -16,10 +16,11 @@ internal sealed class CommandLine
     {
         var json = CommandShell.Json();
         var root = new RootCommand(
-            "Trains one medical model across hospitals. Patient records never leave their hospital.")
+            "Trains one medical model across hospitals. Each hospital keeps its records, and sends updates.")
         {
             json,
             SimulateCommand.Create(terminal, simulate, json),
+            RehearseCommand.Create(terminal, json),
             DataCommands.Data(terminal, json),
             DataCommands.Predict(terminal, json),
             StatsCommand.Create(terminal, json),

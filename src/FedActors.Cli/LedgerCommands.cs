@@ -37,11 +37,7 @@ internal static class LedgerCommands
             PrivacyLedger created;
             try
             {
-                using var made = PrivacyLedgerFile.Create(
-                    path, rules.Scope, rules.Rule, isFlushed: true, terminal.Clock.GetUtcNow(), rules.Lifetime);
-                if (!File.Exists(HoldoutKeyFile.BesideLedger(path)))
-                    HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(path), HoldoutKeyFile.Draw());
-                created = made.Ledger;
+                created = PrivacyLedgerFile.CreateWithKey(path, rules, terminal.Clock.GetUtcNow());
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

@@ -82,6 +82,32 @@ internal static class OperatorCommands
         throw new InvalidOperationException($"The hub did not answer '{group} {name}'.");
     }
 
+    /// <summary>Submits a job file, as <c>job submit</c> does.</summary>
+    public static async Task SubmitAsync(string node, string file, Terminal terminal, CancellationToken cancel)
+    {
+        var values = new Dictionary<string, string>
+        {
+            ["file"] = OperatorRequest.TextOf(file),
+            [OperatorRequest.PathOf("file")] = file,
+        };
+        await SendStartAsync(node, values, terminal, cancel);
+        await AnswerAsync(node, "job", "submit", values, cancel);
+    }
+
+    /// <summary>The answers of <c>job watch</c>.</summary>
+    public static IAsyncEnumerable<OperatorReply> WatchAsync(string node, string job, CancellationToken cancel) =>
+        OperatorClient.RunAsync(OperatorPalette.Find("job", "watch")!, UriOf(node),
+            new Dictionary<string, string> { ["name"] = job }, cancel);
+
+    /// <summary>Fetches a job's model from the hub, and writes its files into a folder.</summary>
+    public static async Task<TrainedModel> ExportModelAsync(
+        string node, string job, string folder, CancellationToken cancel)
+    {
+        var model = TrainedModel.Of(await AnswerAsync(node, "job", "export", new() { ["name"] = job }, cancel));
+        new ResultFolder(folder).WriteModel(model);
+        return model;
+    }
+
     private static CommandWithExample Create(OperatorCommand command, Terminal terminal, Option<bool> json)
     {
         var made = new CommandWithExample(command.Name, command.Description, $"fedactors {command.Example}");
@@ -98,10 +124,7 @@ internal static class OperatorCommands
             foreach (var (argument, read) in readers)
                 Add(values, argument, read(parsed));
             if (command is { Group: "job", Name: "submit" })
-            {
-                values["file"] = WithInputs(values["file"], values[OperatorRequest.PathOf("file")], terminal, cancel);
-                await SendStartAsync(parsed.GetValue(node)!, values, cancel);
-            }
+                await SendStartAsync(parsed.GetValue(node)!, values, terminal, cancel);
             if (parsed.GetValue(output) is { } folder)
                 return await ExportAsync(
                     parsed.GetValue(node)!, values, folder, terminal, parsed.GetValue(json), cancel);
@@ -140,8 +163,7 @@ internal static class OperatorCommands
         if (File.Exists(Path.Combine(folder, "summary.json")))
             throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
                 "The folder holds the results of a simulation.", folder, "Give another folder with --out."));
-        var model = TrainedModel.Of(await AnswerAsync(node, "job", "export", values, cancel));
-        new ResultFolder(folder).WriteModel(model);
+        var model = await ExportModelAsync(node, values["name"], folder, cancel);
         terminal.Notes(model.Notes);
         terminal.OutputText.WriteLine(isJson
             ? new JsonObject { ["job"] = model.Job, ["modelSha256"] = model.Sha256, ["folder"] = folder }.ToJsonString()
@@ -175,8 +197,10 @@ internal static class OperatorCommands
     }
 
     // A job of the hospitals' own program starts from weights that only this machine has.
-    private static async Task SendStartAsync(string node, Dictionary<string, string> values, CancellationToken cancel)
+    private static async Task SendStartAsync(
+        string node, Dictionary<string, string> values, Terminal terminal, CancellationToken cancel)
     {
+        values["file"] = WithInputs(values["file"], values[OperatorRequest.PathOf("file")], terminal, cancel);
         var submission =
             JobSubmission.Of(values["file"], values[OperatorRequest.PathOf("file")], ProgramFiles.DigestOf);
         if (submission.Start is { } start)

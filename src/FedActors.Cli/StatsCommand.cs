@@ -30,7 +30,7 @@ internal static class StatsCommand
             "stats",
             "Describes the patients of all hospitals together: "
             + "counts, missing values, means, quantiles, shares and survival. "
-            + "Only secure sums leave a hospital, and small counts are not shown. Also writes a page for doctors.",
+            + "Small counts are not shown, but the hub sees them. Also writes a page for doctors.",
             "fedactors stats samples/breast-tumour/job.conf") { job, data, output, node };
         command.SetAction(async (parsed, cancel) =>
         {
@@ -82,10 +82,16 @@ internal static class StatsCommand
                 terminal.ProgressText.WriteLine(last = reason);
             await Task.Delay(TimeSpan.FromSeconds(1), terminal.Clock, cancel);
         }
-        var result = await OperatorCommands.AnswerAsync(node, "job", "export", new() { ["name"] = name }, cancel);
         // A job for a federation may have no data section. Its faults do not matter here.
-        var patients = new DescribedPatients(
-            PatientStatistics.Of(result), plan with { Name = name }, read.ReadPatients([]).Story, IsSimulation: false);
+        return await ExportAsync(node, plan with { Name = name }, read.ReadPatients([]).Story, cancel);
+    }
+
+    /// <summary>Fetches the result of a finished statistics job from a hub.</summary>
+    public static async Task<DescribedPatients> ExportAsync(
+        string node, JobPlan plan, DataStory story, CancellationToken cancel)
+    {
+        var result = await OperatorCommands.AnswerAsync(node, "job", "export", new() { ["name"] = plan.Name }, cancel);
+        var patients = new DescribedPatients(PatientStatistics.Of(result), plan, story, IsSimulation: false);
         return patients with { Notes = [.. patients.Shown.Doubts()] };
     }
 

@@ -73,14 +73,10 @@ internal static class ImagePrograms
         var file = $"fedactors-{name}.dll";
         if (folders.FirstOrDefault(one => File.Exists(Path.Combine(one, file))) is not { } folder)
             return null;
-        // .NET's own folder has the program dotnet and the libraries.
-        var runtime = Path.GetFullPath(
-            Path.Combine(Path.GetDirectoryName(typeof(object).Assembly.Location)!, "..", "..", ".."));
-        var dotnet = Path.Combine(runtime, OperatingSystem.IsWindows() ? "dotnet.exe" : "dotnet");
-        return new TrainerProgram(name, [dotnet, Path.Combine(folder, file)], where)
+        return new TrainerProgram(name, [DotnetRuntime.Program, Path.Combine(folder, file)], where)
         {
             Folder = folder,
-            Reads = [folder, runtime],
+            Reads = [folder, DotnetRuntime.Folder],
         };
     }
 }

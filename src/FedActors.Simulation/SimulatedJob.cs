@@ -69,9 +69,14 @@ public sealed record SimulatedJob(
     /// <summary>Reads the job and its patients, and decides how to prepare the inputs as a federation
     /// would.</summary>
     /// <exception cref="FaultException">The job or its data do not allow a run.</exception>
-    public static SimulatedJob Load(SimulationOptions options, CancellationToken cancel)
+    public static SimulatedJob Load(SimulationOptions options, CancellationToken cancel) =>
+        Complete(Open(options, isStatistics: false, cancel), options);
+
+    /// <summary>Decides what the job leaves open, and prepares the patients.</summary>
+    internal static SimulatedJob Complete(OpenedJob opened, SimulationOptions options)
     {
-        var (plan, source, cohort, notes, earlier, program) = Open(options, isStatistics: false, cancel);
+        var (plan, source, cohort, _, earlier, program) = opened;
+        var notes = opened.Notes.ToList();
         var (preparation, said, path) = (Preparation.Of(plan.Model), plan.Patients, options.JobFile);
         if (plan.Model.Kind == ModelKind.Statistics)
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether, "A statistics job trains no model.",
@@ -189,7 +194,8 @@ public sealed record SimulatedJob(
     /// <exception cref="FaultException">The job or its data do not allow it.</exception>
     public static DescribedPatients Describe(SimulationOptions options, CancellationToken cancel)
     {
-        var (plan, source, cohort, notes, _, _) = Open(options, isStatistics: true, cancel);
+        var (plan, source, cohort, firstNotes, _, _) = Open(options, isStatistics: true, cancel);
+        var notes = firstNotes.ToList();
         if (plan.Privacy.Mode != PrivacyMode.Off)
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
                 "This command shows exact sums, but the job asks for noise.", $"{options.JobFile}: job.privacy.mode",
@@ -242,10 +248,8 @@ public sealed record SimulatedJob(
     private static Cohort MayDecide(JobPlan plan, Cohort cohort) =>
         plan.Privacy.Mode == PrivacyMode.Off ? cohort : cohort.OfTestPatients;
 
-    // The plan has the inputs that the query's columns give, but not yet what statistics decide.
-    private static (JobPlan Plan, PatientSource Source, Cohort Cohort, List<string> Notes,
-        ImmutableArray<double>? Start,
-        TrainerProgram? Program) Open(SimulationOptions options, bool isStatistics, CancellationToken cancel)
+    /// <summary>Reads the job and runs its query.</summary>
+    internal static OpenedJob Open(SimulationOptions options, bool isStatistics, CancellationToken cancel)
     {
         var (faults, path) = (new List<Fault>(), options.JobFile);
         var file = JobFile.Open(path, options.Overrides);
@@ -305,7 +309,7 @@ public sealed record SimulatedJob(
                 .Concat(preparation.Inputs.Select(input => input.Column)).Select(cohort.Table.Find).OfType<Column>()));
         var start = earlier?.Parameters
             ?? (file.Start is { } given ? [.. given.Model.Parameters] : null);
-        return (plan with { Model = preparation.In(plan.Model) }, source, cohort, notes, start, program);
+        return new(plan with { Model = preparation.In(plan.Model) }, source, cohort, [.. notes], start, program);
     }
 
     /// <summary>The parameters that training starts from: an earlier job's, or those of a program. Null: they follow

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Numerics;
+using System.Text.Json.Nodes;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using FedActors.Core.Faults;
@@ -221,6 +222,35 @@ public sealed class HoconReader
         if (!_sections.TryGetValue(key, out var section))
             _sections.Add(key, section = new HoconReader(_values.GetValueOrDefault(key), _file, PathOf(key), _faults));
         return section;
+    }
+
+    /// <summary>The entries of a list of sections; empty if the key holds anything else.</summary>
+    public IReadOnlyList<HoconReader> Entries(string key)
+    {
+        if (!Has(key) || !IsList(_values[key]))
+            return [];
+        var entries = _values[key].GetArray();
+        if (!entries.All(entry => entry.IsObject()))
+            return [];
+        return [.. entries.Select((entry, i) => new HoconReader(entry, _file, $"{PathOf(key)}[{i + 1}]", _faults))];
+    }
+
+    /// <summary>The whole section as a tree of texts, for <see cref="HoconWriter"/>.</summary>
+    public JsonObject ToTree()
+    {
+        var tree = new JsonObject();
+        foreach (var key in _values.Keys.Where(Has))
+        {
+            if (HasSection(key))
+                tree[key] = Section(key).ToTree();
+            else if (Entries(key) is [_, ..] entries)
+                tree[key] = new JsonArray([.. entries.Select(entry => entry.ToTree())]);
+            else if (IsList(_values[key]))
+                tree[key] = HoconWriter.List(Texts(key));
+            else
+                tree[key] = Text(key);
+        }
+        return tree;
     }
 
     /// <summary>

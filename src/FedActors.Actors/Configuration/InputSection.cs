@@ -11,9 +11,11 @@ internal static class InputSection
     /// <param name="job">The job's section.</param>
     public static Preparation Read(HoconReader job, ModelKind kind) => new(Inputs(job), Target(job, kind));
 
-    // A list names the inputs. A section also says how to prepare them.
+    // A list names the inputs. A section also says how to prepare them. A list of sections does so in its order.
     private static ImmutableArray<InputPlan> Inputs(HoconReader job)
     {
+        if (job.Entries("inputs") is [_, ..] entries)
+            return [.. entries.Select(entry => Input(entry, ColumnOf(entry, "column")))];
         if (job.Has("inputs") && !job.HasSection("inputs"))
             return [.. job.Texts("inputs").Select(column => new InputPlan(column))];
         var inputs = job.Section("inputs");

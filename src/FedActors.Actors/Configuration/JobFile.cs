@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Nodes;
 using Akka.Configuration;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -114,6 +115,15 @@ public sealed class JobFile
     public TrainerProgram? ReadTrainer(string name, List<Fault> faults) => _config.HasPath("job.data.trainer")
         ? TrainerSection.Read(HoconReader.Of(_config, "job.data.trainer", Path, faults), name)
         : null;
+
+    /// <summary>The content of <c>job</c>, after the defaults, the profile and the overrides were applied.</summary>
+    public JsonObject ListSettings()
+    {
+        var job = HoconReader.Of(_config, "job", Path, []).ToTree();
+        // A second reader would apply the profile again, and undo the overrides.
+        (job["privacy"] as JsonObject)?.Remove("profiles");
+        return job;
+    }
 
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _config.HasPath("job.data");

@@ -1,6 +1,7 @@
 using FedActors.Actors.Storage;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Site;
 
@@ -58,6 +59,17 @@ public sealed class PrivacyLedgerFile : IStoredLedger, IDisposable
                     ? new PrivacyRefusal.LedgerRollback(_ledger.Head, witnessed)
                     : IsUnchanged(_ledger.Head) ? null : new PrivacyRefusal.LedgerReplaced());
         }
+    }
+
+    /// <summary>Creates the ledger of a new population, and its holdout key unless there is one.</summary>
+    /// <exception cref="IOException">The ledger exists, or a file cannot be written.</exception>
+    public static PrivacyLedger CreateWithKey(string path, HospitalPolicy policy, DateTimeOffset now)
+    {
+        using var file = Create(path, policy.Scope, policy.Rule, isFlushed: true, now, policy.Lifetime);
+        var key = HoldoutKeyFile.BesideLedger(path);
+        if (!File.Exists(key))
+            HoldoutKeyFile.Write(key, HoldoutKeyFile.Draw());
+        return file.Ledger;
     }
 
     /// <summary>Creates the ledger of patients that no job has used yet.</summary>

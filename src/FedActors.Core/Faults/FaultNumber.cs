@@ -208,6 +208,10 @@ public enum FaultNumber
     HubNotGenuine = 7171,
     HospitalNotAdmitted = 7172,
 
+    RehearsalNodeFailed = 8001,
+    RehearsalTooLarge = 8002,
+    NotForRehearsal = 8003,
+
     Unexpected = 9001,
 }
 

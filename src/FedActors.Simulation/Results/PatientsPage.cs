@@ -42,7 +42,7 @@ internal sealed class PatientsPage(DescribedPatients patients)
             <header>
             <h1>{title}</h1>
             <p class="answer">{Answer()}</p>
-            <p>This page describes the {Cases} of all hospitals together. No patient record left a hospital.</p>
+            <p>This page describes the {Cases} of all hospitals together. The hospitals sent counts and sums.</p>
             {(patients.Shared is { Length: > 0 } shared ? Html.Of($"<p>{shared}</p>") : Html.Empty)}
             {(patients.Notes.Count == 0 ? Html.Empty : Html.Of($"""
                 <p class="note">The checks of the tables gave {(patients.Notes.Count == 1 ? "a warning" : $"{patients.Notes.Count} warnings")}.
@@ -237,8 +237,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
         return Html.Of($"""
             <ul>
             <li>{(isSecure
-                ? "Each hospital counted its own patients. A secure sum then added the counts of all hospitals. It shows the total, "
-                    + "but not what a single hospital added."
+                ? "Each hospital counted its own patients. A secure sum then added the counts of all hospitals. It shows only "
+                    + "the total. But if only one hospital has patients of some kind, the total is that hospital’s count."
                 : "Each hospital counted its own patients and sent its counts. The coordinator could read the counts of each "
                     + "hospital.")}</li>
             {(patients.Minimum > 1 ? Html.Of($"""
@@ -248,8 +248,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
                     + "extreme patient, or a small count in a column with few values.")}</li>
                 """) : Html.Empty)}
             <li>{(patients.Noise.Length > 0 ? patients.Noise : "No random noise was added to the counts.")}</li>
-            <li>Medians and middle halves are close estimates. The hospitals count how many values lie in narrow ranges, and never
-            send a single value.</li>
+            <li>Medians and middle halves are close estimates. The hospitals count how many values lie in narrow ranges. Without
+            noise, such counts can reveal the values of single patients to the coordinator and to the author of the job.</li>
             {(patients.LeftOut(Cases) is { Length: > 0 } leftOut ? Html.Of($"<li>{leftOut}</li>") : Html.Empty)}
             <li>{(patients.Shared.Length > 0 ? "To find patients of several hospitals, the hospitals replaced each id with a code. "
                     + "The coordinator compared these codes. It cannot turn them back into ids."

@@ -23,7 +23,7 @@ internal sealed partial class Report
         var plan = summary.SecureAggregation;
         return plan.Enabled
             ? Html.Of($"""
-                <h3>Only the hospital itself could see its update</h3>
+                <h3>The coordinator could see only sums of updates</h3>
                 <p>Secure aggregation was <strong>on</strong>. Every hospital masked its update before sending it. The
                 masks cancel only in a sum over at least {Plural(plan.Threshold, "hospital")}, and the coordinator could
                 read only that sum. This protection holds even if the coordinator has the help of up to

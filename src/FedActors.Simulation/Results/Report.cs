@@ -50,7 +50,7 @@ internal sealed partial class Report(
                 <div><span>{tile.Name}</span><b>{tile.Value}</b><small>{tile.Note}</small></div>
                 """)))}</div>
             <p>{Capital(InWords(summary.Hospitals))} {(summary.Hospitals == 1 ? "hospital" : "hospitals")} trained this model together
-            on {summary.Patients.Trained:#,0} {_words.Case}. No patient record left a hospital. The model was then tested on
+            on {summary.Patients.Trained:#,0} {_words.Case}. The hospitals sent updates instead of records. The model was then tested on
             {summary.HeldOutText(_words)}{summary.Test.Shares(_outcome, _words)}, which no hospital had trained on.</p>
             {Warning()}
             <p class="small">This was a simulation: all hospitals ran on one computer. Only a simulation can compare the federated

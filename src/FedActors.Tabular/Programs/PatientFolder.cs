@@ -50,7 +50,8 @@ public sealed class PatientFolder
     /// <inheritdoc cref="PatientSource.MayQuote"/>
     public bool MayQuote => _source.MayQuote;
 
-    private IEnumerable<string> Names => _train.Table.Files is { } column
+    /// <summary>The relative names of the patients' files.</summary>
+    public IEnumerable<string> Names => _train.Table.Files is { } column
         ? _train.Rows.Concat(_heldOut.Rows).Select(column.Text).OfType<string>().Distinct()
         : [];
 
@@ -199,14 +200,20 @@ public sealed class PatientFolder
             if (name != TableFile && !files.ContainsKey(name))
                 File.Delete(old);
         }
-        foreach (var (name, path) in files)
-            Link(new FileInfo(path!), new FileInfo(Path.Combine(folder, name)));
+        LinkFiles(folder);
         var table = Path.Combine(folder, TableFile);
         using (var text = new StreamWriter(table + ".part") { NewLine = "\n" })
             WriteTable(text);
         File.Move(table + ".part", table, overwrite: true);
         using var written = File.OpenRead(table);
         return new Digest(SHA256.HashData(written));
+    }
+
+    /// <summary>Puts the patients' files into a folder, under their relative names.</summary>
+    public void LinkFiles(string folder)
+    {
+        foreach (var (name, path) in Files.Where(file => file.Path is not null))
+            Link(new FileInfo(path!), new FileInfo(Path.Combine(folder, name)));
     }
 
     private void WriteTable(StreamWriter text)

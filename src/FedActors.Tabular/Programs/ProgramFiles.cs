@@ -60,6 +60,13 @@ public static class ProgramFiles
         _ = DigestOf(program);                                                  // names a missing file
         if (Directory.Exists(folder))
             Directory.Delete(folder, recursive: true);
+        CopyInto(program, folder);
+        return DigestOf(program with { Folder = folder });
+    }
+
+    /// <summary>Adds copies of the files to a folder, under their relative names.</summary>
+    public static void CopyInto(TrainerProgram program, string folder)
+    {
         Directory.CreateDirectory(folder);
         foreach (var name in program.Files)
         {
@@ -67,6 +74,5 @@ public static class ProgramFiles
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
             File.Copy(Path.Combine(program.Folder, name), copy, overwrite: true);
         }
-        return DigestOf(program with { Folder = folder });
     }
 }

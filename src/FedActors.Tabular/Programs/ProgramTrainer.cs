@@ -116,6 +116,20 @@ public sealed partial class ProgramTrainer : ITrainer
 
     private bool IsAttached => _program.Command.IsEmpty;
 
+    /// <summary>Ends the programs that a killed node has left running.</summary>
+    /// <param name="trainers">The folder with one folder for each of the node's trainers. It need not exist.</param>
+    public static async Task EndAbandonedAsync(string trainers)
+    {
+        if (!Directory.Exists(trainers))
+            return;
+        foreach (var folder in Directory.GetDirectories(trainers))
+        {
+            if (ProgramProcess.Find(folder) is { } process)
+                await process.EndAsync(TimeSpan.Zero);
+            await EndAbandonedAsync(Path.Combine(folder, Groups));
+        }
+    }
+
     /// <inheritdoc />
     public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
     {

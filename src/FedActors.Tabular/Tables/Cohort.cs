@@ -42,7 +42,10 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     public int Patients { get; private init; }
 
     /// <summary>Whether the query says which rows are of one patient.</summary>
-    public bool HasPatientIds { get; private init; }
+    public bool HasPatientIds => PatientIds is not null;
+
+    /// <summary>The query's column patient; null if it has none.</summary>
+    internal Column? PatientIds { get; private init; }
 
     /// <summary>What the user should know, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; private init; } = [];
@@ -204,7 +207,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         {
             Patients = patients,
             PatientOf = patientOf,
-            HasPatientIds = roles.PatientColumn is not null,
+            PatientIds = roles.PatientColumn,
             Notes = [.. notes],
         };
 

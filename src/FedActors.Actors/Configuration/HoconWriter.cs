@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Actors.Configuration;
+
+/// <summary>Writes a tree of settings as HOCON that people can read and edit.</summary>
+public static partial class HoconWriter
+{
+    private static readonly JsonSerializerOptions Quoting =
+        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    /// <summary>The text of a file, with one key on each line.</summary>
+    public static string Write(JsonObject settings) =>
+        string.Concat(settings.Select(setting => WriteSetting(setting) + "\n"));
+
+    /// <summary>A list of texts, as a value in a tree of settings.</summary>
+    public static JsonArray List(IEnumerable<string> texts) => [.. texts.Select(text => (JsonNode)text)];
+
+    /// <summary>The settings of a plan's record that differ from those of <paramref name="defaults"/>.</summary>
+    public static JsonObject ListSettings<T>(T record, T defaults)
+    {
+        var settings = new JsonObject();
+        foreach (var field in PlanFields.Of(typeof(T)).Where(field => field.Setting is not null))
+        {
+            var value = ToNode(field.Property.GetValue(record));
+            if (!JsonNode.DeepEquals(value, ToNode(field.Property.GetValue(defaults))))
+                settings[field.Key] = value;
+        }
+        return settings;
+    }
+
+    private static JsonNode? ToNode(object? value) => value switch
+    {
+        Enum name => EnumText.Of(name),
+        ImmutableArray<string> texts => List(texts),
+        _ => JsonSerializer.SerializeToNode(value),
+    };
+
+    private static string WriteSetting(KeyValuePair<string, JsonNode?> setting)
+    {
+        var key = Word().IsMatch(setting.Key) ? setting.Key : Quote(setting.Key);
+        return setting.Value is JsonObject section
+            ? $"{key} {{{Indent(section.Select(WriteSetting))}}}"
+            : $"{key} = {WriteValue(setting.Value!)}";
+    }
+
+    private static string WriteValue(JsonNode value) => value switch
+    {
+        JsonObject entry => $"{{ {string.Join(", ", entry.Select(WriteSetting))} }}",
+        JsonArray list when list.Any(item => item is JsonObject) => $"[{Indent(list.Select(WriteValue!))}]",
+        JsonArray list => $"[{string.Join(", ", list.Select(WriteValue!))}]",
+        _ when Word().IsMatch($"{value}") || Number().IsMatch($"{value}") => $"{value}",
+        _ => Quote($"{value}"),
+    };
+
+    private static string Indent(IEnumerable<string> entries) =>
+        string.Concat(entries.Select(entry => $"\n{entry}".Replace("\n", "\n  ", StringComparison.Ordinal))) + "\n";
+
+    private static string Quote(string text) => JsonSerializer.Serialize(text, Quoting);
+
+    // HOCON gives the words null and include a meaning of their own.
+    [GeneratedRegex(@"\A(?!null|include)[A-Za-z][A-Za-z0-9_-]*\z")]
+    private static partial Regex Word();
+
+    [GeneratedRegex(@"\A-?[0-9]+(\.[0-9]+)?\z")]
+    private static partial Regex Number();
+}

@@ -1,0 +1,239 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Core.Faults;
+using FedActors.Simulation.Rehearsals;
+using FedActors.Simulation.Results;
+
+namespace FedActors.Cli;
+
+/// <summary>
+/// Plays the operators of a federation on this machine. It starts the nodes, and then uses the hub's commands: submit,
+/// watch and export. The first node that fails ends the rehearsal.
+/// </summary>
+internal sealed class Rehearsal : IAsyncDisposable
+{
+    private const string Hub = LocalFederation.Hub;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(2);
+
+    // The program ends five seconds after Ctrl+C. The nodes must be gone by then.
+    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
+
+    private readonly RehearsedJob _job;
+    private readonly string _folder;
+    private readonly Terminal _terminal;
+    private readonly LocalFederation _federation;
+    private readonly int _managementPort;
+    private readonly TaskCompletionSource<Fault> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ConcurrentDictionary<string, bool> _shownWarnings = [];
+    private readonly SortedDictionary<string, string> _dropouts = new(StringComparer.Ordinal);
+
+    /// <param name="folder">An open <see cref="RehearsalFolder"/>.</param>
+    /// <param name="port">The hub's port for hospitals; 0 for a free one.</param>
+    public Rehearsal(RehearsedJob job, string folder, int port, Terminal terminal)
+    {
+        _job = job;
+        _folder = folder;
+        _terminal = terminal;
+        if (port == 0)
+            port = FreePorts.Reserve();
+        _managementPort = port + 1;
+        _federation = new LocalFederation("rehearsal", Path.Combine(folder, RehearsalFolder.Office),
+            Path.Combine(folder, RehearsalFolder.Nodes), port, terminal.Clock);
+        _federation.Logged += OnLogged;
+    }
+
+    private string Endpoint => $"127.0.0.1:{_managementPort}";
+
+    private IEnumerable<string> Sites => _job.Hospitals.Select(hospital => hospital.Site);
+
+    /// <exception cref="FaultException">FA-8001: a node failed. FA-4003: the job failed.</exception>
+    public async Task<RehearsalResult> RunAsync(CancellationToken cancel)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var work = ConductAsync(stop.Token);
+        await Task.WhenAny(work, _failure.Task);
+        // A dying hub breaks the connection a moment before its end is known.
+        if (work.Exception?.InnerException is FaultException { ExitCode: ExitCode.CannotConnect })
+            await Task.WhenAny(_failure.Task, Task.Delay(StopPatience, cancel));
+        if (!_failure.Task.IsCompleted)
+            return await work;
+        await stop.CancelAsync();
+        await Task.WhenAny(work);
+        throw new FaultException(ExitCode.Failed, await _failure.Task);
+    }
+
+    /// <summary>Says how to reach the nodes, and waits for Ctrl+C. The user may now stop and start nodes.</summary>
+    public async Task KeepAsync(CancellationToken cancel)
+    {
+        _federation.Logged -= OnLogged;
+        Say($"""
+
+            The nodes run until you press Ctrl+C. In another terminal, try:
+              fedactors job list --node {Endpoint}
+              fedactors hospitals list --node {Endpoint}
+              fedactors doctor --config {_federation.PathOf(Sites.First(), "node.conf")}
+            """);
+        var ends = _federation.Nodes.Values.Select(async node =>
+        {
+            var fault = await ExplainEndAsync(node).WaitAsync(cancel);
+            Say($"{fault.What} Its log is {fault.Where}.");
+        });
+        await Task.WhenAll(ends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _federation.Logged -= OnLogged;
+        await _federation.StopAsync(StopPatience);
+    }
+
+    private async Task<RehearsalResult> ConductAsync(CancellationToken cancel)
+    {
+        var began = _terminal.Clock.GetTimestamp();
+        await StartNodesAsync(cancel);
+        var file = _federation.PathOf(Hub, "job.conf");
+        await File.WriteAllTextAsync(file, _job.Text, cancel);
+        Say($"All hospitals are connected. Submitting {Path.GetRelativePath(".", file)}.");
+        await OperatorCommands.SubmitAsync(Endpoint, file, _terminal, cancel);
+        // The hub can add a job of statistics before the training, and one after it.
+        for (var done = 0; (await ListJobsAsync(cancel)).ElementAtOrDefault(done) is { } next; done++)
+            await WatchAsync(next, cancel);
+        var (model, warnings) = await ExportAsync(cancel);
+        var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
+            .Select(node => new RehearsalResult.Process(node.Name, node.Id, node.LogFile));
+        return new RehearsalResult(_job.Plan.Name, [.. Sites], model, [.. warnings, .. _dropouts.Values],
+            _terminal.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint, [.. nodes]);
+    }
+
+    private async Task StartNodesAsync(CancellationToken cancel)
+    {
+        Say($"Starting a hub and {_job.Hospitals.Length} hospitals. Their policies allow what a simulation allows.");
+        _federation.Enrol([Hub, .. Sites]);
+        var hub = Start(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"));
+        var files = _job.Hospitals.ToDictionary(
+            hospital => hospital.Site,
+            hospital => new HospitalSetup(_job, hospital, _federation).Write(_terminal.Clock));
+        // Ask no endpoint before our hub owns it. With --port, the hub of another federation could answer there.
+        await WaitForAsync(() => Task.FromResult<string[]>(hub.IsListening ? [] : [Hub]), cancel);
+        // A few nodes start at a time. Otherwise they would keep the hub from answering.
+        foreach (var sites in Sites.Chunk(4 * Environment.ProcessorCount))
+        {
+            foreach (var site in sites)
+                Start(site, files[site]);
+            await WaitForAsync(async () => [.. sites.Except(await ListConnectedAsync(cancel))], cancel);
+            Say($"Connected: {string.Join(", ", sites)}.");
+        }
+    }
+
+    private NodeProcess Start(string site, string nodeFile)
+    {
+        var node = _federation.Start(new NodeLaunch(site, nodeFile));
+        _ = FailOnEndAsync();
+        return node;
+
+        async Task FailOnEndAsync() => _failure.TrySetResult(await ExplainEndAsync(node));
+    }
+
+    private static async Task<Fault> ExplainEndAsync(NodeProcess node) =>
+        NodeLog.ExplainEnd(node.Name, await node.Ended, node.Lines, node.LogFile);
+
+    private async Task WaitForAsync(Func<Task<string[]>> listMissing, CancellationToken cancel)
+    {
+        var began = _terminal.Clock.GetTimestamp();
+        while (await listMissing() is [var missing, ..])
+        {
+            if (_terminal.Clock.GetElapsedTime(began) > StartPatience)
+                throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.RehearsalNodeFailed,
+                    $"Node {missing} was not ready after {StartPatience.TotalSeconds} s.",
+                    _federation.Nodes[missing].LogFile, "Read the node's log. Check whether the machine is busy."));
+            await Task.Delay(PollInterval, _terminal.Clock, cancel);
+        }
+    }
+
+    private async Task<IEnumerable<string>> ListConnectedAsync(CancellationToken cancel)
+    {
+        try
+        {
+            var answer = await OperatorCommands.AnswerAsync(Endpoint, "hospitals", "list", [], cancel);
+            return answer["hospitals"]!.AsArray()
+                .Where(hospital => (bool)hospital!["attached"]!)
+                .Select(hospital => $"{hospital!["hospital"]}");
+        }
+        catch (FaultException e) when (e.ExitCode == ExitCode.NotReady)
+        {
+            return [];
+        }
+    }
+
+    private async Task<IEnumerable<string>> ListJobsAsync(CancellationToken cancel)
+    {
+        var answer = await OperatorCommands.AnswerAsync(Endpoint, "job", "list", [], cancel);
+        return answer["jobs"]!.AsArray().Select(job => $"{job!["job"]}");
+    }
+
+    private async Task WatchAsync(string job, CancellationToken cancel)
+    {
+        Say($"Job {job}:");
+        await foreach (var reply in OperatorCommands.WatchAsync(Endpoint, job, cancel))
+        {
+            var news = reply.Document;
+            if (news["stage"] is { } stage)
+            {
+                if ($"{stage}" != "done")
+                    throw JobFailure(job, $"{stage}", $"{news["reason"]}");
+            }
+            else if (news["phase"] is null && news["waiting"] is null)
+            {
+                Say($"  {reply.Text}");
+                NoteDropouts(job, news);
+            }
+        }
+    }
+
+    private FaultException JobFailure(string job, string stage, string reason) => new(
+        OperatorPalette.ExitCodeOfFailure(reason),
+        new Fault(FaultNumber.JobFailed, $"Job '{job}' has {stage} at the hub: {reason}",
+            _federation.Nodes[Hub].LogFile, "Correct the cause, and rehearse again."));
+
+    private void NoteDropouts(string job, JsonNode round)
+    {
+        foreach (var dropout in round["dropped"]!.AsArray())
+        {
+            var hospital = $"{dropout!["hospital"]}";
+            var warning = $"{hospital} dropped out of {job}, first in round {round["round"]} ({dropout["reason"]}). "
+                + $"{dropout["detail"]}";
+            if (_dropouts.TryAdd(hospital, warning.TrimEnd()))
+                Say($"  {warning}");
+        }
+    }
+
+    private async Task<(string? Model, IEnumerable<string> Warnings)> ExportAsync(CancellationToken cancel)
+    {
+        if (!_job.IsStatistics)
+        {
+            var model = await OperatorCommands.ExportModelAsync(Endpoint, _job.Plan.Name, _folder, cancel);
+            return (model.Sha256, model.Notes);
+        }
+        var patients = await StatsCommand.ExportAsync(Endpoint, _job.Plan, _job.Opened.Source.Story, cancel);
+        new ResultFolder(_folder).WritePatients(patients);
+        var figures = JsonSerializer.Serialize(patients.Shown, ResultJson.Indented);
+        await File.WriteAllTextAsync(Path.Combine(_folder, RehearsalFolder.Statistics), figures + "\n", cancel);
+        return (null, patients.Notes);
+    }
+
+    // A hospital hides a failed training from the hub, because the failure may depend on a patient. Only its log tells.
+    private void OnLogged(NodeProcess node, string line)
+    {
+        var (level, message) = NodeLog.Split(line);
+        if (level == "error" && node.Name != Hub)
+            _failure.TrySetResult(NodeLog.ExplainError(node.Name, node.Lines, node.LogFile));
+        else if (level == "warning" && _shownWarnings.TryAdd(message, true))
+            Say($"  [{node.Name}] {message}");
+    }
+
+    private void Say(string text) => _terminal.ProgressText.WriteLine(text);
+}

@@ -1,0 +1,20 @@
+using System.Collections.Immutable;
+
+namespace FedActors.Cli;
+
+/// <summary>The document of <c>fedactors rehearse --json</c>.</summary>
+/// <param name="ModelSha256">Null for a statistics job.</param>
+/// <param name="Out">The folder with the exported result.</param>
+/// <param name="Node">The hub's management endpoint, for <c>--node</c>.</param>
+internal sealed record RehearsalResult(
+    string Job,
+    ImmutableArray<string> Hospitals,
+    string? ModelSha256,
+    ImmutableArray<string> Warnings,
+    double DurationSeconds,
+    string Out,
+    string Node,
+    ImmutableArray<RehearsalResult.Process> Nodes)
+{
+    public sealed record Process(string Name, int Pid, string Log);
+}

@@ -1,0 +1,72 @@
+using System.CommandLine;
+using FedActors.Core.Faults;
+using FedActors.Simulation;
+using FedActors.Simulation.Rehearsals;
+using static FedActors.Cli.CommandOptions;
+
+namespace FedActors.Cli;
+
+/// <summary><c>fedactors rehearse</c>: runs a simulation's job on real nodes.</summary>
+internal static class RehearseCommand
+{
+    public static Command Create(Terminal terminal, Option<bool> json)
+    {
+        var file = new Argument<string>("JOB.conf") { Description = "The job's HOCON file, as for a simulation." };
+        var data = DataFolder();
+        var output = Optional<string?>("--out", "DIR",
+            "The folder for the result and the nodes. An earlier rehearsal there is replaced. "
+                + "Default: out/<job name>.rehearsal.");
+        var set = SetKey();
+        var port = Count("--port", "N",
+            "The hub's port for hospitals. Its management endpoint takes the next port. 0: choose free ports.",
+            usual: 0, least: 0, most: 65_534);
+        var keep = Switch("--keep", "Leave the nodes running after the job, until Ctrl+C.");
+        var command = new CommandWithExample(
+            "rehearse",
+            "Runs a simulation's job on real nodes on this machine: one process for the hub and for each hospital, "
+                + "with certificates, TLS, policies and databases.",
+            "fedactors rehearse samples/breast-tumour/job.conf --set job.training.rounds=20")
+        {
+            file, data, output, set, port, keep,
+        };
+        command.SetAction(async (parsed, cancel) =>
+        {
+            var overrides = SimulateCommand.Overrides(parsed.GetValue(set) ?? [], seed: null, rounds: null);
+            var options = new SimulationOptions(
+                parsed.GetValue(file)!, parsed.GetValue(data), parsed.GetValue(output), overrides, Fresh: true);
+            try
+            {
+                var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
+                terminal.Notes(job.Notes);
+                var path = options.OutDirectory ?? Path.Combine("out", $"{job.Plan.Name}.rehearsal");
+                using var folder = RehearsalFolder.Open(path);
+                await using var rehearsal = new Rehearsal(job, path, parsed.GetValue(port), terminal);
+                var result = await rehearsal.RunAsync(cancel);
+                terminal.Answer(parsed.GetValue(json), result, () => Print(result, terminal.OutputText));
+                if (parsed.GetValue(keep))
+                    await rehearsal.KeepAsync(cancel);
+            }
+            // Ctrl+C reaches the nodes too. Their end is then no failure.
+            catch (Exception e)
+                when (cancel.IsCancellationRequested && e is OperationCanceledException or FaultException)
+            {
+                throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.Interrupted,
+                    "The rehearsal was interrupted. All nodes are stopped.", "",
+                    "Run the command again. A rehearsal always begins anew."));
+            }
+        });
+        return command;
+    }
+
+    private static void Print(RehearsalResult result, TextWriter output)
+    {
+        output.WriteLine($"{result.Job}: done in {result.DurationSeconds:0.0} s, on {result.Nodes.Length} processes.");
+        output.WriteLine($"Hospitals: {string.Join(", ", result.Hospitals)}");
+        if (result.ModelSha256 is not null)
+            output.WriteLine($"Model:     {result.ModelSha256}");
+        output.WriteLine($"Result:    {result.Out}");
+        output.WriteLine($"Logs:      {Path.Combine(result.Out, RehearsalFolder.Nodes, "*", "log")}");
+        foreach (var warning in result.Warnings)
+            output.WriteLine($"warning: {warning}");
+    }
+}

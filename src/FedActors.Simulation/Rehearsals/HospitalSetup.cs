@@ -1,0 +1,121 @@
+using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Tabular.Programs;
+using FedActors.Tabular.Tables;
+
+namespace FedActors.Simulation.Rehearsals;
+
+/// <summary>Does a hospital's work before a rehearsal: patients, policy, ledger, program and node file.</summary>
+/// <param name="federation">Has enrolled the hospital.</param>
+public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, LocalFederation federation)
+{
+    private const string TableName = "patients.parquet";
+    private const string PolicyName = "policy.conf";
+    private const string LedgerName = "patients.ledger";
+
+    /// <summary>Writes the hospital's files, and returns the path of its node file.</summary>
+    /// <exception cref="FaultException">FA-8003: a file of the job has the name of one of the node's files.</exception>
+    public string Write(TimeProvider clock)
+    {
+        var source = job.Opened.Source;
+        HospitalExport.Write(job.Opened.Cohort, hospital.Records, Preparation.Of(job.Plan.Model), PathOf(TableName));
+        WritePolicy();
+        PrivacyLedgerFile.CreateWithKey(PathOf(LedgerName), PolicyFile.Read(PathOf(PolicyName)), clock.GetUtcNow());
+        var settings = new JsonObject
+        {
+            ["proxy"] = new JsonObject { ["address"] = "none" },
+            ["secure-sums-only"] = job.Plan.SecureAggregation.Enabled,
+            ["privacy"] = new JsonObject { ["policy"] = PolicyName, ["ledger"] = LedgerName },
+            ["patients"] = new JsonObject
+            {
+                ["query"] = $"SELECT * FROM '{TableName}'",
+                ["memory"] = source.MemoryMegabytes,
+            },
+        };
+        if (job.Opened.Program is { } program)
+        {
+            CopyFiles(program);
+            settings["trainers"] = new JsonObject { [job.Plan.Model.Trainer] = Describe(program) };
+        }
+        return federation.WriteNodeFile(hospital.Site, HoconWriter.Write(new JsonObject { ["hospital"] = settings }));
+    }
+
+    private string PathOf(string file) => federation.PathOf(hospital.Site, file);
+
+    private void WritePolicy()
+    {
+        // A node refuses a delta that is too large for its patients.
+        var delta = Math.Min(SimulatedPrivacy.DeltaLifetime, Math.BitDecrement(0.1 / hospital.NominalPatients));
+        var start = job.Plan.Start is { } hash ? $"\"{hash}\"" : "";
+        File.WriteAllText(PathOf(PolicyName), $$"""
+            # This policy allows what a simulation allows. Never use it at a hospital: begin with hocon/policy.conf.
+            policy {
+              scope = "{{hospital.Site}}"
+              nominal-patients = {{hospital.NominalPatients}}
+              without-noise = any-hospitals
+              modes = [patient-local, patient-distributed, hospital]
+              declared-noise = on
+              epsilon-lifetime = {{SimulatedPrivacy.EpsilonLifetime}}
+              epsilon-per-job = {{SimulatedPrivacy.EpsilonPerJob}}
+              delta-lifetime = {{delta}}
+              delta-per-job = {{Math.Min(delta, SimulatedPrivacy.DeltaPerJob)}}
+              minimum-noise-multiplier = {{PrivacyRange.LeastNoiseMultiplier}}
+              secure-aggregation-required = off
+              allowed-starts = [{{start}}]
+              minimum-cohort = 1
+              minimum-range = 1e-6
+              minimum-range-per-path = 0
+              minimum-batch-size = 1
+              minimum-weight-cap = 1
+              maximum-rounds = 1000000
+              maximum-learning-rate = 1e6
+              maximum-local-steps = 1000000
+              maximum-l2-per-patient = 1e9
+              maximum-proximal-mu = 1e9
+              maximum-weights = 1000000000
+            }
+
+            """);
+    }
+
+    // A node finds the program's files and the patients' files beside its node file.
+    private void CopyFiles(TrainerProgram program)
+    {
+        var patients = new PatientFolder(hospital.Records.Train, hospital.Records.Test, job.Opened.Source);
+        string[] later = ["node.conf", "log", "pid", "state"];
+        var taken = Directory.GetFileSystemEntries(PathOf("")).Select(Path.GetFileName).Concat(later)
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        foreach (var name in program.Files.Concat(patients.Names))
+        {
+            var top = Path.GetRelativePath(PathOf(""), PathOf(name)).Split(Path.DirectorySeparatorChar)[0];
+            if (taken.Contains(top))
+                throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
+                    $"The job has a file or folder '{top}', but a node needs this name itself.", program.Where,
+                    "Rename the file or folder."));
+        }
+        ProgramFiles.CopyInto(program, PathOf(""));
+        patients.LinkFiles(PathOf(""));
+    }
+
+    private static JsonObject Describe(TrainerProgram program)
+    {
+        // An interpreter such as .venv/bin/python stays where it is.
+        var command = program.Command;
+        var interpreter = Path.Combine(program.Folder, command[0]);
+        if (!program.Files.Contains(command[0]) && File.Exists(interpreter))
+            command = command.SetItem(0, interpreter);
+        return new JsonObject
+        {
+            ["command"] = HoconWriter.List(command),
+            ["files"] = HoconWriter.List(program.Files),
+            ["sha256"] = $"{program.Sha256}",
+            ["reads"] = HoconWriter.List(program.Reads),
+            ["gpus"] = program.Gpus,
+            ["patience"] = $"{program.Patience.TotalSeconds}s",
+        };
+    }
+}

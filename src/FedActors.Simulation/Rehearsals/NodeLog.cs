@@ -1,0 +1,50 @@
+using System.Text.RegularExpressions;
+using FedActors.Core.Faults;
+
+namespace FedActors.Simulation.Rehearsals;
+
+/// <summary>Reads a node's log in the text format, to tell the user why the node failed.</summary>
+public static partial class NodeLog
+{
+    private const int ShownLines = 3;
+
+    // A process that a signal ended has this exit code plus the signal's number.
+    private const int Signalled = 128;
+
+    /// <summary>Splits a line. A line without a level, such as the fault that ends a start, has an empty one.</summary>
+    public static (string Level, string Message) Split(string line)
+    {
+        var prefix = TimeAndLevel().Match(line);
+        return (prefix.Groups["level"].Value, line[prefix.Length..]);
+    }
+
+    /// <summary>FA-8001 for a node that has ended.</summary>
+    public static Fault ExplainEnd(string node, int exitCode, IEnumerable<string> lines, string logFile)
+    {
+        var how = exitCode switch
+        {
+            0 => "was stopped from outside.",
+            Signalled + 9 => "was killed (SIGKILL). The system does this if memory runs out.",
+            _ => $"ended with exit code {exitCode}. {LastProblems(lines)}",
+        };
+        return Failure($"Node {node} {how}", logFile);
+    }
+
+    /// <summary>FA-8001 for a node that has logged an error.</summary>
+    public static Fault ExplainError(string node, IEnumerable<string> lines, string logFile) =>
+        Failure($"Node {node} failed. {LastProblems(lines)}", logFile);
+
+    private static Fault Failure(string what, string logFile) => new(FaultNumber.RehearsalNodeFailed,
+        what.TrimEnd(), logFile, "Read the node's log, correct the cause, and rehearse again.");
+
+    private static string LastProblems(IEnumerable<string> lines)
+    {
+        var problems = lines.Select(Split)
+            .Where(line => line.Level != "info" && !line.Message.StartsWith(' '))       // a stack trace is indented
+            .Select(line => line.Message.TrimEnd('.') + ".");
+        return string.Join(' ', problems.Distinct().TakeLast(ShownLines));
+    }
+
+    [GeneratedRegex(@"^\d{4}-\d\d-\d\d [\d:.]+ (?<level>[a-z]+) ")]
+    private static partial Regex TimeAndLevel();
+}

@@ -1,0 +1,46 @@
+using FedActors.Core.Faults;
+
+namespace FedActors.Simulation.Rehearsals;
+
+/// <summary>The folder of a rehearsal. Each rehearsal begins anew, but deletes only what a rehearsal wrote.</summary>
+public static class RehearsalFolder
+{
+    /// <summary>Holds one folder for each node.</summary>
+    public const string Nodes = "nodes";
+
+    /// <summary>Holds the federation's roots and its list of members.</summary>
+    public const string Office = "office";
+
+    /// <summary>The figures of a statistics job.</summary>
+    public const string Statistics = "statistics.json";
+
+    private const string Marker = ".rehearsal";
+
+    private static readonly string[] Entries =
+        [Nodes, Office, Statistics, "model.json", "model.safetensors", "model.onnx", "report.html"];
+
+    /// <summary>Locks the folder, and removes an earlier rehearsal from it.</summary>
+    /// <exception cref="FaultException">FA-3001 to FA-3003: the folder cannot be written, is in use, or holds other
+    /// work.</exception>
+    public static OutputFolder Open(string path)
+    {
+        // A folder 'nodes' that is not ours could hold the keys and ledgers of a real federation.
+        string[] foreign = ["state.db", "summary.json"];
+        if (!File.Exists(Path.Combine(path, Marker)))
+            foreign = [.. foreign, .. Entries];
+        if (foreign.FirstOrDefault(name => Path.Exists(Path.Combine(path, name))) is { } found)
+            throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
+                $"The folder holds '{found}', which is not from a rehearsal.", path,
+                "Give another folder with --out."));
+        var folder = OutputFolder.Open(path, fresh: false);
+        File.WriteAllText(Path.Combine(path, Marker), "The next rehearsal in this folder replaces this one.\n");
+        foreach (var entry in Entries.Select(name => Path.Combine(path, name)))
+        {
+            if (Directory.Exists(entry))
+                Directory.Delete(entry, recursive: true);
+            else
+                File.Delete(entry);
+        }
+        return folder;
+    }
+}

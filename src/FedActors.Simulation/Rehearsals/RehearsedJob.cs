@@ -1,0 +1,159 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Tabular.Tables;
+
+namespace FedActors.Simulation.Rehearsals;
+
+/// <summary>A simulation's job, divided for a federation: a job file for the hub, and rows for each hospital.</summary>
+public sealed class RehearsedJob
+{
+    private readonly List<string> _notes = [];
+
+    private RehearsedJob(JobFile file, OpenedJob opened, SimulatedJob? training)
+    {
+        Opened = opened;
+        Plan = training?.Plan ?? opened.Plan;
+        _notes.AddRange(training?.Notes ?? opened.Notes);
+        if (training is { LeftOut.Length: > 0 })
+            _notes.Add(training.LeftOut);
+        Hospitals = ChooseHospitals(training);
+        Text = WriteForHub(file);
+    }
+
+    /// <summary>The job's query, patients and program.</summary>
+    public OpenedJob Opened { get; }
+
+    /// <summary>The plan as a simulation completes it.</summary>
+    public JobPlan Plan { get; }
+
+    public ImmutableArray<RehearsedHospital> Hospitals { get; }
+
+    /// <summary>The job file for the hub. It has every setting, and no data section.</summary>
+    public string Text { get; }
+
+    /// <summary>What the user should know before the nodes start, one sentence each.</summary>
+    public IReadOnlyList<string> Notes => _notes;
+
+    public bool IsStatistics => Plan.Model.Kind == ModelKind.Statistics;
+
+    /// <summary>Reads the job and its patients. Writes nothing.</summary>
+    /// <param name="freeBytes">The memory that the nodes may use.</param>
+    /// <exception cref="FaultException">A simulation or a hub would refuse the job. FA-8002: the memory is too small.
+    /// FA-8003: the job needs something that a rehearsal does not have.</exception>
+    public static RehearsedJob Load(SimulationOptions options, long freeBytes, CancellationToken cancel)
+    {
+        var file = JobFile.Open(options.JobFile, options.Overrides);
+        var written = file.ReadOrThrow();
+        if (written.StartFrom is { } earlier)
+            throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
+                $"The job starts from the model of '{earlier}', but a rehearsal's hub is new and has no models.",
+                $"{file.Path}: job.start-from",
+                $"Rehearse '{earlier}' with --keep. Then send this job to that hub with 'fedactors job submit'."));
+        var isStatistics = written.Model.Kind == ModelKind.Statistics;
+        var opened = SimulatedJob.Open(options, isStatistics, cancel);
+        if (opened.Program is { Command.IsEmpty: true } attached)
+            throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
+                "A rehearsal starts one program for each hospital, but the job gives no command.", attached.Where,
+                "Write command = [python3, train.py] instead of folder."));
+        var job = new RehearsedJob(file, opened, isStatistics ? null : SimulatedJob.Complete(opened, options));
+        if (job.EstimateMemory().Check(freeBytes, opened.Source.Where) is { } tooLarge)
+            throw new FaultException(tooLarge);
+        // The hub makes the same check. Here it takes no time, and its faults name the user's file.
+        FederationJob.Parse(job.Text, file.Path, [.. job.Hospitals.Select(one => new HospitalId(one.Site)).Order()]);
+        return job;
+    }
+
+    private RehearsalMemory EstimateMemory()
+    {
+        var table = Opened.Cohort.Table;
+        var columns = Math.Max(table.Columns.Length, Plan.Model.Features.Length);
+        var updateLength = IsStatistics ? 0 : Plan.UpdateLength;
+        return new(Hospitals.Length, (long)table.Rows * columns, updateLength, HasProgram: Opened.Program is not null);
+    }
+
+    private ImmutableArray<RehearsedHospital> ChooseHospitals(SimulatedJob? training)
+    {
+        var cohort = Opened.Cohort;
+        var patients = training?.Data.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Units)
+            ?? cohort.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Count);
+        var sites = SiteNames.Choose(patients.Keys);
+        var renamed = sites.Where(site => $"{site.Key}" != site.Value)
+            .Select(site => $"'{site.Key}' is {site.Value}").ToList();
+        if (renamed.Count > 0)
+            _notes.Add($"Nodes need plain names: {HospitalChecks.Some(renamed)}. A hospital's random choices follow "
+                + "from its name, so the model can differ from the simulation's.");
+        if (cohort.OfNoHospital.Count > 0)
+            _notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. No node gets them.");
+        return [.. cohort.Hospitals.Where(one => sites.ContainsKey(one.Hospital)).Select(Describe)];
+
+        RehearsedHospital Describe(HospitalRecords records)
+        {
+            // A node refuses a public number far below its true one, even if the job uses only a few patients.
+            var least = (int)Math.Ceiling((double)records.Train.Count / HospitalPolicy.MostPatientsPerNominal);
+            return new(sites[records.Hospital], records, Math.Max(patients[records.Hospital], least));
+        }
+    }
+
+    // A hub has no table. So the text says everything that a simulation reads from the table.
+    private string WriteForHub(JobFile file)
+    {
+        var job = file.ListSettings();
+        job.Remove("data");
+        var sites = Hospitals.ToDictionary(one => one.Records.Hospital, one => one.Site);
+        job["cohort"]!["require"] =
+            HoconWriter.List(Plan.Cohort.Require.Select(hospital => sites.GetValueOrDefault(hospital, $"{hospital}")));
+        if (Plan.Model.Kind == ModelKind.External)
+            DescribeProgram(job["model"]!, file);
+        else
+            DescribeColumns(job);
+        if (!IsStatistics)
+        {
+            job["patients"] = Plan.Patients;
+            job["secure-aggregation"]!["weight-cap"] = Plan.SecureAggregation.WeightCap;
+            job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;
+        }
+        return HoconWriter.Write(new JsonObject { ["job"] = job });
+    }
+
+    private void DescribeProgram(JsonNode model, JobFile file)
+    {
+        if (Plan.Model.Program.Length > 0)
+            model["sha256"] = Plan.Model.Program;
+        if (file.Start is not null)
+            model["start"] = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file.Path))!, $"{model["start"]}");
+    }
+
+    private void DescribeColumns(JsonObject job)
+    {
+        var inputs = Preparation.Of(Opened.Plan.Model).Inputs;
+        // Without noise, the hospitals decide the rest in a secure sum. With noise, the job must bring its constants.
+        if (Plan.Privacy.Mode != PrivacyMode.Off && !IsStatistics)
+        {
+            var decided = Preparation.Of(Plan.Model);
+            inputs = decided.Inputs.RemoveAll(input => input.Values.Length == 1);
+            job["target"] = HoconWriter.ListSettings(decided.Target, new TargetPlan());
+            var poorer = decided.Inputs.Where(input => input.MarksMissing || input.HasOthers)
+                .Select(input => input.Column).ToList();
+            if (poorer.Count > 0)
+                _notes.Add("With noise, a federation has no inputs for missing or rare values. The simulation has such "
+                    + $"inputs for: {HospitalChecks.Some(poorer)}.");
+        }
+        job["inputs"] = new JsonArray([.. inputs.Select(DescribeInput)]);
+    }
+
+    private static JsonNode DescribeInput(InputPlan input)
+    {
+        var settings = HoconWriter.ListSettings(input, new InputPlan(input.Column));
+        settings.Insert(0, "column", input.Column);
+        return settings;
+    }
+}
+
+/// <param name="Site">The name of the hospital's node.</param>
+/// <param name="NominalPatients">The public number of patients in its policy.</param>
+public sealed record RehearsedHospital(string Site, HospitalRecords Records, int NominalPatients);
