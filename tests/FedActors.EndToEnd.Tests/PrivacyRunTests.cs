@@ -1,6 +1,5 @@
 using System.Text.Json;
 using FedActors.Actors.Site;
-using FedActors.Core.Tests;
 
 namespace FedActors.EndToEnd.Tests;
 

@@ -1,5 +1,4 @@
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 
 namespace FedActors.Actors.Tests.Configuration;

@@ -2,7 +2,6 @@ using System.Numerics.Tensors;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
-using FedActors.Core.Tests.Training;
 using FedActors.Simulation;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
-using FedActors.Core.Tests;
 using FedActors.Simulation;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;

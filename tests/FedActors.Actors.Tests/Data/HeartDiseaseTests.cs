@@ -1,6 +1,5 @@
 using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
-using FedActors.Core.Tests;
 using FedActors.Simulation;
 using FedActors.Tabular.Tables;
 using MathNet.Numerics.Random;

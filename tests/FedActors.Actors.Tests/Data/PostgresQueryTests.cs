@@ -1,5 +1,4 @@
 using System.Runtime.Versioning;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Tabular.Tables;

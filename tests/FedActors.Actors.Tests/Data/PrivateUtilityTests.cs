@@ -6,7 +6,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
-using FedActors.Core.Tests.Training;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
 

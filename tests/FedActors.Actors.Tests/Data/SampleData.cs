@@ -4,7 +4,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Core.Tests;
 using FedActors.Tabular.Tables;
 
 namespace FedActors.Actors.Tests.Data;

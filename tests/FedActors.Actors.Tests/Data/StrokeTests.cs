@@ -1,6 +1,5 @@
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
-using FedActors.Core.Tests;
 using FedActors.Simulation;
 using FedActors.Tabular.Tables;
 

@@ -2,7 +2,6 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Actors.Tests.Data;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.SecureAggregation;
 

@@ -3,7 +3,6 @@ using Akka.Actor;
 using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using Microsoft.Data.Sqlite;

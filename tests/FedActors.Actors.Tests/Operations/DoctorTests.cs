@@ -4,7 +4,6 @@ using System.Runtime.Versioning;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Privacy;
 using FedActors.Tabular;
 using Microsoft.Extensions.Time.Testing;

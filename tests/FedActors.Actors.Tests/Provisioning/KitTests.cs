@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using Microsoft.Extensions.Time.Testing;

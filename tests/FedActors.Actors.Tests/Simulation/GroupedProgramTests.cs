@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Akka.Actor;
 using FedActors.Actors.Operations;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;

@@ -5,7 +5,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Core.Tests.Training;
 using FedActors.Simulation;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Core.Tests;
 using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Simulation;

@@ -1,5 +1,4 @@
 using FedActors.Core.Faults;
-using FedActors.Core.Tests;
 using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Simulation;

@@ -1,7 +1,6 @@
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Core.Tests.Training;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
 using FedActors.Tabular.Training;

@@ -79,9 +79,10 @@ public class SeededFaultsTests
             $"{fault.Red} stays green: {result.PassCount} passed, {result.SkipCount} skipped");
     }
 
-    // Tabular needs the internals of the broken Core, as in Core's project file.
+    // Tabular and TestKit need the internals of the broken Core, as in Core's project file.
     private const string Marks = """
         [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("FedActors.Tabular")]
+        [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("FedActors.TestKit")]
         static class Seeded { public static int Fault; }
         """;
 
@@ -222,9 +223,12 @@ public class SeededFaultsTests
 
         protected override Assembly? Load(AssemblyName name)
         {
-            var tabular = typeof(TabularTrainer).Assembly;
-            if (name.Name == tabular.GetName().Name)
-                return LoadFromAssemblyPath(tabular.Location);
+            // These assemblies must call the broken Core too.
+            foreach (var user in (Assembly[])[typeof(TabularTrainer).Assembly, typeof(LocalRound).Assembly])
+            {
+                if (name.Name == user.GetName().Name)
+                    return LoadFromAssemblyPath(user.Location);
+            }
             if (name.Name != typeof(SecretBuffer).Assembly.GetName().Name)
                 return null;
             if (_core is null)

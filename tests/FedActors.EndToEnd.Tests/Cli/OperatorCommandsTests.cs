@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Jobs;
 using FedActors.Management;
 

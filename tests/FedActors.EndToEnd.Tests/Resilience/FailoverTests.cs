@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
-using FedActors.Actors.Tests.TestKit;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 

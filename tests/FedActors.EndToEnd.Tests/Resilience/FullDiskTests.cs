@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
-using FedActors.Actors.Tests.TestKit;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 

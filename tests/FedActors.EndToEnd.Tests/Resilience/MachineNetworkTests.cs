@@ -1,5 +1,4 @@
 using System.Runtime.Versioning;
-using FedActors.Actors.Tests.TestKit;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 

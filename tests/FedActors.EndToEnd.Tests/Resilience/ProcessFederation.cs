@@ -4,7 +4,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.Versioning;
 using FedActors.Actors.Provisioning;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Privacy;
 using Microsoft.Data.Sqlite;
 using Npgsql;

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
 using FedActors.TestNode;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using FedActors.Actors.Tests.TestKit;
 
 namespace FedActors.EndToEnd.Tests.Samples;
 

@@ -1,5 +1,3 @@
-using FedActors.Core.Tests;
-
 namespace FedActors.EndToEnd.Tests.Samples;
 
 /// <summary>The first command in a sample's README prints the output shown there. Only timings may differ.</summary>

@@ -3,7 +3,7 @@ using System.Runtime.Versioning;
 using FedActors.Actors.Configuration;
 using Npgsql;
 
-namespace FedActors.Actors.Tests.TestKit;
+namespace FedActors.TestKit;
 
 /// <summary>
 /// A private PostgreSQL server from Debian's packages, on a free port, with password authentication. It stops when the

@@ -1,12 +1,12 @@
 using System.Globalization;
 
-namespace FedActors.Core.Tests;
+namespace FedActors.TestKit;
 
 /// <summary>
 /// The folder <c>shared</c> beside the repository: real patients and reference numbers, which the project does not
 /// carry. A test that needs it is ignored where it is absent.
 /// </summary>
-internal static class SharedFolder
+public static class SharedFolder
 {
     /// <param name="path">A path relative to the shared folder.</param>
     public static string Path(string path)

@@ -6,10 +6,10 @@ using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
 using FedActors.Tabular.Training;
 
-namespace FedActors.Core.Tests.Training;
+namespace FedActors.TestKit;
 
 /// <summary>A hospital's round without code, mask or noise.</summary>
-internal static class LocalRound
+public static class LocalRound
 {
     /// <summary>What the hospital keeps before its first round.</summary>
     public static double[] FirstOwn(TrainingPlan plan, IModel model, ReadOnlySpan<double> parameters)

@@ -16,7 +16,7 @@ using FedActors.Simulation;
 using FedActors.Tabular;
 using FedActors.Tabular.Tables;
 
-namespace FedActors.Actors.Tests.TestKit;
+namespace FedActors.TestKit;
 
 /// <summary>
 /// A hub and three hospitals with eight patients each, all in one process. Each node has its own actor system and

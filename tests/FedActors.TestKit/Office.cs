@@ -6,7 +6,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
 
-namespace FedActors.Actors.Tests.TestKit;
+namespace FedActors.TestKit;
 
 /// <summary>
 /// A federation's certificate authority and site folders, in a folder that is deleted after the test.

@@ -5,7 +5,7 @@ using FedActors.Core.Rounds;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
 
-namespace FedActors.Core.Tests.Training;
+namespace FedActors.TestKit;
 
 /// <summary>Runs private training on a given model that clips, instead of creating the model from a plan.</summary>
 internal static class Releases
