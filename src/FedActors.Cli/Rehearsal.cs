@@ -97,7 +97,7 @@ internal sealed class Rehearsal : IAsyncDisposable
         await StartNodesAsync(cancel);
         var file = _federation.PathOf(Hub, "job.conf");
         await File.WriteAllTextAsync(file, _job.Text, cancel);
-        Say($"All hospitals are connected. Submitting {Path.GetRelativePath(".", file)}.");
+        Say($"All hospitals are connected. Submitting {file}.");
         await OperatorCommands.SubmitAsync(Endpoint, file, _terminal, cancel);
         // The hub can add a job of statistics before the training, and one after it.
         for (var done = 0; (await ListJobsAsync(cancel)).ElementAtOrDefault(done) is { } next; done++)

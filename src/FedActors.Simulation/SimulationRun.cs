@@ -267,7 +267,7 @@ public static class SimulationRun
     }
 
     // A job with noise may not reveal the share of positives among its training patients.
-    private static double ThresholdOf(JobPlan plan, FederatedData data)
+    internal static double ThresholdOf(JobPlan plan, FederatedData data)
     {
         if (plan.Evaluation.Threshold is { } given)
             return given;

@@ -19,6 +19,15 @@ public static class Fedactors
     /// </summary>
     public static (string Name, string Value) CompileOnce { get; } = ("DOTNET_TC_CallCounting", "0");
 
+    /// <summary>Environment variables of every process that a test starts.</summary>
+    public static IReadOnlyDictionary<string, string> QuickStart { get; } = new Dictionary<string, string>
+    {
+        // Profile-guided optimisation costs more than it saves in a run of a few seconds.
+        ["DOTNET_TieredPGO"] = "0",
+        // This protection of compiled code costs a quarter of each start, and the tests start hundreds of programs.
+        ["DOTNET_EnableWriteXorExecute"] = "0",
+    };
+
     /// <summary>Runs a command and waits for it to exit.</summary>
     public static (int ExitCode, string Output, string Error) Run(params string[] arguments)
     {
@@ -64,10 +73,8 @@ public static class Fedactors
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             };
-            // Profile-guided optimisation costs more than it saves in a run of a few seconds.
-            start.Environment["DOTNET_TieredPGO"] = "0";
-            // This protection of compiled code costs a quarter of each start, and the tests start hundreds of programs.
-            start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
+            foreach (var (name, value) in QuickStart)
+                start.Environment[name] = value;
             foreach (var (name, value) in environment)
                 start.Environment[name] = value;
             _process = new Process { StartInfo = start, EnableRaisingEvents = true };

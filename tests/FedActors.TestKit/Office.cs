@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.TestKit;
 
@@ -18,18 +19,18 @@ public sealed class Office : IDisposable
     public Office(TimeProvider clock, params string[] hospitals)
     {
         Port = SmallFederation.FreePort();
-        Federation = CertificateAuthority.Init(PathOf("office"), "demo", "hub", "127.0.0.1", Port, clock);
-        foreach (var site in hospitals.Prepend("hub"))
-            Federation.Sign(CertificateAuthority.Request(PathOf(site), site), isRotation: false, TimeSpan.FromDays(90));
-        foreach (var site in hospitals.Prepend("hub"))
-            Federation.Package(site, KitOf(site));
+        Local = new LocalFederation("demo", PathOf("office"), Folder, Port, clock);
+        Local.Enrol([LocalFederation.Hub, .. hospitals]);
     }
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("fedactors-").FullName;
 
     public int Port { get; }
 
-    public CertificateAuthority Federation { get; }
+    /// <summary>Enrols sites and starts their processes, as in a rehearsal.</summary>
+    public LocalFederation Local { get; }
+
+    public CertificateAuthority Federation => Local.Office;
 
     public string PathOf(params string[] parts) => Path.Combine([Folder, .. parts]);
 
@@ -39,18 +40,7 @@ public sealed class Office : IDisposable
 
     /// <summary>Writes the site's node file.</summary>
     /// <param name="section">The file's settings other than role and identity.</param>
-    public string NodeFile(string site, string section)
-    {
-        var file = PathOf(site, "node.conf");
-        File.WriteAllText(file, $$"""
-            node {
-              role = {{(site == "hub" ? "hub" : "hospital")}}
-              identity { kit = "kit", key = "{{site}}.key" }
-            {{section}}
-            }
-            """);
-        return file;
-    }
+    public string NodeFile(string site, string section) => Local.WriteNodeFile(site, section);
 
     /// <summary>
     /// Whether the node accepts a TLS connection from this site. The node closes the connection of a site that it

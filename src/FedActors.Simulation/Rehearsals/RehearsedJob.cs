@@ -22,7 +22,7 @@ public sealed class RehearsedJob
         if (training is { LeftOut.Length: > 0 })
             _notes.Add(training.LeftOut);
         Hospitals = ChooseHospitals(training);
-        Text = WriteForHub(file);
+        Text = WriteForHub(file, training);
     }
 
     /// <summary>The job's query, patients and program.</summary>
@@ -100,7 +100,7 @@ public sealed class RehearsedJob
     }
 
     // A hub has no table. So the text says everything that a simulation reads from the table.
-    private string WriteForHub(JobFile file)
+    private string WriteForHub(JobFile file, SimulatedJob? training)
     {
         var job = file.ListSettings();
         job.Remove("data");
@@ -111,8 +111,12 @@ public sealed class RehearsedJob
             DescribeProgram(job["model"]!, file);
         else
             DescribeColumns(job);
-        if (!IsStatistics)
+        if (training is not null)
         {
+            // Without statistics before round 1, the hub does not learn the share of cases.
+            var needsThreshold = Opened.Plan.Model is { IsDecided: true, Outcome: OutcomeKind.Binary };
+            if (needsThreshold && Plan.Privacy.Mode == PrivacyMode.Off)
+                job["evaluation"]!["threshold"] = SimulationRun.ThresholdOf(Plan, training.Data);
             job["patients"] = Plan.Patients;
             job["secure-aggregation"]!["weight-cap"] = Plan.SecureAggregation.WeightCap;
             job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;

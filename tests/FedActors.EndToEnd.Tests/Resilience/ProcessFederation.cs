@@ -3,8 +3,8 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.Versioning;
-using FedActors.Actors.Provisioning;
 using FedActors.Core.Privacy;
+using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 using Npgsql;
 
@@ -36,16 +36,12 @@ public sealed class ProcessFederation(
     // Long enough for a busy machine. A passing test does not wait this long.
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
-    private readonly ConcurrentQueue<string> _said = new();
+    private readonly ConcurrentQueue<NodeProcess> _started = new();
     private readonly SmallFederation _files = new(hospitals ?? []);
     private readonly Dictionary<string, string> _nodes = [];
-    private readonly ConcurrentDictionary<string, Fedactors.RunningProcess> _running = [];
     private readonly Lock _starting = new();
     private string[] _hospitals = hospitals ?? Hospitals;
     private string _job = "";
-
-    // Raised with the node's name for each line that a node logs, also after a restart.
-    private event Action<string, string>? Said;
 
     /// <summary>
     /// The program that every node runs; null for the test node. Other programs have no failpoints and do not record
@@ -64,6 +60,8 @@ public sealed class ProcessFederation(
     public static string[] Hospitals => SmallFederation.Hospitals;
 
     public Office Office => _files.Office;
+
+    private IReadOnlyDictionary<string, NodeProcess> Running => Office.Local.Nodes;
 
     /// <summary>Writes all files.</summary>
     /// <param name="job">More keys of the job.</param>
@@ -124,9 +122,7 @@ public sealed class ProcessFederation(
     /// <summary>Signs a new hospital's request, and writes its files.</summary>
     public void Join(string hospital)
     {
-        Office.Federation.Sign(
-            CertificateAuthority.Request(Office.PathOf(hospital), hospital), isRotation: false, TimeSpan.FromDays(30));
-        Office.Federation.Package(hospital, Office.KitOf(hospital));
+        Office.Local.Enrol(hospital);
         _nodes[hospital] = _files.WriteHospital(hospital, StorageOf(hospital));
         _hospitals = [.. _hospitals, hospital];
     }
@@ -143,25 +139,19 @@ public sealed class ProcessFederation(
     public void Start(string node, string failpoints = "")
     {
         string[] machine = network is not null && Hubs.Contains(node) ? network.On(Array.IndexOf(Hubs, node)) : [];
-        string[] command =
-        [
-            .. machine, "dotnet", Program ?? Path.Combine(AppContext.BaseDirectory, "fedactors-testnode.dll"),
-            "--config", _nodes[node],
-        ];
-        lock (_starting)
+        var program = Program ?? Path.Combine(AppContext.BaseDirectory, "fedactors-testnode.dll");
+        var launch = new NodeLaunch(node, _nodes[node])
         {
-            if (_running.TryGetValue(node, out var before))
-                before.Dispose();
-            var process = new Fedactors.RunningProcess(command[0], command[1..],
-                Fedactors.CompileOnce,
-                ("FEDACTORS_FAILPOINT", failpoints), ("FEDACTORS_ACKNOWLEDGED", AcknowledgedFile(node)));
-            _running[node] = process;
-            process.Said += line =>
+            Command = [.. machine, "dotnet", program],
+            Variables = new Dictionary<string, string>(Fedactors.QuickStart)
             {
-                _said.Enqueue(line);
-                Said?.Invoke(node, line);
-            };
-        }
+                [Fedactors.CompileOnce.Name] = Fedactors.CompileOnce.Value,
+                ["FEDACTORS_FAILPOINT"] = failpoints,
+                ["FEDACTORS_ACKNOWLEDGED"] = AcknowledgedFile(node),
+            },
+        };
+        lock (_starting)
+            _started.Enqueue(Office.Local.Start(launch));
     }
 
     /// <summary>
@@ -188,18 +178,19 @@ public sealed class ProcessFederation(
     public Task SaysNextAsync(string text, string node) => WaitForTextAsync(text, false, [node]);
 
     /// <summary>The logs of all nodes, each since its last start.</summary>
-    public string Heard => string.Join('\n', _running.Select(pair => $"== {pair.Key}\n{pair.Value.Heard}"));
+    public string Heard => string.Join('\n', Running.Keys.Select(node => $"== {node}\n{HeardOf(node)}"));
 
     /// <summary>Whether any node has logged this, also before a restart.</summary>
-    public bool WasSaid(string text) => _said.Any(line => line.Contains(text, StringComparison.Ordinal));
+    public bool WasSaid(string text) =>
+        _started.SelectMany(process => process.Lines).Any(line => line.Contains(text, StringComparison.Ordinal));
 
     /// <summary>The node's log since its last start.</summary>
-    public string HeardOf(string node) => _running[node].Heard;
+    public string HeardOf(string node) => string.Join('\n', Running[node].Lines);
 
     /// <summary>Sends a signal to the node: KILL, STOP, CONT or TERM.</summary>
     public void Signal(string node, string signal)
     {
-        using var kill = Process.Start("kill", [$"-{signal}", $"{_running[node].Id}"]);
+        using var kill = Process.Start("kill", [$"-{signal}", $"{Running[node].Id}"]);
         kill.WaitForExit();
     }
 
@@ -224,7 +215,7 @@ public sealed class ProcessFederation(
 
     /// <summary>Waits until one node has ended, or another has stopped.</summary>
     public Task EndsOrStopsAsync(string ends, string stops) => ShellAsync(
-        $"while [ -e /proc/{_running[ends].Id} ] && ! grep -q '^State:.T' /proc/$0/status; do sleep 0.02; done", stops);
+        $"while [ -e /proc/{Running[ends].Id} ] && ! grep -q '^State:.T' /proc/$0/status; do sleep 0.02; done", stops);
 
     /// <summary>Waits until a node has stopped, and lets it go on.</summary>
     public async Task ContinueAsync(string node)
@@ -236,9 +227,10 @@ public sealed class ProcessFederation(
     /// <summary>Waits until a node ends, and gives its exit code.</summary>
     public async Task<int> EndAsync(string node)
     {
-        var code = await Task.Run(() => _running[node].WaitQuietly(Patience));
-        Assert.That(code, Is.Not.Null, $"{node} did not end. Output:\n{Heard}");
-        return code!.Value;
+        var ended = Running[node].Ended;
+        await Task.WhenAny(ended, Task.Delay(Patience));
+        Assert.That(ended.IsCompleted, $"{node} did not end. Output:\n{Heard}");
+        return await ended;
     }
 
     /// <summary>Waits until SIGKILL has ended a node.</summary>
@@ -249,7 +241,7 @@ public sealed class ProcessFederation(
     /// <summary>Waits until one of these nodes has ended, and gives its name.</summary>
     public async Task<string> WhoEndsAsync(params string[] nodes)
     {
-        var ends = nodes.Select(node => _running[node].Ended).ToList();
+        var ends = nodes.Select(node => Running[node].Ended).ToList();
         return nodes[ends.IndexOf(await Task.WhenAny(ends).WaitAsync(Patience))];
     }
 
@@ -306,9 +298,7 @@ public sealed class ProcessFederation(
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var node in _running.Keys)
-            if (_running.TryRemove(node, out var process))
-                process.Dispose();
+        await Office.Local.StopAsync(patience: TimeSpan.Zero);
         await _files.DisposeAsync();
     }
 
@@ -316,9 +306,9 @@ public sealed class ProcessFederation(
     {
         var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var (asked, committed) = (nodes.ToHashSet(), 0);
-        Said += Hear;
+        Office.Local.Logged += Hear;
         foreach (var node in asked)
-            if (isPastHeard && _running[node].Heard.Contains(text, StringComparison.Ordinal))
+            if (isPastHeard && HeardOf(node).Contains(text, StringComparison.Ordinal))
                 found.TrySetResult(node);
         try
         {
@@ -329,21 +319,21 @@ public sealed class ProcessFederation(
         }
         finally
         {
-            Said -= Hear;
+            Office.Local.Logged -= Hear;
         }
 
-        void Hear(string node, string line)
+        void Hear(NodeProcess node, string line)
         {
             if (line.Contains("is committed", StringComparison.Ordinal))
                 Interlocked.Increment(ref committed);
-            if (asked.Contains(node) && line.Contains(text, StringComparison.Ordinal))
-                found.TrySetResult(node);
+            if (asked.Contains(node.Name) && line.Contains(text, StringComparison.Ordinal))
+                found.TrySetResult(node.Name);
         }
     }
 
     private async Task ShellAsync(string command, string node)
     {
-        using var shell = Process.Start("bash", ["-c", command, $"{_running[node].Id}"]);
+        using var shell = Process.Start("bash", ["-c", command, $"{Running[node].Id}"]);
         try
         {
             await shell.WaitForExitAsync().WaitAsync(Patience);

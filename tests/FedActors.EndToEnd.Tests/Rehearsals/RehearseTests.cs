@@ -1,0 +1,244 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using System.Text.Json.Nodes;
+using FedActors.Actors.Site;
+using FedActors.Core.Jobs;
+using FedActors.Simulation.Rehearsals;
+using FedActors.TestKit;
+
+namespace FedActors.EndToEnd.Tests.Rehearsals;
+
+/// <summary><c>fedactors rehearse</c> with real node processes.</summary>
+[Platform(Include = "Linux")]
+[Parallelizable(ParallelScope.Self)]
+public sealed class RehearseTests
+{
+    private const string Endless = "training.rounds = 100000";
+    private const string Noise = "privacy { mode = patient-local, epsilon = 2 }";
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    [Test]
+    public void Six_processes_export_the_model_of_the_main_sample_byte_for_byte()
+    {
+        using var job = new MadeUpJob();
+
+        var progress = AssertSameModel("samples/breast-tumour/job.conf", job);
+
+        Assert.That(progress, Does.Contain("Round 60 is committed: 5 hospitals in"));
+        Assert.That(Directory.GetDirectories(job.PathOf("out", "nodes")).Select(Path.GetFileName),
+            Is.EquivalentTo(["hub", "amsterdam", "berlin", "madrid", "milan", "paris"]));
+        foreach (var file in (string[])["node.conf", "log", "pid"])
+            Assert.That(File.ReadAllText(job.PathOf("out", "nodes", "berlin", file)), Is.Not.Empty);
+    }
+
+    [Category("Slow")]
+    [TestCase("model.kind = cox, target { time = days, event = sick }, training { algorithm = newton, rounds = 8 }")]
+    [TestCase("model.kind = mlp, training.batch-size = 8, secure-aggregation.enabled = off")]
+    [TestCase("inputs { sex { values = [M, F] }, \"*\" { centre = 40, scale = 20 } }")]
+    public void A_table_with_gaps_categories_and_several_rows_for_a_patient_gives_the_simulated_model(string settings)
+    {
+        using var job = new MadeUpJob(settings);
+
+        AssertSameModel(job.JobFile, job);
+    }
+
+    [Test]
+    public void A_job_with_noise_charges_the_ledger_of_each_hospital()
+    {
+        using var job = new MadeUpJob(Noise);
+
+        Rehearse(job, exitCode: 0);
+
+        var spent = Directory.GetFiles(job.Out, "*.ledger", SearchOption.AllDirectories)
+            .Select(file => LedgerReading.Of(file).Ledger!.Spent.Epsilon);
+        Assert.That(spent, Is.EqualTo([2.0, 2.0, 2.0]).Within(1e-3));
+        Assert.That(job.PathOf("out", "model.json"), Does.Exist);
+    }
+
+    [Test]
+    [Category("Slow")]
+    public void Hospitals_refuse_an_epsilon_that_a_simulation_refuses()
+    {
+        using var job = new MadeUpJob($"{Noise}, privacy.epsilon = 9");
+
+        Assert.That(Rehearse(job, exitCode: 2), Does.Contain("FA-6020").And.Contain("berlin"));
+    }
+
+    [Test]
+    public void Statistics_on_real_nodes_equal_those_of_the_simulation()
+    {
+        using var job = new MadeUpJob("kind = statistics");
+
+        Rehearse(job, exitCode: 0);
+
+        var simulated = Fedactors.RunHere("stats", job.JobFile, "--out", job.PathOf("simulated"), "--json");
+        Assert.That(File.ReadAllText(job.PathOf("out", "statistics.json")), Is.EqualTo(simulated.Output));
+        Assert.That(File.ReadAllText(job.PathOf("out", "report.html")), Does.Not.Contain("This was a simulation"));
+    }
+
+    [Test]
+    [Category(Needs.Programs)]
+    public void The_hospitals_own_programs_train_the_simulated_model()
+    {
+        using var job = WithProgram("trains");
+
+        AssertSameModel(job.JobFile, job);
+    }
+
+    [Test]
+    [Category(Needs.Programs)]
+    public void A_crashing_program_ends_the_rehearsal_although_noise_hides_the_crash_from_the_hub()
+    {
+        using var job = WithProgram("crashes", $"{Noise}, privacy.declared = on");
+
+        Assert.That(Rehearse(job, exitCode: 1), Does.Match("FA-8001  Node (berlin|milan|paris) .*ended with code 3"));
+        Assert.That(job.PathOf("out", "model.json"), Does.Not.Exist);
+    }
+
+    [TestCase("milan", false)]
+    [TestCase("hub", false, Category = "Slow")]
+    [TestCase("milan", true, Category = Needs.Programs)]
+    public async Task A_killed_node_is_named_and_no_process_stays(string node, bool hasProgram)
+    {
+        using var job = hasProgram ? WithProgram("trains", Endless) : new MadeUpJob(Endless);
+        using var rehearsal = await StartAsync(job, until: "Round 2 is committed");
+
+        using var victim = FindNode(job, node);
+        victim.Kill();
+
+        var (exitCode, _, error) = rehearsal.Wait();
+        Assert.That(error, Does.Contain($"FA-8001  Node {node} was killed"));
+        Assert.That(exitCode, Is.EqualTo(1));
+        Assert.That(ListProcesses(job), Is.Empty);
+    }
+
+    [Test]
+    public void A_hub_that_cannot_start_is_named_with_its_reason()
+    {
+        using var job = new MadeUpJob();
+        var port = FreePorts.Reserve();
+        using var other = new TcpListener(IPAddress.Loopback, port);
+        other.Start();
+
+        Assert.That(Rehearse(job, exitCode: 1, "--port", $"{port}"), Does.Match("FA-8001  Node hub .*FA-7023"));
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task The_nodes_stop_when_the_command_is_killed()
+    {
+        using var job = new MadeUpJob(Endless);
+        using var rehearsal = await StartAsync(job, until: "Round 2 is committed");
+        Assert.That(ListProcesses(job), Has.Count.EqualTo(5));
+
+        rehearsal.Kill();
+
+        // The nodes are not children of this process, so no event tells of their end.
+        Assert.That(() => ListProcesses(job), Is.Empty.After(3).Minutes.PollEvery(100).MilliSeconds);
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task Kept_nodes_answer_an_operator_until_the_command_is_stopped()
+    {
+        using var job = new MadeUpJob();
+        var port = FreePorts.Reserve();
+        var endpoint = $"127.0.0.1:{port + 1}";
+        using var rehearsal =
+            await StartAsync(job, until: $"job list --node {endpoint}", "--keep", "--json", "--port", $"{port}");
+
+        var shown = Fedactors.RunHere("job", "show", "trial", "--node", endpoint).Output;
+        using var signal = Process.Start("sh", ["-c", $"kill -TERM {rehearsal.Id}"]);
+
+        var (exitCode, output, error) = rehearsal.Wait();
+        Assert.That(exitCode, Is.Zero, error);
+        Assert.That(shown, Does.Contain($"Newest model: {JsonNode.Parse(output)!["modelSha256"]!}"));
+        Assert.That(ListProcesses(job), Is.Empty);
+    }
+
+    private static string AssertSameModel(string file, MadeUpJob job)
+    {
+        var rehearsed = Fedactors.Run("rehearse", file, "--out", job.Out);
+        var simulated = Fedactors.Run("simulate", file, "--no-comparison", "--out", job.PathOf("simulated"));
+        Assert.That((rehearsed.ExitCode, simulated.ExitCode), Is.EqualTo((0, 0)), rehearsed.Error + simulated.Error);
+        var models = Directory.GetFiles(job.PathOf("simulated"), "model.*");
+        Assert.That(models, Has.Length.AtLeast(2));
+        foreach (var model in models)
+        {
+            var exported = job.PathOf("out", Path.GetFileName(model));
+            Assert.That(File.ReadAllBytes(exported), Is.EqualTo(File.ReadAllBytes(model)), exported);
+        }
+        Assert.That(ListProcesses(job), Is.Empty);
+        return rehearsed.Error;
+    }
+
+    private static string Rehearse(MadeUpJob job, int exitCode, params string[] options)
+    {
+        var run = Fedactors.Run(["rehearse", job.JobFile, "--out", job.Out, .. options]);
+        Assert.That(run.ExitCode, Is.EqualTo(exitCode), run.Error);
+        Assert.That(ListProcesses(job), Is.Empty);
+        return run.Error;
+    }
+
+    private static async Task<Fedactors.RunningProcess> StartAsync(MadeUpJob job, string until, params string[] options)
+    {
+        var rehearsal = Fedactors.Start(["rehearse", job.JobFile, "--out", job.Out, .. options]);
+        var said = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        rehearsal.Said += Hear;
+        Hear(rehearsal.Heard);
+        if (await Task.WhenAny(said.Task, rehearsal.Ended, Task.Delay(Patience)) != said.Task)
+        {
+            rehearsal.Dispose();
+            Assert.Fail($"The rehearsal did not say '{until}'. It said:\n{rehearsal.Heard}");
+        }
+        return rehearsal;
+
+        void Hear(string text)
+        {
+            if (text.Contains(until, StringComparison.Ordinal))
+                said.TrySetResult();
+        }
+    }
+
+    private static MadeUpJob WithProgram(string manner, string settings = "")
+    {
+        Needs.RequireProgram(Needs.Python, "python3");
+        var job = new MadeUpJob($$"""
+            model { kind = external, trainer = adds, start = start.safetensors }
+            data.trainer.command = ["{{Needs.Python}}", trainer.py, {{manner}}]
+            {{settings}}
+            """);
+        File.Copy(Path.Combine(Checkout.Root, "tests", "FedActors.Core.Tests", "Programs", "trainer.py"),
+            job.PathOf("trainer.py"));
+        using var start = File.Create(job.PathOf("start.safetensors"));
+        Safetensors.Write(start, ModelLayout.Of(["weight 3", "bias 1"], OutcomeKind.Binary, 1),
+            MemoryMarshal.AsBytes<double>([1, 2, 3, 4]));
+        return job;
+    }
+
+    private static Process FindNode(MadeUpJob job, string node) => Process.GetProcessById(
+        int.Parse(File.ReadAllText(job.PathOf("out", "nodes", node, "pid")), CultureInfo.InvariantCulture));
+
+    // The command lines of the rehearsal, its nodes and their sandboxes all name the folder.
+    private static List<string> ListProcesses(MadeUpJob job) =>
+    [
+        .. Directory.GetDirectories("/proc").Select(ReadCommandLine)
+            .Where(line => line.Contains(job.Out, StringComparison.Ordinal)),
+    ];
+
+    private static string ReadCommandLine(string process)
+    {
+        try
+        {
+            return File.ReadAllText(Path.Combine(process, "cmdline"));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";                                                          // not a process, or it has ended
+        }
+    }
+}

@@ -1,0 +1,140 @@
+using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Simulation;
+using FedActors.Simulation.Rehearsals;
+using FedActors.Tabular.Tables;
+
+namespace FedActors.EndToEnd.Tests.Rehearsals;
+
+/// <summary>What a rehearsal decides before it starts a process.</summary>
+public sealed class RehearsedJobTests
+{
+    [Test]
+    public void The_hub_gets_every_input_with_its_settings_in_the_order_of_the_table()
+    {
+        using var job = new MadeUpJob("""inputs { crp { transform = log }, "*" { missing = drop } }""");
+
+        var inputs = Preparation.Of(ReadAtHub(job.Options).Model).Inputs;
+
+        Assert.That(inputs.Select(input => $"{input.Column} {input.Transform} {input.Missing}"),
+            Is.EqualTo(["sex None Drop", "crp Log Mean", "age None Drop", "days None Drop"]));
+    }
+
+    [Test]
+    public void An_override_wins_over_the_privacy_profile_at_the_hub_too()
+    {
+        using var job = new MadeUpJob("""
+            privacy { mode = patient-local, epsilon = 2, profiles.patient-local.training { rounds = 7, l2 = 3 } }
+            """);
+
+        var training = ReadAtHub(job.Options with { Overrides = [new("job.training.rounds", "4")] }).Training;
+
+        Assert.That((training.Rounds, training.L2), Is.EqualTo((4, 3.0)));
+    }
+
+    [TestCase("mean radius")]
+    [TestCase("a.b")]
+    [TestCase("null")]
+    [TestCase("include")]
+    [TestCase("007")]
+    [TestCase("say \"${x}\" # now, {}, \\")]
+    [TestCase("größe 体重")]
+    public void Any_name_of_a_column_survives_the_way_to_the_hub(string name)
+    {
+        var inputs = new JsonArray(new JsonObject { ["column"] = name, ["values"] = HoconWriter.List([name, "b"]) });
+        var job = new JsonObject { ["name"] = "a", ["target"] = "y", ["inputs"] = inputs };
+
+        var plan = JobFile.Of(HoconWriter.Write(new JsonObject { ["job"] = job }), "job.conf", []).ReadOrThrow();
+
+        var input = Preparation.Of(plan.Model).Inputs.Single();
+        Assert.That((input.Column, input.Values[0]), Is.EqualTo((name, name)));
+    }
+
+    [Test]
+    public void A_hospital_gets_only_its_own_rows_with_the_holdout_of_the_simulation()
+    {
+        using var job = new MadeUpJob();
+        var simulated = SimulatedJob.Load(job.Options, CancellationToken.None);
+        var milan = simulated.Cohort.Hospitals[1];
+
+        HospitalExport.Write(simulated.Cohort, milan, Preparation.Of(simulated.Plan.Model), job.PathOf("m.parquet"));
+
+        var (table, _) = PatientQuery.ReadAny(new PatientSource("FROM 'm.parquet'", "") { Folders = [job.PathOf()] });
+        var rows = Enumerable.Range(0, table.Rows).ToList();
+        Assert.That(table.Find("hospital"), Is.Null);
+        Assert.That(rows.Select(table.Find("patient")!.Text),
+            Is.EquivalentTo(Enumerable.Range(0, 100).Select(row => $"p{row / 2 * 3 + 1}")));
+        Assert.That(rows.Where(row => table.Find("held_out")!.Number(row) == 1).Select(table.Find("age")!.Number),
+            Is.Not.Empty.And.EquivalentTo(milan.Test.Rows.Select(milan.Test.Table.Find("age")!.Number)));
+    }
+
+    [Test]
+    public void Each_hospital_gets_a_plain_name_of_its_own_and_keeps_a_usable_one()
+    {
+        HospitalId[] hospitals = [new("St. Mary"), new("St-Mary"), new("hub"), new("../x"), new("X"), new("北京")];
+
+        var names = SiteNames.Choose(hospitals);
+
+        Assert.That(hospitals.Select(hospital => names[hospital]),
+            Is.EqualTo(["St-Mary-2", "St-Mary", "hub-2", "x-2", "X", "hospital"]));
+    }
+
+    [Test]
+    public void More_hospitals_than_the_memory_allows_are_refused_with_the_number_that_fits()
+    {
+        using var job = new MadeUpJob();
+
+        var fault = Refusal(() => RehearsedJob.Load(job.Options, freeBytes: 800L << 20, CancellationToken.None));
+
+        Assert.That(fault.Number, Is.EqualTo(FaultNumber.RehearsalTooLarge));
+        Assert.That(fault.What, Does.Contain("of 3 hospitals").And.Contain("enough for 2 hospitals"));
+    }
+
+    [Test]
+    public void A_job_that_continues_another_is_refused()
+    {
+        using var job = new MadeUpJob("start-from = first");
+
+        Assert.That(Refusal(() => ReadAtHub(job.Options)).Number, Is.EqualTo(FaultNumber.NotForRehearsal));
+    }
+
+    [TestCase("nodes/berlin/patients.ledger")]
+    [TestCase("office/federation.json")]
+    [TestCase("model.json")]
+    [TestCase("state.db")]
+    public void A_folder_with_other_work_is_refused_and_stays_as_it_is(string name)
+    {
+        using var job = new MadeUpJob();
+        var file = job.PathOf("out", name);
+        Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+        File.WriteAllText(file, "precious");
+
+        Assert.That(Refusal(() => RehearsalFolder.Open(job.Out)).Number, Is.EqualTo(FaultNumber.OutputHoldsAnotherJob));
+        Assert.That(Directory.GetFiles(job.Out, "*", SearchOption.AllDirectories), Is.EqualTo([file]));
+    }
+
+    [Test]
+    public void A_second_rehearsal_removes_the_first_result_but_not_while_the_first_runs()
+    {
+        using var job = new MadeUpJob();
+        var model = job.PathOf("out", "model.json");
+        using (RehearsalFolder.Open(job.Out))
+        {
+            File.WriteAllText(model, "old");
+            Assert.That(Refusal(() => RehearsalFolder.Open(job.Out)).Number, Is.EqualTo(FaultNumber.OutputInUse));
+            Assert.That(model, Does.Exist);
+        }
+
+        using var second = RehearsalFolder.Open(job.Out);
+
+        Assert.That(model, Does.Not.Exist);
+    }
+
+    private static JobPlan ReadAtHub(SimulationOptions options) =>
+        FederationJob.Parse(RehearsedJob.Load(options, long.MaxValue, CancellationToken.None).Text, "job.conf");
+
+    private static Fault Refusal(Action action) => Assert.Throws<FaultException>(() => action())!.Faults.Single();
+}
