@@ -131,8 +131,9 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             .Select(column => NumberChecks.FarValuesOrDoubt(column, table.Rows))
             .OfType<string>());
         var (patientOf, patients, rowKeys) = Identify(table, roles);
-        if (roles.PatientColumn is null && TellApart(rowKeys!, HospitalAt) is var copies && copies > table.Rows / 50
-            && copies > Enough + 10 * CopiesByChance(table))
+        var orderKeys = rowKeys?.ToArray();
+        var copies = roles.PatientColumn is null ? TellApart(rowKeys!, HospitalAt) : 0;
+        if (copies > table.Rows / 50 && copies > Enough + 10 * CopiesByChance(table))
             notes.Add($"{copies:#,0} rows are exact copies of another row at the same hospital. "
                 + "If these patients were exported twice, write: SELECT DISTINCT.");
         if (patients < table.Rows && table.Rows - rowKeys!.Zip(patientOf).Distinct().Count() is var repeated
@@ -187,6 +188,9 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 return (pseudonyms[^1], Array.ConvertAll(patientOf, patient => pseudonyms[patient]));
             },
         };
+        // The order of the training rows must not depend on which of several equal rows only tests.
+        if (copies > 0)
+            TellApart(orderKeys!, row => 2 * HospitalAt(row) + (tests[row] ? 1 : 0));
         var sets = new List<int>[hospitals.Length + 1, 2];
         for (var row = 0; row < table.Rows; row++)
             (sets[HospitalAt(row) + 1, tests[patientOf[row]] ? 1 : 0] ??= []).Add(row);
@@ -228,7 +232,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             // Without row keys, each patient has one row.
             var keys = new UInt128[order.Length];
             for (var i = 0; i < keys.Length; i++)
-                keys[i] = patientKeys is null ? rowKeys![order[i]]
+                keys[i] = patientKeys is null ? orderKeys![order[i]]
                     : new UInt128(patientKeys[i], rowKeys is null ? 0 : (ulong)(rowKeys[order[i]] >> 64));
             return Records.Of(content, Array.ConvertAll(CountingSort.OrderOf(keys), i => order[i]), patientOf);
         }
@@ -260,15 +264,15 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     // Gives equal rows different hashes, because they are different patients. The hash decides whether a row trains or
     // tests, and the hash includes the target. With equal hashes, an outcome could be missing from the training set or
     // from the test set. Adding a patient moves no other patient between the sets. Returns the number of rows that
-    // equal an earlier row at the same hospital.
-    private static int TellApart(UInt128[] keys, Func<int, int> hospitalAt)
+    // equal an earlier row of the same group.
+    private static int TellApart(UInt128[] keys, Func<int, int> groupAt)
     {
         using var hash = NewHash();
-        var (seen, copies) = (new Dictionary<(int Hospital, UInt128 Key), UInt128>(), 0);
+        var (seen, copies) = (new Dictionary<(int Group, UInt128 Key), UInt128>(), 0);
         for (var row = 0; row < keys.Length; row++)
         {
             ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(
-                seen, (hospitalAt(row), keys[row]), out var isKnown);
+                seen, (groupAt(row), keys[row]), out var isKnown);
             if (isKnown)
             {
                 keys[row] = KeyOf(MemoryMarshal.AsBytes(new Span<UInt128>(ref last)), hash);
