@@ -29,11 +29,25 @@ Task("Build").IsDependentOn("Restore").Does(() => DotNetBuild(solution, new DotN
     MSBuildSettings = new DotNetMSBuildSettings { TreatAllWarningsAs = MSBuildTreatAllWarningsAs.Error },
 }));
 
+// The tests that need only the .NET SDK.
 Task("Test").IsDependentOn("Lint").IsDependentOn("Build").Does(() =>
-{
-    Test("FedActors.Core.Tests");
-    Test("FedActors.Actors.Tests");
-});
+    DotNetTest(solution, new DotNetTestSettings { Configuration = configuration, NoBuild = true }));
+
+// All other tests: see tests/README.md. Each part runs even if an earlier one failed.
+Task("ExtendedTests").IsDependentOn("Build").DeferOnError()
+    .Does(() => DotNetTest(solution, new DotNetTestSettings
+    {
+        Configuration = configuration,
+        NoBuild = true,
+        Settings = "tests/extended.runsettings",
+    }))
+    .Does(() => TestOutsideSolution("tests/FedActors.Images.Tests"))
+    .Does(() => TestOutsideSolution("tests/FedActors.Torch.Tests"))
+    .Does(() =>
+    {
+        if (StartProcess("/usr/bin/python3", "-m unittest discover -s python/tests") != 0)
+            throw new CakeException("The tests of the Python module failed.");
+    });
 
 // Writes the job settings into hocon/reference.conf, from their descriptions in src/FedActors.Core/Jobs.
 Task("Reference").Does(() => DotNetTest("tests/FedActors.Actors.Tests", new DotNetTestSettings
@@ -42,8 +56,6 @@ Task("Reference").Does(() => DotNetTest("tests/FedActors.Actors.Tests", new DotN
     Filter = "Reference_conf_follows_from_the_settings",
     EnvironmentVariables = { ["FEDACTORS_WRITE_REFERENCE"] = "true" },
 }));
-
-Task("EndToEnd").IsDependentOn("Build").Does(() => Test("FedActors.EndToEnd.Tests"));
 
 // Samples without their own data run only if --data=DIR names a folder with ist/, heart-disease/ and tcga-brca/.
 Task("Samples").IsDependentOn("Build").Does(() =>
@@ -77,14 +89,13 @@ Task("Pack").IsDependentOn("Test").Does(() =>
         throw new CakeException("The wheel of the Python module could not be built.");
 });
 
-Task("Default").IsDependentOn("Test").IsDependentOn("EndToEnd").IsDependentOn("Samples");
+Task("Default").IsDependentOn("Test").IsDependentOn("Samples");
 
 RunTarget(target);
 
-void Test(string project) => DotNetTest($"tests/{project}", new DotNetTestSettings
+// The first step does not reach such a project, so all its tests run here.
+void TestOutsideSolution(string project) => DotNetTest(project, new DotNetTestSettings
 {
     Configuration = configuration,
-    NoBuild = true,
-    Loggers = ["trx"],
-    ResultsDirectory = $"{artifacts}/tests",
+    Filter = "TestCategory!=Measurement",
 });

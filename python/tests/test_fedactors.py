@@ -17,17 +17,13 @@ from pathlib import Path
 from unittest import mock
 
 import numpy as np
+import torch
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 import fedactors as fa
 from fake_node import LIMIT, FakeDistantNode, FakeNode
 from fedactors import _lines, _node, safetensors
-
-try:
-    import torch
-except ImportError:
-    torch = None
 
 MODEL = {
     "layer.weight": np.arange(6, dtype=np.float32).reshape(2, 3),
@@ -354,7 +350,6 @@ class FileTests(ScriptTest):
         self.assertLess(tracemalloc.get_traced_memory()[1], size / 8, "half a tensor")
 
 
-@unittest.skipIf(torch is None, "PyTorch is not installed")
 class TorchTests(ScriptTest):
     def test_a_pytorch_model_goes_there_and_back(self) -> None:
         model = torch.nn.Sequential(torch.nn.Linear(3, 2), torch.nn.BatchNorm1d(2))

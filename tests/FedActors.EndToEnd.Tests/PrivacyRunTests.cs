@@ -4,7 +4,6 @@ using FedActors.Actors.Site;
 namespace FedActors.EndToEnd.Tests;
 
 /// <summary>Jobs under differential privacy from the command line.</summary>
-[Parallelizable(ParallelScope.Self)]
 public sealed class PrivacyRunTests
 {
     private const string Job = "samples/breast-tumour/job.conf";
@@ -60,6 +59,7 @@ public sealed class PrivacyRunTests
     /// two rounds cost as much as all 80. One round is too few: a rerun would count as a retry under the same grant.
     /// </summary>
     [Test, Category("Slow")]
+    [Category(Needs.SharedData)]
     public void Stroke_jobs_with_shared_noise_run_until_the_budget_is_spent_regardless_of_the_hubs_state()
     {
         string[] command =

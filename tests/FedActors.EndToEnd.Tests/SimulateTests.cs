@@ -345,10 +345,9 @@ public sealed class SimulateTests
     }
 
     [Test]
+    [Platform(Exclude = "Win")]
     public void A_run_reports_a_full_disk_and_resumes_once_there_is_room()
     {
-        if (OperatingSystem.IsWindows() || !File.Exists("/bin/bash"))
-            Assert.Ignore("A file-size limit stands for a full disk here, and needs bash.");
         string[] command = ["simulate", Job, "--rounds", "40", "--out", Out()];
         // Files may grow to 1,500 KiB, which is enough for only some rounds. The runtime's own memory-mapped files are
         // turned off so that they do not hit the limit.

@@ -3,6 +3,7 @@ using Microsoft.ML.OnnxRuntime;
 namespace FedActors.Images.Tests;
 
 /// <summary>A benchmark. Run it on one core: IMAGES=DIR taskset 1 dotnet test -c Release --filter SpeedTests</summary>
+[Category("Measurement")]
 [Explicit("It takes minutes and needs a quiet machine.")]
 public sealed class SpeedTests
 {

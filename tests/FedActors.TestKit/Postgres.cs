@@ -50,11 +50,12 @@ public sealed class Postgres : IDisposable
 
     private string Data => Path.Combine(_folder, "data");
 
-    /// <summary>Starts a server and waits until it answers. Skips the test if PostgreSQL is not installed.</summary>
+    /// <summary>Starts a server and waits until it answers. Fails the test if PostgreSQL is not installed.</summary>
     public static Postgres Start()
     {
+        Needs.RequireCategory(Needs.Programs);
         if (Binaries is null)
-            Assert.Ignore("There is no PostgreSQL server in /usr/lib/postgresql: install the package 'postgresql'.");
+            Assert.Fail("There is no PostgreSQL server in /usr/lib/postgresql: install the package 'postgresql'.");
         return new Postgres();
     }
 

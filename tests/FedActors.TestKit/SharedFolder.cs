@@ -4,20 +4,18 @@ namespace FedActors.TestKit;
 
 /// <summary>
 /// The folder <c>shared</c> beside the repository: real patients and reference numbers, which the project does not
-/// carry. A test that needs it is ignored where it is absent.
+/// carry. A test that reads it declares <see cref="Needs.SharedData"/>.
 /// </summary>
 public static class SharedFolder
 {
     /// <param name="path">A path relative to the shared folder.</param>
     public static string Path(string path)
     {
-        for (var folder = new DirectoryInfo(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
-        {
-            if (Directory.Exists(System.IO.Path.Combine(folder.FullName, "shared", "data")))
-                return System.IO.Path.Combine(folder.FullName, "shared", path);
-        }
-        Assert.Ignore("There is no folder 'shared' with real patients and reference numbers beside the repository.");
-        throw new InvalidOperationException("Unreachable: Assert.Ignore throws.");
+        Needs.RequireCategory(Needs.SharedData);
+        var full = System.IO.Path.GetFullPath($"../shared/{path}", Checkout.Root);
+        if (!System.IO.Path.Exists(full))
+            Assert.Fail($"{full} is missing. Put the folder 'shared' beside the repository.");
+        return full;
     }
 
     /// <summary>The rows of a reference table below its header, cut at the commas; quoted fields keep theirs.</summary>

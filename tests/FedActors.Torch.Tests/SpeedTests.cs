@@ -6,6 +6,7 @@ using static TorchSharp.torch;
 namespace FedActors.Torch.Tests;
 
 /// <summary>Measures processor time, one thread. Run each alone: dotnet test -c Release --filter SpeedTests</summary>
+[Category("Measurement")]
 [Explicit("They take a minute and need a quiet machine.")]
 public sealed class SpeedTests
 {

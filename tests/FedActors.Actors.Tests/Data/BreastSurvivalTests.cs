@@ -10,6 +10,7 @@ namespace FedActors.Actors.Tests.Data;
 
 /// <summary>Compares six regions of TCGA-BRCA with concordances computed independently by the same rules.</summary>
 [Parallelizable(ParallelScope.Self)]
+[Category(Needs.SharedData)]
 public class BreastSurvivalTests
 {
     // In the order of the reference's clients.

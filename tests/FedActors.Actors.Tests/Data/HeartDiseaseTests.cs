@@ -9,6 +9,7 @@ namespace FedActors.Actors.Tests.Data;
 
 /// <summary>The four heart disease hospitals against reference numbers made elsewhere from the same rules.</summary>
 [Parallelizable(ParallelScope.Self)]
+[Category(Needs.SharedData)]
 public class HeartDiseaseTests
 {
     private static FederatedData? _patients;

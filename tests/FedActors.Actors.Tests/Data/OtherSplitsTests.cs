@@ -10,6 +10,7 @@ namespace FedActors.Actors.Tests.Data;
 /// compared with independent reference numbers.
 /// </summary>
 [Parallelizable(ParallelScope.Self)]
+[Category(Needs.SharedData)]
 public class OtherSplitsTests
 {
     private static readonly string[] HeartHospitals = ["cleveland", "hungarian", "switzerland", "va"];

@@ -13,6 +13,7 @@ namespace FedActors.Actors.Tests.Data;
 /// differently, so single results cannot match. The tests allow for the spread over initial weights.
 /// </summary>
 [Parallelizable(ParallelScope.Self)]
+[Category(Needs.SharedData)]
 public class PerceptronTests
 {
     [Test]

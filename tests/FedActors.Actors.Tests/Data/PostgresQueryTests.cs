@@ -8,6 +8,7 @@ namespace FedActors.Actors.Tests.Data;
 /// <summary>Patients on a database server, in the tables of OMOP.</summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
+[Category(Needs.Programs)]
 public sealed class PostgresQueryTests
 {
     private const string Query = """

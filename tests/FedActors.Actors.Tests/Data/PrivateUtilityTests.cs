@@ -16,6 +16,7 @@ namespace FedActors.Actors.Tests.Data;
 /// masks, which do not change a sum.
 /// </summary>
 [Parallelizable(ParallelScope.Self)]
+[Category(Needs.SharedData)]
 public sealed class PrivateUtilityTests
 {
     private const string Shared = """

@@ -7,6 +7,7 @@ namespace FedActors.Actors.Tests.Data;
 
 /// <summary>The International Stroke Trial against reference numbers made elsewhere from the same rules.</summary>
 [Parallelizable(ParallelScope.Self)]
+[Category(Needs.SharedData)]
 public class StrokeTests
 {
     private static FederatedData? _patients;

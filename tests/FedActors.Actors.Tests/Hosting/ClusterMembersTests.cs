@@ -19,7 +19,7 @@ namespace FedActors.Actors.Tests.Hosting;
 
 /// <summary>A hub of one node on SQLite, whose cluster hospitals and an aggregator join.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-[Parallelizable(ParallelScope.All)]
+[Parallelizable(ParallelScope.Children)]
 public sealed class ClusterMembersTests : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);

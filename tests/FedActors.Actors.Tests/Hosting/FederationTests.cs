@@ -272,6 +272,7 @@ public sealed class FederationTests : IAsyncDisposable
     [Test]
     [Platform(Include = "Linux")]
     [SupportedOSPlatform("linux")]
+    [Category(Needs.Programs)]
     public async Task A_hub_on_PostgreSQL_trains_the_same_model_and_leaves_no_file_of_its_own()
     {
         using var server = Postgres.Start();
@@ -290,6 +291,7 @@ public sealed class FederationTests : IAsyncDisposable
     [Test]
     [Platform(Include = "Linux")]
     [SupportedOSPlatform("linux")]
+    [Category(Needs.Programs)]
     public async Task A_database_that_dies_and_comes_back_costs_the_job_nothing()
     {
         using var server = Postgres.Start();

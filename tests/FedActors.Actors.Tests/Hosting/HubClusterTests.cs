@@ -14,7 +14,8 @@ namespace FedActors.Actors.Tests.Hosting;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
-[Parallelizable(ParallelScope.All)]
+[Parallelizable(ParallelScope.Children)]
+[Category(Needs.Programs)]
 public sealed class HubClusterTests : IAsyncDisposable
 {
     // Over a slow link, these rounds take longer than the cluster needs to remove an unresponsive node.

@@ -151,6 +151,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     [Test]
     [Platform(Include = "Linux")]
     [SupportedOSPlatform("linux")]
+    [Category(Needs.Programs)]
     public async Task An_idle_hub_whose_database_went_away_is_not_ready_until_it_is_back()
     {
         using var server = Postgres.Start();

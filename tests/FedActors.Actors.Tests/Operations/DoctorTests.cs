@@ -183,6 +183,7 @@ public sealed class DoctorTests : IAsyncDisposable
     [Test]
     [Platform(Include = "Linux")]
     [SupportedOSPlatform("linux")]
+    [Category(Needs.Programs)]
     public async Task The_doctor_reports_whether_the_database_server_answers_and_writes_durably()
     {
         using var server = Postgres.Start();

@@ -8,9 +8,10 @@ using FedActors.Simulation;
 namespace FedActors.Actors.Tests.Simulation;
 
 /// <summary>Hospitals protect patients from their own program: three weights in NumPy, and three hospitals.</summary>
+[Category(Needs.Programs)]
 public sealed class GroupedProgramTests
 {
-    private const string Python = "/usr/bin/python3";
+    private const string Python = Needs.Python;
 
     private const string Script = """
         import csv
@@ -37,12 +38,7 @@ public sealed class GroupedProgramTests
     [SetUp]
     public void Need_NumPy()
     {
-        if (!File.Exists(Python))
-            Assert.Ignore($"{Python} is not installed.");
-        using var numpy = Process.Start(Python, ["-c", "import importlib.util as u, sys; sys.exit(not u.find_spec('numpy'))"]);
-        numpy.WaitForExit();
-        if (numpy.ExitCode != 0)
-            Assert.Ignore($"{Python} has no NumPy.");
+        Needs.RequireProgram(Python, "python3-numpy");
         _folder = Directory.CreateTempSubdirectory("fedactors-groups-").FullName;
     }
 

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Simulation;
+using static FedActors.Actors.Tests.Simulation.MadeUpWards;
 
 namespace FedActors.Actors.Tests.Simulation;
 
@@ -24,7 +25,7 @@ public sealed class OwnTablesTests
     [Test]
     public void An_empty_cell_is_filled()
     {
-        var job = Load("empty-cell-advised-to-write-a-decimal-point", Files);
+        var job = Load(Flaw.EmptyCell, Files);
         Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEX=M", "CRP" }));
         Assert.That((job.Cohort.Patients, job.Data.LeftOut.Length), Is.EqualTo((240, 0)));
         Assert.That(job.Notes, Has.Length.EqualTo(1).And.Some.Match("'PID'.*name"), "the column of ids is no input");
@@ -33,7 +34,7 @@ public sealed class OwnTablesTests
     [Test]
     public void A_placeholder_does_not_change_the_scale()
     {
-        var job = Load("sentinel-999999-advice-raise-range-makes-it-worse", Files);
+        var job = Load(Flaw.Placeholders, Files);
         var crp = Preparation.Of(job.Plan.Model).Inputs.Single(input => input.Column == "CRP");
         Assert.That(crp.Scale, Is.InRange(1, 100));
         Assert.That(job.Notes, Has.Some.Match("'CRP' has placeholders.*: 5 at bergen"));
@@ -42,15 +43,15 @@ public sealed class OwnTablesTests
     [Test]
     public void Names_with_special_letters_stay_different()
     {
-        var job = Load("windows-1252-patient-names-merge-silently", Files, "PID AS patient");
-        Assert.That(job.Cohort.Patients, Is.EqualTo(48));
+        var job = Load(Flaw.Umlauts, Files, "PID AS patient");
+        Assert.That(job.Cohort.Patients, Is.EqualTo(240));
     }
 
     [TestCase("")]
     [TestCase(", union_by_name = true")]
     public void A_file_with_semicolons_and_decimal_commas_is_read_like_the_others(string option)
     {
-        var job = Load("semicolon-file-told-as-missing-columns", Files.Replace(")", $"{option})"));
+        var job = Load(Flaw.Semicolons, Files.Replace(")", $"{option})"));
         Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEX=M", "CRP" }));
         Assert.That(Preparation.Of(job.Plan.Model).Inputs.Single(input => input.Column == "CRP").Scale,
             Is.InRange(1, 100));
@@ -60,16 +61,15 @@ public sealed class OwnTablesTests
     [Test]
     public void A_description_counts_all_patients_also_those_who_only_test()
     {
-        Load("empty-cell-advised-to-write-a-decimal-point", Files);
-        var described = SimulatedJob.Describe(
-            OptionsOf("empty-cell-advised-to-write-a-decimal-point"), CancellationToken.None);
+        Load(Flaw.EmptyCell, Files);
+        var described = SimulatedJob.Describe(Options, CancellationToken.None);
         Assert.That(described.Statistics.Patients, Is.EqualTo(240));
     }
 
     [Test]
     public void A_column_of_dates_is_left_out_with_a_note()
     {
-        var job = Load("empty-cell-advised-to-write-a-decimal-point", Files, "DATE '2020-01-01' + AGE::int % 3 AS day");
+        var job = Load(Flaw.EmptyCell, Files, "DATE '2020-01-01' + AGE::int % 3 AS day");
         Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEX=M", "CRP" }));
         Assert.That(job.Notes, Has.Some.StartsWith("'day' holds dates"));
     }
@@ -77,19 +77,19 @@ public sealed class OwnTablesTests
     [Test]
     public void A_description_warns_counts_each_person_once_and_gives_whole_quartiles_of_whole_numbers()
     {
-        const string Data = "sentinel-999999-advice-raise-range-makes-it-worse";
-        Load(Data, Files, "row_number() OVER () % 100 AS patient, 1 + row_number() OVER () % 3 AS stage");
-        var described = SimulatedJob.Describe(OptionsOf(Data), CancellationToken.None);
+        Load(Flaw.Placeholders, Files,
+            "row_number() OVER () % 100 AS patient, 1 + row_number() OVER () % 3 AS stage");
+        var described = SimulatedJob.Describe(Options, CancellationToken.None);
         Assert.That(described.Notes, Has.Some.Contain("'CRP' has placeholders"));
         Assert.That(described.Statistics.Patients, Is.EqualTo(100));
         Assert.That(described.Statistics.Columns.Single(column => column.Column == "stage").Quantiles,
             Is.EqualTo(new[] { 1, 1, 2, 3, 3 }));
     }
 
-    [TestCase("huge-value-overflows-in-scaling-FA-9001", "FA-2004", "'CRP'", "at hospital bergen")]
-    public void A_table_that_cannot_be_used_is_refused_with_the_true_cause(string data, params string[] says)
+    [TestCase(Flaw.HugeValue, "FA-2004", "'CRP'", "at hospital bergen")]
+    public void A_table_that_cannot_be_used_is_refused_with_the_true_cause(Flaw flaw, params string[] says)
     {
-        var refused = Assert.Throws<FaultException>(() => Load(data, Files))!;
+        var refused = Assert.Throws<FaultException>(() => Load(flaw, Files))!;
         foreach (var text in says)
             Assert.That(refused.Message, Does.Contain(text));
     }
@@ -274,7 +274,7 @@ public sealed class OwnTablesTests
         return new SimulationOptions(Path.Combine(_folder, "job.conf"), null, Path.Combine(_folder, "out"), [], Fresh: false);
     }
 
-    private SimulatedJob Load(string data, string files, string patient = "PID")
+    private SimulatedJob Load(Flaw flaw, string files, string patient = "PID")
     {
         var file = Path.Combine(_folder, "job.conf");
         File.WriteAllText(file, $$"""
@@ -283,10 +283,10 @@ public sealed class OwnTablesTests
               data.query = "SELECT parse_filename(filename, true) AS hospital, {{patient}}, AGE, SEX, CRP, DIED = 'yes' AS died FROM {{files}}"
             }
             """);
-        return SimulatedJob.Load(OptionsOf(data), CancellationToken.None);
+        MadeUpWards.Write(_folder, flaw);
+        return SimulatedJob.Load(Options, CancellationToken.None);
     }
 
-    private SimulationOptions OptionsOf(string data) => new(
-        Path.Combine(_folder, "job.conf"), SharedFolder.Path($"cases/intake/{data}"), Path.Combine(_folder, "out"), [],
-        Fresh: false);
+    private SimulationOptions Options =>
+        new(Path.Combine(_folder, "job.conf"), _folder, Path.Combine(_folder, "out"), [], Fresh: false);
 }

@@ -1,5 +1,6 @@
 using FedActors.Core.Faults;
 using FedActors.Simulation;
+using static FedActors.Actors.Tests.Simulation.MadeUpWards;
 
 namespace FedActors.Actors.Tests.Simulation;
 
@@ -9,15 +10,11 @@ public sealed class SavedResultsTests
     private const string Hospitals =
         "SELECT parse_filename(filename, true) AS hospital, AGE, SEX, CRP, DIED = 'yes' AS died FROM read_csv('*.csv', filename = true)";
 
-    // The scale is known, but five values of 999999 stand for missing ones.
-    private const string Sentinel = "intake/sentinel-999999-advice-raise-range-makes-it-worse";
     private const string Scaled = "inputs { AGE { centre = 60, scale = 12 }, CRP { centre = 20, scale = 20 }, SEX { values = [F, M] } }";
 
-    // One hospital has only patients over 60.
-    private const string Baseline = "intake/baseline-of-one-hospital-fails-whole-run-lost";
+    // Only bergen has the sex X. So no other hospital can fit this model alone.
     private const string Newton = "training { algorithm = newton, rounds = 15, l2 = 0 }\ninputs { SEX { values = [F, M, X] }, \"*\" {} }";
 
-    private const string Unscaled = "first-hour";
     private const string Pima =
         "SELECT * EXCLUDE (n), 'h' || n % 3 AS hospital FROM (SELECT row_number() OVER () AS n, * FROM read_csv('pima.csv', "
             + "header = false, names = ['preg', 'glucose', 'bp', 'skin', 'insulin', 'bmi', 'pedigree', 'age', 'died']))";
@@ -33,49 +30,54 @@ public sealed class SavedResultsTests
     [Test]
     public async Task A_model_whose_comparison_cannot_be_computed_is_saved_and_the_reason_stands_in_its_place()
     {
-        var outcome = await Run(Baseline, Newton);
+        var outcome = await Run(Flaw.OwnCategory, Newton);
 
         Assert.That(outcome.Summary.Alone.ByHospital.Select(one => one.Failed), Has.Some.StartsWith("FA-4005"));
         Assert.That(outcome.Summary.Federated.Auroc, Is.GreaterThan(0.5));
         foreach (var file in (string[])["model.json", "model.safetensors", "summary.json", "report.html"])
             Assert.That(Path.Combine(_folder, "out", file), Does.Exist);
-        Assert.That((await Run(Baseline, Newton)).AlreadyFinished, Is.True);
+        Assert.That((await Run(Flaw.OwnCategory, Newton)).AlreadyFinished, Is.True);
     }
 
     [Test]
     public async Task A_run_whose_report_is_missing_makes_it_and_trains_nothing()
     {
-        await Run(Baseline, Newton);
+        await Run(Flaw.OwnCategory, Newton);
         var report = Path.Combine(_folder, "out", "report.html");
         File.Delete(report);
 
-        Assert.That((await Run(Baseline, Newton)).AlreadyFinished, Is.True);
+        Assert.That((await Run(Flaw.OwnCategory, Newton)).AlreadyFinished, Is.True);
         Assert.That(report, Does.Exist);
     }
 
-    [TestCase(Unscaled, "inputs { \"*\" { centre = 0, scale = 1 } }")]
-    [TestCase(Unscaled, "inputs { \"*\" { centre = 0, scale = 1 } }\nsecure-aggregation.range = 1000")]
-    [TestCase(Sentinel, Scaled + "\ndata.keep-placeholders = on")]
-    [TestCase(Sentinel, Scaled
-        + "\ndata.keep-placeholders = on\nsecure-aggregation { range = 100000, ring-bits = 64 }")]
-    [TestCase(Baseline, "training.learning-rate = 1000000")]
-    public async Task Diverging_training_is_reported_at_any_range(string data, string keys)
-    {
-        var outcome = await Run(data, keys);
+    [TestCase("inputs { \"*\" { centre = 0, scale = 1 } }")]
+    [TestCase("inputs { \"*\" { centre = 0, scale = 1 } }\nsecure-aggregation.range = 1000")]
+    [Category(Needs.SharedData)]
+    public async Task Training_on_unscaled_real_patients_is_reported_as_diverging_at_any_range(string keys) =>
+        AssertDiverged(await Run(SharedFolder.Path("cases/first-hour"), Pima, keys));
 
+    [TestCase(Flaw.Placeholders, Scaled + "\ndata.keep-placeholders = on")]
+    [TestCase(Flaw.Placeholders, Scaled
+        + "\ndata.keep-placeholders = on\nsecure-aggregation { range = 100000, ring-bits = 64 }")]
+    [TestCase(Flaw.OwnCategory, "training.learning-rate = 1000000")]
+    public async Task Diverging_training_is_reported_at_any_range(Flaw flaw, string keys) =>
+        AssertDiverged(await Run(flaw, keys));
+
+    private void AssertDiverged(RunOutcome outcome)
+    {
         Assert.That(outcome.Warning?.Number, Is.EqualTo(FaultNumber.TrainingRanAway));
         Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")), Does.Contain("FA-4030"));
     }
 
-    private Task<RunOutcome> Run(string data, string keys)
+    private Task<RunOutcome> Run(Flaw flaw, string keys)
+    {
+        MadeUpWards.Write(_folder, flaw);
+        return Run(_folder, Hospitals, keys);
+    }
+
+    private Task<RunOutcome> Run(string data, string query, string keys)
     {
         var file = Path.Combine(_folder, "job.conf");
-        var query = data switch
-        {
-            Unscaled => Pima,
-            Baseline => $"SELECT *, hospital = 'cork' OR AGE > 60 AS old FROM ({Hospitals})",
-            _ => Hospitals,
-        };
         File.WriteAllText(file, $$"""
             job {
               name = wards, target = died
@@ -84,8 +86,7 @@ public sealed class SavedResultsTests
             }
             """);
         return SimulationRun.RunAsync(
-            new SimulationOptions(file, SharedFolder.Path($"cases/{data}"), Path.Combine(_folder, "out"), [],
-                Fresh: false),
+            new SimulationOptions(file, data, Path.Combine(_folder, "out"), [], Fresh: false),
             new Silence(), CancellationToken.None);
     }
 }

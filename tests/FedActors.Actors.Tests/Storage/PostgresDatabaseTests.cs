@@ -15,6 +15,7 @@ namespace FedActors.Actors.Tests.Storage;
 /// <summary>Server problems are reported before any actor starts. A replaced leader can no longer write.</summary>
 [SupportedOSPlatform("linux")]
 [Platform(Include = "Linux")]
+[Category(Needs.Programs)]
 public sealed class PostgresDatabaseTests : ActorTest
 {
     private static Postgres _server = null!;

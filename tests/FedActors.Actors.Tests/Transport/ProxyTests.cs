@@ -18,6 +18,7 @@ namespace FedActors.Actors.Tests.Transport;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
+[Category(Needs.Programs)]
 public sealed class ProxyTests : IAsyncDisposable
 {
     private const string Program = "/usr/bin/tinyproxy";
@@ -34,7 +35,7 @@ public sealed class ProxyTests : IAsyncDisposable
     }
 
     [SetUp]
-    public void Require() => Assume.That(Program, Does.Exist, "tinyproxy is not installed.");
+    public void Require() => Needs.RequireProgram(Program, "tinyproxy");
 
     [Test]
     public async Task A_federation_trains_through_a_proxy_that_demands_a_login()

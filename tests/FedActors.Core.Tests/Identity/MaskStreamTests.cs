@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using CsCheck;
@@ -64,31 +63,25 @@ public class MaskStreamTests
     }
 
     [Test]
+    [Category(Needs.Programs)]
     public void The_stream_is_what_openssl_gives()
     {
         const int Length = 1_200_004;                                           // 75,001 blocks: a three-byte counter
-        byte[] expected;
-        try
+        const string OpenSsl = "/usr/bin/openssl";
+        Needs.RequireProgram(OpenSsl, "openssl");
+        var start = new ProcessStartInfo(OpenSsl,
+            $"enc -aes-256-ctr -K {Convert.ToHexStringLower(Key)} -iv {new string('0', 32)} -nosalt")
+        { RedirectStandardInput = true, RedirectStandardOutput = true };
+        using var process = Process.Start(start)!;
+        var output = Task.Run(() =>
         {
-            var start = new ProcessStartInfo("openssl",
-                $"enc -aes-256-ctr -K {Convert.ToHexStringLower(Key)} -iv {new string('0', 32)} -nosalt")
-            { RedirectStandardInput = true, RedirectStandardOutput = true };
-            using var process = Process.Start(start)!;
-            var output = Task.Run(() =>
-            {
-                using var all = new MemoryStream();
-                process.StandardOutput.BaseStream.CopyTo(all);
-                return all.ToArray();
-            });
-            process.StandardInput.BaseStream.Write(new byte[Length]);
-            process.StandardInput.Close();
-            expected = output.GetAwaiter().GetResult();
-        }
-        catch (Win32Exception e)
-        {
-            Assert.Ignore($"openssl is not on the path: {e.Message}");
-            return;
-        }
+            using var all = new MemoryStream();
+            process.StandardOutput.BaseStream.CopyTo(all);
+            return all.ToArray();
+        });
+        process.StandardInput.BaseStream.Write(new byte[Length]);
+        process.StandardInput.Close();
+        var expected = output.GetAwaiter().GetResult();
         Assert.That(Stream(Key, Length).AsSpan().SequenceEqual(expected), Is.True);
     }
 

@@ -10,6 +10,7 @@ public class SplitMix64Tests
         Assert.That(new SplitMix64(0).NextUInt64(), Is.EqualTo(0xE220A8397B1DCDAF));
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Numbers_normals_and_permutations_follow_the_reference_vectors()
     {
         var groups = SharedFolder.Reference("splitmix64.csv").GroupBy(row => (Seed: ulong.Parse(row[0]), Kind: row[1]))

@@ -14,6 +14,7 @@ public sealed class AnalyticGaussianTests
         Assert.That(AnalyticGaussian.Sigma(epsilon, delta) / exact - 1, Is.InRange(0, 1e-12));
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Every_sigma_of_the_reference_is_met_to_twelve_digits()
     {
         foreach (var row in ReferenceTable.Of("c_analytic_gaussian_sigma"))
@@ -22,6 +23,7 @@ public sealed class AnalyticGaussianTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Every_epsilon_of_the_reference_is_met()
     {
         foreach (var row in ReferenceTable.Of("c_analytic_gaussian_eps"))

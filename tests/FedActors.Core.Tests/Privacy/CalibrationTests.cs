@@ -22,6 +22,7 @@ public sealed class CalibrationTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Every_noise_of_the_renyi_reference_is_met_or_bettered()
     {
         foreach (var row in ReferenceTable.Of("i_calibrated_sigma_rdp"))
@@ -32,6 +33,7 @@ public sealed class CalibrationTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void At_integer_orders_epsilon_and_noise_are_those_of_the_learning_reference()
     {
         foreach (var row in ReferenceTable.Of("dp_epsilon", "learning"))
@@ -47,6 +49,7 @@ public sealed class CalibrationTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Every_noise_of_the_privacy_loss_reference_is_met_or_bettered()
     {
         foreach (var row in ReferenceTable.Of("i_calibrated_sigma_pld"))

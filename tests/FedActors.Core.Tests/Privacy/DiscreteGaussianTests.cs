@@ -48,6 +48,7 @@ public sealed class DiscreteGaussianTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void The_variance_is_the_one_of_the_reference()
     {
         const ulong Seed = 3;
@@ -105,7 +106,7 @@ public sealed class DiscreteGaussianTests
     public void Both_forms_give_the_same_values_from_the_same_bits(
         [Values(0.2, 3, 90.5, 181, 1048576, 2965821, 2e8, 3e10)] double sigma)
     {
-        Assume.That(GaussianBlock.IsAccelerated);
+        Needs.SkipWithoutHardware(GaussianBlock.IsAccelerated, "AVX-512");
         const ulong Seed = 9;
         var gaussian = OfSigma(sigma);
         var (wide, portable) = (new long[50_007], new long[50_007]);
@@ -118,7 +119,8 @@ public sealed class DiscreteGaussianTests
     public void A_draw_combines_a_table_value_low_bits_and_a_sign(
         [Values(0, 4, 15, 16, 21, 31)] int scaleBits, [Values] bool accelerated)
     {
-        Assume.That(GaussianBlock.IsAccelerated || !accelerated);
+        if (accelerated)
+            Needs.SkipWithoutHardware(GaussianBlock.IsAccelerated, "AVX-512");
         const ulong Seed = 11;
         var table = OfSigma(60).Table;
         var (bits, values) = (new byte[3 * 8 * GaussianBlock.WordsOf(scaleBits)], new long[3 * GaussianBlock.Size]);

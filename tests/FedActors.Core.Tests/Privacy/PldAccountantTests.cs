@@ -47,6 +47,7 @@ public sealed class PldAccountantTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Every_epsilon_of_the_reference_is_met_within_a_hundredth_and_a_thousandth_and_never_below_the_exact_one()
     {
         foreach (var row in ReferenceTable.Of("b_pld_poisson_gaussian"))
@@ -63,6 +64,7 @@ public sealed class PldAccountantTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void No_epsilon_is_below_the_lower_bound_of_an_independent_accountant()
     {
         foreach (var row in ReferenceTable.Of("f_opacus_prv_sandwich"))
@@ -73,6 +75,7 @@ public sealed class PldAccountantTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Unlike_jobs_compose_to_within_a_hundredth_of_the_reference()
     {
         foreach (var row in ReferenceTable.Of("g_pld_heterogeneous"))
@@ -82,6 +85,7 @@ public sealed class PldAccountantTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Every_delta_of_the_reference_is_met()
     {
         // The reference is accurate only down to about 1.5e-15. Below that, check only an upper bound.

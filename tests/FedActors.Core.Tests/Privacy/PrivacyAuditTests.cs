@@ -19,6 +19,7 @@ public sealed class PrivacyAuditTests
     private const double Clip = 0.7;
 
     [Test]
+    [Category(Needs.SharedData)]
     public void The_auditors_arithmetic_is_that_of_the_reference()
     {
         foreach (var row in ReferenceTable.Of("k_one_run_audit"))

@@ -40,6 +40,7 @@ public sealed class RdpAccountantTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Every_divergence_of_the_reference_is_met_and_never_undercut()
     {
         foreach (var group in ReferenceTable.Of("a0_rdp_vectors_per_step").GroupBy(row => (row["q"], row["sigma"])))
@@ -53,6 +54,7 @@ public sealed class RdpAccountantTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Every_epsilon_of_the_reference_is_met_at_all_orders_and_at_integers()
     {
         foreach (var row in ReferenceTable.Of("a_rdp_poisson_gaussian"))
@@ -70,6 +72,7 @@ public sealed class RdpAccountantTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Every_delta_of_the_reference_is_met()
     {
         foreach (var row in ReferenceTable.Of("a_rdp_delta_for_eps"))
@@ -81,6 +84,7 @@ public sealed class RdpAccountantTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Every_composition_of_unlike_jobs_of_the_reference_is_met()
     {
         foreach (var row in ReferenceTable.Of("g_rdp_heterogeneous"))
@@ -91,6 +95,7 @@ public sealed class RdpAccountantTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void Sums_of_discrete_gaussians_match_the_reference_with_both_ways_of_rounding()
     {
         var accountant = RdpAccountant.Empty([.. Enumerable.Range(2, 127).Select(order => (double)order), 256]);
@@ -118,6 +123,7 @@ public sealed class RdpAccountantTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void A_sum_of_shares_is_as_far_from_one_discrete_gaussian_as_the_reference_says()
     {
         foreach (var row in ReferenceTable.Of("d_ddgauss_tau"))
@@ -130,6 +136,7 @@ public sealed class RdpAccountantTests
     }
 
     [Test]
+    [Category(Needs.SharedData)]
     public void A_single_release_of_discrete_noise_costs_what_the_reference_says_of_concentrated_privacy()
     {
         foreach (var row in ReferenceTable.Of("d_discrete_gaussian_univariate"))

@@ -20,9 +20,11 @@ namespace FedActors.Core.Tests.Programs;
 /// <summary>A real program in Python trains: <c>trainer.py</c>.</summary>
 [CancelAfter(60_000)]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category(Needs.Programs)]
+[NonParallelizable]
 public sealed class ProgramTrainerTests
 {
-    private const string Python = "/usr/bin/python3";
+    private const string Python = Needs.Python;
 
     private static readonly JobPlan Plan = new(
         "job", 1, 5, new ModelPlan(ModelKind.LogisticRegression, ["a", "b", "c"]),
@@ -34,10 +36,10 @@ public sealed class ProgramTrainerTests
     private readonly List<string> _log = [];
 
     [SetUp]
-    public void Need_Python()
+    public void RequirePrograms()
     {
-        if (!File.Exists(Python))
-            Assert.Ignore($"{Python} is not installed.");
+        Needs.RequireProgram(Python, "python3-numpy");
+        Needs.RequireProgram("/usr/bin/bwrap", "bubblewrap");
     }
 
     [TearDown]
@@ -275,11 +277,7 @@ public sealed class ProgramTrainerTests
         await using var trainer = await TrainerOf([Python, "trainer.py", "looks around",
             Path.Combine(_disk.Folder, "node", "key.pem"), $"{((IPEndPoint)hub.LocalEndpoint).Port}"]);
         var seen = await TrainAsync(trainer, 1, stop);
-        if (trainer.WhatIsNotEnforced() is [var sentence])
-        {
-            Assert.That(seen.Take(3), Is.EqualTo(new double[] { 1, 1, 1 }), "the warning is true");
-            Assert.Ignore(sentence);
-        }
+        Assert.That(trainer.WhatIsNotEnforced(), Is.Empty);
         Assert.That(seen, Is.EqualTo(new double[] { 0, 0, 0, 0 }), "key, network, changed patients, home folders");
     }
 
@@ -292,8 +290,7 @@ public sealed class ProgramTrainerTests
             seen.Add(await TrainGroupAsync(trainer, group, stop));
         Assert.That(Directory.GetFileSystemEntries(Path.Combine(_disk.Folder, "trainer", "groups")), Is.Empty);
         Assert.That(seen.Select(one => one[1]), Is.EqualTo(new double[] { 3, 0, 2 }), "patients");
-        if (trainer.WhatIsNotEnforced() is [var sentence])
-            Assert.Ignore(sentence);
+        Assert.That(trainer.WhatIsNotEnforced(), Is.Empty);
         Assert.That(seen.Select(one => one[0]), Is.All.Zero, "notes of other groups");
     }
 

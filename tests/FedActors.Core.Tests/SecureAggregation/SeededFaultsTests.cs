@@ -31,12 +31,7 @@ public class SeededFaultsTests
     [OneTimeSetUp]
     public void CompileCore()
     {
-        var root = TestContext.CurrentContext.TestDirectory;
-        while (root is not null && !File.Exists(Path.Combine(root, "FedActors.sln")))
-            root = Path.GetDirectoryName(root);
-        if (root is null)
-            Assert.Ignore("The source is not beside the tests: faults are seeded in it.");
-        var core = Path.Combine(root!, "src", "FedActors.Core");
+        var core = Path.Combine(Checkout.Root, "src", "FedActors.Core");
         string[] generated = [Path.Combine(core, "bin"), Path.Combine(core, "obj")];
         var sources = Directory.GetFiles(core, "*.cs", SearchOption.AllDirectories)
             .Where(file => !generated.Any(folder => file.StartsWith(folder, StringComparison.Ordinal)))

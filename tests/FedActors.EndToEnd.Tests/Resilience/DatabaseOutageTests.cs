@@ -7,6 +7,7 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 [SupportedOSPlatform("linux")]
 [Category("Slow")]
 [Parallelizable(ParallelScope.Self)]
+[Category(Needs.Programs)]
 public sealed class DatabaseOutageTests
 {
     [Test]

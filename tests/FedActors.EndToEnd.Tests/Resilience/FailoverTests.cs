@@ -10,6 +10,7 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 [Category("Slow")]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Parallelizable(ParallelScope.All)]
+[Category(Needs.Programs)]
 public sealed class FailoverTests : IAsyncDisposable
 {
     private readonly Postgres _server = Postgres.Start();

@@ -8,6 +8,7 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 [SupportedOSPlatform("linux")]
 [Category("Slow")]
 [Parallelizable(ParallelScope.All)]
+[Category(Needs.Root)]
 public sealed class FullDiskTests
 {
     private const int Rounds = 30;
@@ -52,12 +53,11 @@ public sealed class FullDiskTests
 
         public SmallDisk(string folder)
         {
-            if (!Environment.IsPrivilegedProcess)
-                Assert.Ignore("A small file system stands for the disk, and only root mounts one.");
+            Needs.RequireRoot();
             _folder = folder;
             Directory.CreateDirectory(folder);
             if (Run("mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", folder) != 0)
-                Assert.Ignore("A small file system stands for the disk, and none can be mounted here.");
+                Assert.Fail("A small file system stands for the disk, and none can be mounted here.");
         }
 
         private string Ballast => Path.Combine(_folder, "ballast");

@@ -15,7 +15,6 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 /// </summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
-[Parallelizable(ParallelScope.Self)]
 public sealed class KillMatrixTests
 {
     private const int Killed = 128 + 9;

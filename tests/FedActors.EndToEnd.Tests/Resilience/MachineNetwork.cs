@@ -16,6 +16,8 @@ public sealed class MachineNetwork : IDisposable
 
     public MachineNetwork(int machines)
     {
+        Needs.RequireRoot();
+        Needs.RequireProgram("/bin/ip", "iproute2");
         _machines = machines;
         // RFC 2544 reserves this address range for network tests.
         var net = $"198.18.{Environment.ProcessId % 256}";

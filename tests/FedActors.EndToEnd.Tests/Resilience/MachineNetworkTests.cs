@@ -5,7 +5,9 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 /// <summary>One of the hub's three machines loses its connection to the other two and to the hospitals.</summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
-[Explicit("It makes network namespaces, which takes root, and minutes.")]
+[Category(Needs.Programs)]
+[Category(Needs.Root)]
+[Parallelizable(ParallelScope.Self)]
 public sealed class MachineNetworkTests
 {
     [TestCase(true)]

@@ -36,7 +36,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 
     // No process dies at these events here: they need another list of members, an earlier job's model, a data officer, or a
     // job that leaves its inputs open. FederatedStatisticsTests has the last one.
-    private static readonly string[] OfOtherJobs = ["RosterChanged", "StartChosen", "SurvivorsCleared", "JobPrepared"];
+    private static readonly string[] LeftOut = ["RosterChanged", "StartChosen", "SurvivorsCleared", "JobPrepared"];
 
     // A hub that does not answer in this time is asked again.
     private static readonly HttpClient Operator = new() { Timeout = TimeSpan.FromSeconds(2) };
@@ -55,21 +55,19 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
     }
 
     [Test]
-    public void The_matrix_holds_every_event_of_every_journal()
+    public void Every_journal_event_is_in_the_matrix_or_is_listed_as_left_out()
     {
         string[] all =
         [
             .. OfTheScheduler, .. OfARound, Failpoint.Charge, .. OfAHospital, .. OfTheNextModel, .. OfPlainSums,
-            .. OfAFailedRound, .. OfTheEnd, .. OfOtherJobs,
+            .. OfAFailedRound, .. OfTheEnd, .. LeftOut,
         ];
         Assert.That(all, Is.EquivalentTo(Failpoint.Events));
     }
 
-    // On PostgreSQL, each event gets one kill, either before or after the write. Both kills take minutes longer, so
-    // that case is explicit.
+    // On PostgreSQL, each event gets one kill, either before or after the write. Both kills take minutes longer.
     [TestCase("sqlite")]
-    [TestCase("postgresql", false)]
-    [TestCase("postgresql", Explicit = true)]
+    [TestCase("postgresql", false, Category = Needs.Programs)]
     public async Task A_process_that_is_killed_at_any_event_loses_nothing_and_changes_no_byte(
         string storage, bool bothWays = true)
     {
@@ -98,12 +96,13 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 
     // The program adds 1 to each weight. So the model tells how often each round counted.
     [Test]
-    [Explicit("It takes minutes.")]
+    [Category(Needs.Programs)]
     public async Task Hub_hospital_and_program_are_killed_at_any_event_and_each_round_still_counts_once()
     {
         const int Rounds = 16;
         double[] start = [1, 2, 3, 4];
-        const string Program = "command = [/usr/bin/python3, trainer.py, trains]";
+        Needs.RequireProgram(Needs.Python, "python3");
+        const string Program = $"command = [{Needs.Python}, trainer.py, trains]";
         Open("sqlite", Rounds, $$"""
             model { kind = external, trainer = adds, start = start.safetensors }
             secure-aggregation.range = 32
@@ -139,7 +138,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
     // write with one storage, and after it with the other. The job is paused until the aggregator is back, so that the
     // aggregator is running at each event.
     [TestCase("sqlite")]
-    [TestCase("postgresql")]
+    [TestCase("postgresql", Category = Needs.Programs)]
     public async Task An_aggregator_that_is_killed_at_any_event_of_a_round_loses_nothing_and_changes_no_byte(
         string storage)
     {
@@ -240,9 +239,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         Assert.That(_federation.LedgerOf("madrid").Grants, Is.Empty, "a refusal spends no budget");
     }
 
-    // This test is explicit because it fails hundreds of writes, and a pause follows each one.
     [Test]
-    [Explicit("It takes four minutes.")]
     public async Task A_journal_that_fails_at_any_event_loses_nothing_and_changes_no_byte()
     {
         const int Rounds = 60;

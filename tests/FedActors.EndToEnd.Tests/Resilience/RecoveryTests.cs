@@ -6,6 +6,7 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 /// <summary>Measures how long a hub takes to recover its state after a restart.</summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
+[Category("Measurement")]
 [Explicit("It measures, for minutes, and wants a quiet machine.")]
 public sealed class RecoveryTests
 {
@@ -17,7 +18,7 @@ public sealed class RecoveryTests
         const int Rounds = 1000;
         var packed = Path.Combine(Fedactors.Root, "artifacts", "FedActors.Node", "fedactors-node.dll");
         if (isPacked && !File.Exists(packed))
-            Assert.Ignore("Run 'dotnet cake --target=Pack' before this test.");
+            Assert.Fail("Run 'dotnet cake --target=Pack' before this test.");
         await using var federation = new ProcessFederation { Program = isPacked ? packed : null };
         federation.Write(
             $"training {{ rounds = {Rounds + 20} }}\ncohort {{ minimum = 3 }}\nsecure-aggregation.enabled = off",

@@ -44,11 +44,11 @@ public sealed partial class DeploymentTests
     }
 
     [Test]
+    [Category(Needs.Programs)]
     public void Systemd_finds_nothing_wrong_with_the_unit()
     {
         const string analyze = "/usr/bin/systemd-analyze";
-        if (!File.Exists(analyze))
-            Assert.Ignore("systemd-analyze is not installed.");
+        Needs.RequireProgram(analyze, "systemd");
         var folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
         try
         {

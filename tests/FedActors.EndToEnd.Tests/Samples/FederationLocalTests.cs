@@ -4,6 +4,7 @@ namespace FedActors.EndToEnd.Tests.Samples;
 
 /// <summary>The sample of six processes.</summary>
 [Parallelizable(ParallelScope.Self)]
+[Category(Needs.Programs)]
 public sealed class FederationLocalTests
 {
     [Test]
@@ -17,7 +18,7 @@ public sealed class FederationLocalTests
     {
         using var torch = new Fedactors.RunningProcess("/usr/bin/env", ["python3", "-c", "import torch"], Debian);
         if (torch.Wait().ExitCode != 0)
-            Assert.Ignore("PyTorch is not installed: apt-get install python3-torch.");
+            Assert.Fail("PyTorch is not installed: apt-get install python3-torch.");
         TrainsAsSimulated("own-trainer", 4, "madrid/program@1", "berlin@2", "hub@3");
     }
 

@@ -1,14 +1,13 @@
 namespace FedActors.EndToEnd.Tests.Samples;
 
 /// <summary>The first command in a sample's README prints the output shown there. Only timings may differ.</summary>
-[Parallelizable(ParallelScope.Self)]
 public sealed class ReadmeTests
 {
     [TestCase("breast-tumour", "")]
-    [TestCase("heart-disease", "heart-disease")]
-    [TestCase("breast-survival", "tcga-brca")]
+    [TestCase("heart-disease", "heart-disease", Category = Needs.SharedData)]
+    [TestCase("breast-survival", "tcga-brca", Category = Needs.SharedData)]
     [TestCase("scale", "")]
-    [TestCase("stroke", "ist", Category = "Slow")]
+    [TestCase("stroke", "ist", Category = Needs.SharedData)]
     public void A_sample_prints_what_its_readme_shows(string sample, string folder)
     {
         var blocks = File.ReadAllText(Path.Combine(Fedactors.Root, "samples", sample, "README.md")).Split("```\n");
