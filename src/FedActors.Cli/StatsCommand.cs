@@ -105,7 +105,7 @@ internal static class StatsCommand
         console.WriteLine($"{patients.Count} patients{records}{hospitals}");
         if (statistics.Patients < 0)
             console.WriteLine("These are too few to describe. Check which patients the job leaves out.");
-        Lines(patients.LeftOut("patients"), patients.Shared);
+        Lines(patients.LeftOut("patients"));
         var groups = statistics.Groups;
         var table = new Table().Border(TableBorder.Simple).AddColumns("", "All");
         foreach (var group in groups)

@@ -200,9 +200,7 @@ public sealed record SimulatedJob(
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
                 "This command shows exact sums, but the job asks for noise.", $"{options.JobFile}: job.privacy.mode",
                 "Set mode = off. With --node, the hospitals of a federation add the noise and charge their ledgers."));
-        // A simulation finds the patients of several hospitals without pseudonyms.
-        var statistics = StatisticsJob.Of(
-            plan with { FindSharedPatients = false }, StatisticsJob.NameFor(plan), plan.Model.Meaning, 0);
+        var statistics = StatisticsJob.Of(plan, StatisticsJob.NameFor(plan), plan.Model.Meaning, 0);
         var first = SumsOf(PreparationStatistics.Before(statistics), cohort);
         // A federation counts a patient at each of the patient's hospitals. A simulation knows who is the same person.
         var everybody = cohort.Together(cohort.OfHospitals);

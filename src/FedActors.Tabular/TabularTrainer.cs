@@ -55,8 +55,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     public static TrainerKind Kind { get; } = new(
         Load, PreparationStatistics.Needed,
         (job, sums, notes) => PreparationStatistics.Complete(job, sums.AsSpan(), notes),
-        (job, result) => BaselineQuestion.After(job, result) ?? SharedPatientsNotice.After(job, result),
-        BaselineQuestion.AddTo, ProgramFiles.DigestOf);
+        BaselineQuestion.After, BaselineQuestion.AddTo, ProgramFiles.DigestOf);
 
     /// <summary>Reads a hospital's patients. See <see cref="TrainerFactory"/>.</summary>
     /// <exception cref="FaultException">FA-20nn: the query or its result cannot be used.</exception>
@@ -122,7 +121,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
 
     private IEnumerable<string> NotesOn(ImmutableArray<Question> questions) => questions switch
     {
-        [SharedPatientsNotice notice] when notice.NoteOn(_records!.Table) is { } note => [note],
         [BaselineQuestion baseline] => PreparationStatistics.Differences(baseline.Model, _records!, all: 0),
         [_, PatientsQuestion described, ..] => NotesOn(described),
         _ => [],
@@ -149,10 +147,9 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
                 "The hospital's answers do not have the length that the job expects.", "job",
                 "Use the same version of FedActors at the hub and at the hospital.");
         // A table of many columns would hold the rows of single patients.
-        if (questions.Any(question => question is GroupsQuestion { Axes.Length: > 2 }
-            || question is PseudonymsQuestion && !job.FindSharedPatients))
+        if (questions.Any(question => question is GroupsQuestion { Axes.Length: > 2 }))
             return new Fault(FaultNumber.HospitalUnfit,
-                "The job asks for a table of more than two columns, or for pseudonyms without find-shared-patients.",
+                "The job asks for a table of more than two columns.",
                 "job", "No job file asks this, so the hub may be dishonest. Tell the federation's office.");
         if (job.Privacy.Mode != PrivacyMode.Off)
             _counts = [.. questions.Cast<GroupsQuestion>()];

@@ -57,8 +57,7 @@ public static class FederationJob
             plan = plan.With(preparation);
             faults.AddRange(ExternalFaults(plan, path));
         }
-        else if (preparation.Inputs.Any(input => input.Column == InputPlan.AllColumns)
-            || preparation.Inputs.IsEmpty && !(plan.Model.Kind == ModelKind.Statistics && plan.FindSharedPatients))
+        else if (preparation.Inputs.IsEmpty || preparation.Inputs.Any(input => input.Column == InputPlan.AllColumns))
             faults.Add(new Fault(FaultNumber.JobNotForFederation,
                 "The job does not name its inputs. A hub has no patients, so it cannot read the names from a query.",
                 $"{path}: job.inputs",

@@ -42,11 +42,6 @@ public sealed record JobPlan(
     /// several; else 0. Only a hospital's policy reads this number, so the plan's hash leaves it out.</summary>
     public long DistinctPatients { get; init; }
 
-    [Setting("Statistics in a federation also count the patients of several hospitals, and each hospital's log names "
-        + "its own. The hospitals need the same patient ids and the same holdout key. See docs/privacy.md.",
-        Default = "off")]
-    public bool FindSharedPatients { get; init; }
-
     /// <summary>The plan with the inputs and the target that this preparation makes. Chooses the metric if the job
     /// leaves it open.</summary>
     public JobPlan With(Preparation preparation)

@@ -137,10 +137,6 @@ public static class PlanRules
             yield return new Fault(FaultNumber.NotAllowedTogether,
                 "Statistics protect patients with noise that the hospitals share.",
                 "privacy.mode", "Set mode = patient-distributed, or off for exact sums.");
-        if (plan.FindSharedPatients && plan.Privacy.Mode != PrivacyMode.Off)
-            yield return new Fault(FaultNumber.NotAllowedTogether,
-                "The search for shared patients identifies single patients, so it cannot run with noise.",
-                "find-shared-patients", "Remove the key, or search in another job with privacy.mode = off.");
     }
 
     // A hospital reads each column in one way. With two ways, one patient's word could change how others are read.

@@ -13,7 +13,6 @@ namespace FedActors.Core.Privacy;
 //  Input:    canonical encoding: "holdout" and the patient's id. Without an id: "holdout-row" and a hash of the row's
 //            values, sorted by the names of their columns.
 //  Groups:   the same with "group" and "group-row" divides all patients into groups, for training by groups.
-//  Linkage:  the same with "pseudonym", a job's name and the id finds patients at other hospitals with the same key.
 //  Key:      secret at a hospital, so that no other party knows the test patients. Public in a simulation.
 //  Size:     the number of patients in a part varies around n/parts by about its square root.
 
@@ -45,13 +44,6 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     /// <inheritdoc cref="LotsOf(IReadOnlyList{string})" path="/summary"/>
     /// <inheritdoc cref="HoldsOut(UInt128[])" path="/param"/>
     public ulong[] LotsOf(UInt128[] rows) => Draw("group-row", rows);
-
-    /// <summary>A pseudonym for each patient. Without the key, nobody can tell the id from it, or match it with the
-    /// pseudonyms of another job.</summary>
-    /// <param name="patients">The ids in the hospital's table.</param>
-    /// <param name="job">The job's name.</param>
-    public ulong[] PseudonymsOf(IReadOnlyList<string> patients, string job) =>
-        Draw("pseudonym", patients.Count, (input, i) => input.Text(job).Text(patients[i]));
 
     /// <summary>The part that a number belongs to, from 0: the whole part of number / 2^64 * parts, without
     /// rounding.</summary>

@@ -35,23 +35,6 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
     public bool GroupsOverlap => Statistics.Records > Statistics.Patients
         && Statistics.Groups.Sum(group => group.Patients) > Statistics.Patients;
 
-    /// <summary>Sentences about the patients of several hospitals; empty if the job did not search for them.</summary>
-    public string Shared => Shown.Shared switch
-    {
-        null => "",
-        { Hospitals: < 2 } => "The search for patients of several hospitals did not run. It needs hospitals with a "
-            + "column 'patient' and the same holdout key.",
-        var shared => "Patients with records at several hospitals: "
-            + (shared.Patients switch { < 0 => "a few.", 0 => "none.", var count => $"{count:#,0}." })
-            + (shared.Patients == 0 ? ""
-                : " All other numbers count them at each hospital. The log of each hospital names their rows.")
-            + (shared.Hospitals >= Statistics.Hospitals ? ""
-                : $" There can be more, because only {shared.Hospitals:#,0} of {Statistics.Hospitals:#,0} hospitals "
-                    + "have a column 'patient' and the same holdout key.")
-            + (shared.IsComplete ? ""
-                : " Some patients were not compared. Run the search again under another job name."),
-    };
-
     /// <summary>Why a survival curve is not shown; empty if it is shown, or if the job asks for none.</summary>
     public string HiddenSurvival => Statistics.Survival is null || Shown.Survival is not null ? ""
         : $"The survival curve is hidden, because it has fewer than {Minimum:#,0} events or patients.";

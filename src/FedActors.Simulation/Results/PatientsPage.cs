@@ -43,7 +43,6 @@ internal sealed class PatientsPage(DescribedPatients patients)
             <h1>{title}</h1>
             <p class="answer">{Answer()}</p>
             <p>This page describes the {Cases} of all hospitals together. The hospitals sent counts and sums.</p>
-            {(patients.Shared is { Length: > 0 } shared ? Html.Of($"<p>{shared}</p>") : Html.Empty)}
             {(patients.Notes.Count == 0 ? Html.Empty : Html.Of($"""
                 <p class="note">The checks of the tables gave {(patients.Notes.Count == 1 ? "a warning" : $"{patients.Notes.Count} warnings")}.
                 Read the output of the command before you use these numbers. This page does not show warnings, because they can name a hospital.</p>
@@ -251,10 +250,8 @@ internal sealed class PatientsPage(DescribedPatients patients)
             <li>Medians and middle halves are close estimates. The hospitals count how many values lie in narrow ranges. Without
             noise, such counts can reveal the values of single patients to the coordinator and to the author of the job.</li>
             {(patients.LeftOut(Cases) is { Length: > 0 } leftOut ? Html.Of($"<li>{leftOut}</li>") : Html.Empty)}
-            <li>{(patients.Shared.Length > 0 ? "To find patients of several hospitals, the hospitals replaced each id with a code. "
-                    + "The coordinator compared these codes. It cannot turn them back into ids."
-                : "In a real federation, a patient of several hospitals counts at each of them, because no hospital knows the "
-                    + "patients of another.")}</li>
+            <li>In a real federation, a patient of several hospitals counts at each of them, because no hospital knows the
+            patients of another.</li>
             <li>Patients without a hospital are not counted, nor are hospitals whose patients all only test a model.</li>
             {(patients.IsSimulation
                 ? Html.Of($"<li>This was a simulation: all hospitals ran on one computer.</li>")

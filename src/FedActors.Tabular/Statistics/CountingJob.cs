@@ -64,11 +64,6 @@ public static class CountingJob
                     IsSurvival = hasSeveralRecords,
                 }
                 : throw new FaultException(PreparationStatistics.EventFault(survival.Event)));
-        if (job.FindSharedPatients)
-        {
-            var everybody = PatientsQuestion.Read(sums[^PatientsQuestion.Everybody.Length..]);
-            questions.Add(PseudonymsQuestion.For(job.Name, everybody.Hospitals, everybody.Patients));
-        }
         return Question.JobOf(job, job.Name, questions.ToImmutable());
     }
 

@@ -18,7 +18,6 @@ public sealed partial record PatientStatistics
         {
             Groups = [.. Groups.Select((group, g) => smallGroups.Contains(g) ? group with { Patients = -1 } : group)],
             LeftOut = IsSmall(LeftOut) ? -1 : LeftOut,
-            Shared = Shared is not null && IsSmall(Shared.Patients) ? Shared with { Patients = -1 } : Shared,
             Columns = [.. Columns.Select(Shown)],
             Survival = Survival is null || IsSmall(Survival.Events) ? null : Survival.Until(minimum),
         };

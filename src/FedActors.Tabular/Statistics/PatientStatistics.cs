@@ -42,9 +42,6 @@ public sealed partial record PatientStatistics(
     /// </summary>
     public double Noise { get; init; }
 
-    /// <summary>Patients of several hospitals; null if the job did not search for them.</summary>
-    public SharedPatients? Shared { get; init; }
-
     /// <summary>A target with more classes does not divide the patients, because nobody reads a wider table.</summary>
     public const int MostClasses = 8;
 
@@ -74,7 +71,6 @@ public sealed partial record PatientStatistics(
         var columns = ImmutableArray.CreateBuilder<ColumnDescription>();
         SurvivalCurve? survival = null;
         ImmutableArray<TargetGroup> groups = [];
-        var shared = questions[^1] is PseudonymsQuestion last ? last.Read(sums[^last.Length..]).Result : null;
         for (var k = 0; k < questions.Length; sums = sums[questions[k++].Length..])
         {
             if (questions[k] is not GroupsQuestion question)
@@ -99,7 +95,6 @@ public sealed partial record PatientStatistics(
         {
             Target = groups.IsEmpty ? "" : first.Who.Target.Column,
             LeftOut = everybody - patients,
-            Shared = shared,
             Needed = [.. first.Who.Needed],
         };
     }

@@ -48,9 +48,7 @@ public static class PreparationStatistics
     {
         var preparation = Preparation.Of(job.Model);
         var patients = new PatientsQuestion(preparation, AlsoTests: job.Model.Kind == ModelKind.Statistics);
-        Question[] everybody = countsLeftOut ? [PatientsQuestion.Everybody, patients]
-            : patients.AlsoTests && job.FindSharedPatients ? [PatientsQuestion.Everybody]
-            : [];
+        Question[] everybody = countsLeftOut ? [PatientsQuestion.Everybody, patients] : [];
         var gaps = patients.AlsoTests ? [] : preparation.Inputs
             .Select(input => new PatientsQuestion(PatientsQuestion.Everybody.Who) { GapsIn = input });
         return Question.JobOf(

@@ -18,8 +18,6 @@ namespace FedActors.Tabular.Statistics;
 [JsonDerivedType(typeof(ColumnQuestion), "column")]
 [JsonDerivedType(typeof(GroupsQuestion), "groups")]
 [JsonDerivedType(typeof(CrossTableQuestion), "cross-table")]
-[JsonDerivedType(typeof(PseudonymsQuestion), "pseudonyms")]
-[JsonDerivedType(typeof(SharedPatientsNotice), "shared-patients")]
 [JsonDerivedType(typeof(BaselineQuestion), "baseline")]
 public abstract record Question
 {
@@ -142,7 +140,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     private const int RowsAtOnce = 1024;
 
     // A column of numbers has no words, which saves most of the answer.
-    public override int Length => Input.Kind == ColumnKind.Number ? WordsAt : WordsAt + WordSums.OfColumn.Length;
+    public override int Length => Input.Kind == ColumnKind.Number ? WordsAt : WordsAt + WordSums.Length;
 
     internal override IEnumerable<string> Columns => [Input.Column];
 
@@ -168,7 +166,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         Digits.AddReal(into[SumAt..], sum);
         Digits.AddReal(into[SquaresAt..], squares);
         if (!asNumber && into.Length > WordsAt)
-            WordSums.OfColumn.AddFrequent(words, into[WordsAt..]);
+            WordSums.AddFrequent(words, into[WordsAt..]);
     }
 
     /// <summary>The summary over all hospitals.</summary>
@@ -178,8 +176,8 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         var mean = known == 0 ? 0 : Digits.Real(sums[SumAt..]) / known;
         var variance = known == 0 ? 0 : Digits.Variance(known, sums[SumAt..], sums[SquaresAt..]);
         var others = Digits.Count(sums[OthersAt..]);
-        var words = sums.Length > WordsAt ? WordSums.OfColumn.Read(sums[WordsAt..]) : [];
-        var isFull = sums.Length > WordsAt && WordSums.OfColumn.IsFull(sums[WordsAt..], words);
+        var words = sums.Length > WordsAt ? WordSums.Read(sums[WordsAt..]) : [];
+        var isFull = sums.Length > WordsAt && WordSums.IsFull(sums[WordsAt..], words);
         return new ColumnSummary(
             Input.Column, (int)sums[TextsAt], (int)sums[NumbersAt], known, others == 0, mean,
             Math.Sqrt(Math.Max(0, variance)), isFull ? [] : [.. words])

@@ -15,9 +15,7 @@ using System.Text;
 namespace FedActors.Tabular.Statistics;
 
 /// <summary>Counts the hospitals and the patients of each word.</summary>
-/// <param name="cellsInPart">A quarter of the table's cells.</param>
-/// <param name="longestWord">Bytes in UTF-8; even.</param>
-internal sealed class WordSums(int cellsInPart, int longestWord)
+internal static class WordSums
 {
     /// <summary>A word that fewer patients of a hospital have never leaves the hospital.</summary>
     public const int SmallestGroup = 5;
@@ -28,30 +26,24 @@ internal sealed class WordSums(int cellsInPart, int longestWord)
     /// <summary>The most bytes of a column's word in UTF-8. A hospital does not add a longer word.</summary>
     public const int LongestValue = 64;
 
+    /// <summary>Numbers in a table.</summary>
+    public const int Length = Parts * CellsInPart * Cell;
+
     private const int Parts = 4;
+    private const int CellsInPart = 48;
     private const int MostInCell = 15;                                          // keeps each number below the limit
     private const int HospitalsAt = 0, PatientsAt = 1, CheckAt = 3, LettersAt = 4;
-
-    /// <summary>The table for the words of a column.</summary>
-    public static WordSums OfColumn { get; } = new(cellsInPart: 48, LongestValue);
-
-    /// <summary>Numbers in a table.</summary>
-    public int Length => checked(Parts * cellsInPart * Cell);
-
-    private int Cell => LettersAt + longestWord / 2;
+    private const int Cell = LettersAt + LongestValue / 2;
 
     /// <summary>Adds the words of a column that enough of a hospital's patients have.</summary>
-    /// <inheritdoc cref="Add" path="/param"/>
-    public void AddFrequent(IEnumerable<(string Word, int Patients)> words, Span<double> into) => Add(words
-        .Where(one => one.Patients >= SmallestGroup && Encoding.UTF8.GetByteCount(one.Word) <= longestWord)
-        .OrderByDescending(one => one.Patients).ThenBy(one => one.Word, StringComparer.Ordinal).Take(MostWords), into);
-
-    /// <summary>Adds a hospital's words.</summary>
     /// <param name="words">Each word with its number of patients.</param>
     /// <param name="into">Length <see cref="Length"/>, all zeros; overwritten.</param>
-    public void Add(IEnumerable<(string Word, int Patients)> words, Span<double> into)
+    public static void AddFrequent(IEnumerable<(string Word, int Patients)> words, Span<double> into)
     {
-        foreach (var (word, patients) in words)
+        var frequent = words
+            .Where(one => one.Patients >= SmallestGroup && Encoding.UTF8.GetByteCount(one.Word) <= LongestValue)
+            .OrderByDescending(one => one.Patients).ThenBy(one => one.Word, StringComparer.Ordinal).Take(MostWords);
+        foreach (var (word, patients) in frequent)
         {
             var hasRoom = true;
             foreach (var cell in CellsOf(word))
@@ -63,13 +55,13 @@ internal sealed class WordSums(int cellsInPart, int longestWord)
 
     /// <summary>All words in the sum, the most frequent first.</summary>
     /// <param name="sums">Length <see cref="Length"/>.</param>
-    public List<(string Word, int Hospitals, long Patients)> Read(ReadOnlySpan<double> sums)
+    public static List<(string Word, int Hospitals, long Patients)> Read(ReadOnlySpan<double> sums)
     {
         var (left, found) = (sums.ToArray(), new List<(string Word, int Hospitals, long Patients)>());
         for (var isProgress = true; isProgress;)
         {
             isProgress = false;
-            for (var cell = 0; cell < Parts * cellsInPart; cell++)
+            for (var cell = 0; cell < Parts * CellsInPart; cell++)
             {
                 if (WordIn(left.AsSpan(cell * Cell, Cell)) is not { } word || !CellsOf(word).Contains(cell))
                     continue;
@@ -86,22 +78,22 @@ internal sealed class WordSums(int cellsInPart, int longestWord)
     /// <summary>Whether <see cref="Read"/> missed more than a tenth of the sum's words. A full table gives only a
     /// few words, and not the most frequent ones.</summary>
     /// <param name="found">The result of <see cref="Read"/> for these sums.</param>
-    public bool IsFull(ReadOnlySpan<double> sums, IEnumerable<(string Word, int Hospitals, long Patients)> found)
+    public static bool IsFull(ReadOnlySpan<double> sums, IEnumerable<(string Word, int Hospitals, long Patients)> found)
     {
         var entries = 0.0;
-        for (var cell = 0; cell < Parts * cellsInPart; cell++)
+        for (var cell = 0; cell < Parts * CellsInPart; cell++)
             entries += sums[cell * Cell + HospitalsAt];
         return 0.9 * entries > Parts * found.Sum(one => (long)one.Hospitals);
     }
 
     // The only word of a cell; null if the cell is empty or holds several words.
-    private string? WordIn(ReadOnlySpan<double> cell)
+    private static string? WordIn(ReadOnlySpan<double> cell)
     {
         var hospitals = cell[HospitalsAt];
         if (hospitals < 1)
             return null;
-        Span<byte> letters = stackalloc byte[longestWord];
-        for (var k = 0; k < longestWord / 2; k++)
+        Span<byte> letters = stackalloc byte[LongestValue];
+        for (var k = 0; k < LongestValue / 2; k++)
         {
             var pair = cell[LettersAt + k] / hospitals;
             if (pair != Math.Floor(pair) || pair is < 0 or > 0xFFFF)
@@ -112,9 +104,9 @@ internal sealed class WordSums(int cellsInPart, int longestWord)
         return cell[CheckAt] == hospitals * CheckOf(word) ? word : null;
     }
 
-    private void AddTo(Span<double> table, string word, int hospitals, long patients)
+    private static void AddTo(Span<double> table, string word, int hospitals, long patients)
     {
-        Span<byte> letters = stackalloc byte[longestWord];
+        Span<byte> letters = stackalloc byte[LongestValue];
         letters.Clear();
         Encoding.UTF8.GetBytes(word, letters);
         var check = CheckOf(word);
@@ -125,18 +117,16 @@ internal sealed class WordSums(int cellsInPart, int longestWord)
             cell[PatientsAt] += Math.Sign(patients) * (Math.Abs(patients) & 0xFFFF);
             cell[PatientsAt + 1] += Math.Sign(patients) * (Math.Abs(patients) >> 16);
             cell[CheckAt] += hospitals * check;
-            for (var k = 0; k < longestWord / 2; k++)
+            for (var k = 0; k < LongestValue / 2; k++)
                 cell[LettersAt + k] += hospitals * ((letters[2 * k] << 8) + letters[2 * k + 1]);
         }
     }
 
-    private int[] CellsOf(string word)
+    private static int[] CellsOf(string word)
     {
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(word));
-        // 16 bits spread words evenly only over a few cells.
-        return [.. Enumerable.Range(0, Parts).Select(part => part * cellsInPart + (int)((cellsInPart <= byte.MaxValue
-            ? BinaryPrimitives.ReadUInt16LittleEndian(hash.AsSpan(2 * part))
-            : BinaryPrimitives.ReadUInt32LittleEndian(hash.AsSpan(4 * part))) % cellsInPart))];
+        return [.. Enumerable.Range(0, Parts).Select(part =>
+            part * CellsInPart + BinaryPrimitives.ReadUInt16LittleEndian(hash.AsSpan(2 * part)) % CellsInPart)];
     }
 
     private static int CheckOf(string word)

@@ -181,11 +181,6 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 var lots = roles.PatientColumn is { } named ? holdout.LotsOf(named.Words) : holdout.LotsOf(rowKeys!);
                 return Array.ConvertAll(patientOf, patient => lots[patient]);
             }),
-            Pseudonyms = roles.PatientColumn is not { } people ? null : job =>
-            {
-                var pseudonyms = holdout.PseudonymsOf([.. people.Words, ""], job);
-                return (pseudonyms[^1], Array.ConvertAll(patientOf, patient => pseudonyms[patient]));
-            },
         };
         var sets = new List<int>[hospitals.Length + 1, 2];
         for (var row = 0; row < table.Rows; row++)

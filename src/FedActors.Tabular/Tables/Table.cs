@@ -15,10 +15,6 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     /// the rows have not been assigned to patients.</summary>
     public Lazy<ulong[]>? Lots { get; init; }
 
-    /// <summary>For a job's name: the <see cref="KeyedHoldout.PseudonymsOf">pseudonym</see> of the empty id, and that
-    /// of each row's patient. Null if the patients have no ids.</summary>
-    public Func<string, (ulong OfKey, ulong[] OfRow)>? Pseudonyms { get; init; }
-
     /// <summary>Rows whose image cannot be read. Null if nobody has checked.</summary>
     public IReadOnlySet<int>? RowsWithoutImage { get; init; }
 

@@ -204,32 +204,6 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Hospitals_with_a_common_key_find_their_shared_patients_and_name_the_rows()
-    {
-        File.WriteAllText(_federation.Office.PathOf("hub", "overlap.conf"),
-            "job { name = overlap, kind = statistics, target = y, find-shared-patients = on }");
-        var (key, named) = (HoldoutKeyFile.Draw(), new List<Task>());
-        var hub = await _federation.StartHub("");
-        foreach (var hospital in SmallFederation.Hospitals)
-        {
-            var (file, state) = (_federation.WriteHospital(hospital), _federation.Office.PathOf(hospital, "state"));
-            // The patients in rows 3 and 6 are at every hospital. One of them has no target.
-            File.WriteAllText(file, File.ReadAllText(file).Replace("SELECT x, y = 'a'",
-                $"SELECT if(nr % 3 = 2, '', '{hospital}') || nr AS patient, x, if(nr = 2, NULL, y = 'a')", StringComparison.Ordinal));
-            HoldoutKeyFile.Write(Path.Combine(Directory.CreateDirectory(state).FullName, "holdout-key"), key);
-            named.Add(LogLine.Of((await _federation.StartAsync(file)).Systems[0],
-                "Patients who also have records at another hospital: 2. Their first rows in the query: 3, 6."));
-        }
-
-        await Submit(hub, _federation.Office.PathOf("hub", "overlap.conf"));
-
-        var ended = await EndOf(hub);
-        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        await Task.WhenAll(named);
-        Assert.That(Described("overlap").Shared, Is.EqualTo(new SharedPatients(2, 3, IsComplete: true)));
-    }
-
-    [Test]
     public async Task Hospitals_count_with_noise_until_their_budget_is_spent()
     {
         const int Patients = 600;

@@ -71,7 +71,6 @@ public sealed class PlanRulesTests
         Plan with { Cohort = Plan.Cohort with { Minimum = 2 } },
         Plan.With(Honest with { Inputs = [.. Honest.Inputs, new InputPlan("Stage") { Kind = ColumnKind.Number }] }),
         Plan.With(Honest with { Inputs = [new InputPlan("y") { Kind = ColumnKind.Number }] }),
-        StatisticsJob.Of(Plan, "counts", [], sums: 1, Plan.Privacy) with { FindSharedPatients = true },
     }.Select(WhatOf), Has.All.Contains("does not fit the other settings"));
 
     [Test]

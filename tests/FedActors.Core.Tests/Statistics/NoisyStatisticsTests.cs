@@ -34,10 +34,10 @@ public class NoisyStatisticsTests
         });
 
     [Test]
-    public async Task A_hospital_refuses_questions_that_no_job_file_asks([Values] bool asksPseudonyms)
+    public async Task A_hospital_refuses_questions_that_no_job_file_asks()
     {
         var sex = new Axis(new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["f", "m"] }, []);
-        var plan = Question.JobOf(Plan, "crafted", [asksPseudonyms ? new PseudonymsQuestion("crafted", 9) : new GroupsQuestion([sex, sex, sex])]);
+        var plan = Question.JobOf(Plan, "crafted", [new GroupsQuestion([sex, sex, sex])]);
         var table = new Table([new Column("sex", [0], ["f"])], 1);
         var readiness = await new TabularTrainer(new Records(table, [0], [0]), new Records(table, [], [])).PrepareAsync(plan, default);
         Assert.That(readiness.Fault?.Fix, Does.Contain("No job file asks this"));

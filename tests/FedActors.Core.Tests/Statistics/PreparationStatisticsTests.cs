@@ -186,11 +186,11 @@ public class PreparationStatisticsTests
     public void A_word_is_in_the_sum_with_exactly_the_hospitals_where_five_patients_have_it() =>
         Gen.Int[0, 12].Array[100].Array[1, 8].Sample(hospitals =>
         {
-            var sums = new double[WordSums.OfColumn.Length];
+            var sums = new double[WordSums.Length];
             foreach (var counts in hospitals)
             {
-                var own = new double[WordSums.OfColumn.Length];
-                WordSums.OfColumn.AddFrequent(counts.Select((patients, word) => ($"Wort {word} für Ä", patients)), own);
+                var own = new double[WordSums.Length];
+                WordSums.AddFrequent(counts.Select((patients, word) => ($"Wort {word} für Ä", patients)), own);
                 Add(own, sums);
             }
             var expected = Enumerable.Range(0, 100).Select(word =>
@@ -198,7 +198,7 @@ public class PreparationStatisticsTests
                 int[] enough = [.. hospitals.Select(counts => Sent(counts).Contains(word) ? counts[word] : 0)];
                 return ($"Wort {word} für Ä", enough.Count(patients => patients > 0), (long)enough.Sum());
             });
-            return WordSums.OfColumn.Read(sums).ToHashSet().SetEquals(expected.Where(one => one.Item2 > 0));
+            return WordSums.Read(sums).ToHashSet().SetEquals(expected.Where(one => one.Item2 > 0));
 
             // A hospital adds its most frequent words.
             static HashSet<int> Sent(int[] counts) =>

@@ -85,17 +85,6 @@ public sealed class PatientsPageTests
         Assert.That(ReportTests.Table(page, "", "All")[1][0], Is.EqualTo(warns ? "biopsies" : "age (years)"));
     }
 
-    [TestCase(37, 5, true, "several hospitals: 37. All other numbers count them at each hospital.")]
-    [TestCase(3, 5, true, "several hospitals: a few.")]
-    [TestCase(0, 4, true, "several hospitals: none. There can be more, because only 4 of 5 hospitals")]
-    [TestCase(0, 1, true, "did not run")]
-    [TestCase(0, 5, false, "Some patients were not compared.")]
-    public void The_page_says_what_the_search_for_shared_patients_found(int found, int hospitals, bool isComplete, string says) =>
-        Assert.That(ReportTests.Text(PatientsPage.Of(Patients with
-        {
-            Statistics = Statistics with { Shared = new SharedPatients(found, hospitals, isComplete) },
-        })), Does.Contain(says));
-
     [Test]
     public void A_survival_curve_is_drawn_and_described_in_words()
     {
