@@ -284,7 +284,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
         var bytesDown = (long)model.Bytes * (ended.Survivors.Length + ended.Dropped.Length);
         var record = new RoundRecord(
             ended.Id, ended.Survivors, ended.Dropped, model.Hash, loss, metrics, sum.TotalWeight,
-            Saturated: 0, ended.BytesUp, bytesDown, now - ended.OpenedAt, ended.SumHash, ended.ByHospitals)
+            ended.BytesUp, bytesDown, now - ended.OpenedAt, ended.SumHash, ended.ByHospitals)
         {
             Shortened = sum.Shortened,
             Failed = sum.Failed,

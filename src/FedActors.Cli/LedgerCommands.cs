@@ -58,8 +58,8 @@ internal static class LedgerCommands
             "The file where the node looks for the key. The node's error message names the file.");
         var command = new CommandWithExample(
             "holdout-key",
-            "Creates the holdout key for a ledger of an earlier version. The key decides which patients are held out "
-                + "of training. Restore a lost key from the ledger's backup: a new key would hold out other patients.",
+            "Creates a holdout key. The key decides which patients are held out of training. Restore a lost key from "
+                + "the ledger's backup if you can: a new key holds out other patients.",
             "fedactors privacy holdout-key --file stroke-unit.ledger.holdout-key") { file };
         command.SetAction(parsed =>
         {
@@ -124,13 +124,7 @@ internal static class LedgerCommands
             "The last record that this ledger shares with the missing one, such as the last record of the backup. "
                 + "Default: no record is shared, and the whole amount of the head is charged.");
         var epsilon = Optional<double>("--epsilon", "E",
-            "An extra charge for spending that no witness knows.\nA ledger was charged too little if the hospital "
-                + "took part in jobs with noise while its node file had holdout = shuffled, evenly-spaced or "
-                + "listed, sites = label-counts or listed, or minimum-rows above 1. The shipped hospital.conf had "
-                + "holdout = shuffled. Then one patient changed which other patients were trained on. The true "
-                + "loss is unknown: we measured 10 to 24 times the epsilon charged. The safe way is to charge "
-                + "everything that is left. Take both numbers from 'fedactors privacy status', for this option and "
-                + "for --delta. Then no job with noise runs until the data officer raises the limit in the policy.");
+            "An extra charge for spending that no witness knows.");
         var delta = Optional<double>("--delta", "D", "An extra charge of delta.");
         var command = new CommandWithExample(
             "reconcile",

@@ -84,7 +84,6 @@ internal static class RunMetrics
         plan.Privacy.Mode == PrivacyMode.Off
             ? 0
             : JobPrivacy.EpsilonAfter(plan, FederationState.CohortSize(hospitals, plan.CohortRules), releases),
-        record.Saturated,
         record.Metrics?.LogLoss ?? double.NaN,
         record.ByHospitals)
     {

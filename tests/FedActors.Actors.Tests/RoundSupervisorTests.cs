@@ -72,12 +72,12 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
     {
         Open();
         _hospitals[Cohort[0]].FishForMessage<RoundProtocol.RoundOffered>(_ => true);
-        _hospitals[Cohort[0]].Reply(new RoundProtocol.Declined(Id, Cohort[0], DropReason.Diverged, "It diverged."));
+        _hospitals[Cohort[0]].Reply(new RoundProtocol.Declined(Id, Cohort[0], DropReason.Failed, "It failed."));
         foreach (var hospital in Cohort[1..])
             Send(hospital);
 
         Assert.That(_coordinator.ExpectMsg<SupervisionProtocol.RoundEnded>().Dropped.Single().Detail,
-            Is.EqualTo("It diverged."));
+            Is.EqualTo("It failed."));
     }
 
     [Test]

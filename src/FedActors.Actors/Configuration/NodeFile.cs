@@ -59,13 +59,12 @@ public static class NodeFile
         HubPlan ReadHub(HoconReader reader)
         {
             var job = reader.FilePath("job", "");
-            // Earlier versions called this key door. Their files stay valid.
-            var key = reader.Keys.Contains("door") && reader.Text("address", "").Length == 0 ? "door" : "address";
+            var address = reader.Text("address", "");
             var hub = new HubPlan(
                 ReadListen(reader), job.Length == 0 ? null : job,
                 reader.Duration("patience", TimeSpan.FromSeconds(5), TimeSpan.FromDays(1)),
                 ReadManagement(reader.Section("management")),
-                reader.Text(key, "") is { Length: > 0 } address ? HostPort.Read(reader, key, address) : null,
+                address.Length > 0 ? HostPort.Read(reader, "address", address) : null,
                 ReadCluster(reader.Section("cluster")),
                 (int)reader.Integer("petabridge-port", 1, 65_535));
             reader.Done();

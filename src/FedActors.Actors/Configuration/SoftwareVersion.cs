@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace FedActors.Actors.Configuration;
 
-/// <summary>The version of this software. Nodes of neighbouring versions work together.</summary>
+/// <summary>The version of this software.</summary>
 public static class SoftwareVersion
 {
     /// <summary>Without the commit, such as "0.2.0".</summary>

@@ -164,6 +164,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             return "none yet; the node creates the journal at its first start";
         try
         {
+            JournalFormat.CheckFile(file);
             using var connection = new SqliteConnection(
                 new SqliteConnectionStringBuilder
                 {
@@ -330,6 +331,11 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             var me = new HospitalId(kit.Manifest.Site);
             var answer = await client.AskAsync(new SessionProtocol.Hello(me, Digest.Of(Guid.NewGuid().ToByteArray())),
                 Patience, CancellationToken.None);
+            if (ProtocolVersion.CheckAnswer(answer) is { } mismatch)
+            {
+                Add("access to the hub", Health.Fail, mismatch.What, mismatch.Number, mismatch.Fix);
+                return;
+            }
             Add("access to the hub", $"{hub} is the hub and accepts this site");
             if (answer is SessionProtocol.Challenge { At: { } said })
                 Compare("the hub's", Ahead(asked, said, clock.GetUtcNow()));

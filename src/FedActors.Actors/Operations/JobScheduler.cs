@@ -25,7 +25,7 @@ namespace FedActors.Actors.Operations;
 /// An operator's command to the job also applies to its statistics job. Another statistics job can follow the training,
 /// for example for the baseline of a survival model.
 /// Parent: the hub. Children: a Coordinator for each job, created when it is first needed. Persistence id:
-/// <c>desk</c>.
+/// <c>scheduler</c>.
 /// </summary>
 public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWithTimers
 {
@@ -42,7 +42,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     // again.
     private static readonly TimeSpan Rhythm = TimeSpan.FromMilliseconds(200);
 
-    // How long to wait for the ledger states that hospitals remember. A hospital with an older version never answers.
+    // How long to wait for the ledger states that hospitals remember. A hospital may go away before it answers.
     private static readonly TimeSpan AnswerDue = TimeSpan.FromSeconds(10);
 
     // How long to wait until the hospitals say which sums they take part in.
@@ -213,8 +213,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         Command<Terminated>(OnTerminated);
     }
 
-    // Journals of earlier versions use this name.
-    public override string PersistenceId => "desk";
+    public override string PersistenceId => "scheduler";
 
     public ITimerScheduler Timers { get; set; } = null!;
 

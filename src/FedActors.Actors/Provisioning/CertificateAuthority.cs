@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -127,9 +128,9 @@ public sealed class CertificateAuthority
         if (_state.Members.Any(member => member.Key == key && member.Name != name))
             throw new FaultException(new Fault(FaultNumber.SiteNameTaken, "Another site already uses this key.",
                 requestFile, "Each site must make its own key. Run 'fedactors provision csr' at that site."));
-        var former = LastKeyOf(name) is { } last && (known is null || last != key)
-            ? _state.FormerKeys.Add(last)
-            : _state.FormerKeys;
+        var former = _state.FormerKeys;
+        if (known is not null && known.Key != key)
+            former = former.Add(known.Key);
         if (former.Contains(key))
             throw new FaultException(new Fault(
                 FaultNumber.CertificateRevoked, "The key in this request is revoked, or was replaced.", requestFile,
@@ -147,17 +148,6 @@ public sealed class CertificateAuthority
         };
         Save();
         return (name, known?.Key != key);
-    }
-
-    // Offices of earlier versions have no list of former keys. There, only the last certificate shows a revoked key.
-    private string? LastKeyOf(string name)
-    {
-        if (_state.Members.FirstOrDefault(member => member.Name == name) is { } current)
-            return current.Key;
-        if (!File.Exists(IssuedFile(name)))
-            return null;
-        using var last = X509CertificateLoader.LoadCertificateFromFile(IssuedFile(name));
-        return Convert.ToHexStringLower(Certificates.KeyOf(last).Point.Span);
     }
 
     /// <summary>Revokes the site's certificate and removes the site from the roster.</summary>
@@ -276,6 +266,7 @@ public sealed class CertificateAuthority
     {
         /// <summary>Keys that were revoked or replaced. They may be stolen, so they never get a certificate again.
         /// </summary>
+        [JsonRequired]
         public ImmutableSortedSet<string> FormerKeys { get; init; } = [];
     }
 

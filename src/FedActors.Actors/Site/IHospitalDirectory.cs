@@ -21,7 +21,7 @@ public interface IHospitalDirectory
 
     /// <summary>
     /// What to do if the hospital's list of members differs from the hub's. Such a hospital cannot take part in secure
-    /// sums. Null if the lists agree, or if an older node does not report its list.
+    /// sums. Null if the lists agree, or if the hospital has not reported its list yet.
     /// </summary>
     string? OtherKitOf(HospitalId hospital) => null;
 

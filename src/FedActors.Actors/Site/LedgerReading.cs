@@ -54,6 +54,8 @@ public sealed record LedgerReading(PrivacyLedger? Ledger, PrivacyRefusal? Damage
         var (start, end, position, isAtEnd) = (0, 0, 0L, false);
         PrivacyLedger? ledger = null;
         Fill();
+        if (LedgerCodec.ReadVersion(buffer.AsSpan(0, end)) is { } version and not LedgerCodec.Version)
+            return new LedgerReading(null, new PrivacyRefusal.LedgerOfAnotherVersion(version), 0);
         if (!buffer.AsSpan(0, end).StartsWith(LedgerCodec.Preamble))
             return Damaged(0, "the file does not start like a ledger.");
         Take(LedgerCodec.Preamble.Length);

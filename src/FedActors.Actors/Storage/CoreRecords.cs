@@ -89,8 +89,5 @@ internal static class CoreRecords
             typeof(AggregationEvent.SurvivorSetFixed)),
     ];
 
-    /// <summary>For records that a journal stores as the wire sends them.</summary>
-    public static RecordSchema Schema { get; } = new(wire: null, Lines);
-
     private static Line Plan<T>() => Part<T>([.. PlanFields.Of(typeof(T)).Select(field => field.Property.Name)]);
 }

@@ -1,25 +1,21 @@
 using System.Runtime.Serialization;
-using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Serialization;
+using FedActors.Core.Identity;
 using Google.Protobuf;
 
 namespace FedActors.Actors.Storage;
 
 /// <summary>
-/// Journal events as Protobuf, as <see cref="JournalSchema"/> describes them. A manifest ends with the version of its
-/// event. If an event changes its meaning, it gets a new manifest, and the old one stays readable.
+/// Journal events as Protobuf, as <see cref="JournalSchema"/> describes them. Each event ends with a seal.
 /// </summary>
 public sealed class JournalSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>
-    /// Length of the seal behind each event: the first eight bytes of the event's SHA-256, as a field that no event
-    /// has. The seal reveals a change in the database that would still read. Events of older versions have no seal.
+    /// Length of the seal behind each event: the start of the SHA-256 of its manifest and its bytes. The seal reveals
+    /// damage in the database. It has no key, so it does not stop a forger.
     /// </summary>
-    internal const int SealBytes = 11;
-
-    // Field 1000, eight bytes.
-    private static ReadOnlySpan<byte> SealTag => [0xC2, 0x3E, 0x08];
+    internal const int SealBytes = 8;
 
     /// <summary>Every event type with its manifest, for the test that freezes them.</summary>
     public static IReadOnlyDictionary<string, Type> Manifests => JournalSchema.Records.Manifests;
@@ -30,21 +26,22 @@ public sealed class JournalSerializer(ExtendedActorSystem system) : SerializerWi
 
     public override byte[] ToBinary(object obj)
     {
-        var bytes = JournalSchema.Records.Of(obj).Codec.ToBytes(obj);
-        return [.. bytes, .. SealOf(bytes)];
+        var (manifest, codec) = JournalSchema.Records.Of(obj);
+        var content = codec.ToBytes(obj);
+        return [.. content, .. ComputeSeal(manifest, content)];
     }
 
-    /// <exception cref="SerializationException">An unknown manifest, or bytes that were changed.</exception>
+    /// <exception cref="SerializationException">An unknown manifest, or a missing or wrong seal.</exception>
     public override object FromBinary(byte[] bytes, string manifest)
     {
         var codec = JournalSchema.Records.Find(manifest) ?? throw new SerializationException(
             $"The journal holds an event '{manifest}' that this version does not know.");
-        if (bytes.Length >= SealBytes && bytes.AsSpan(bytes.Length - SealBytes).StartsWith(SealTag)
-            && !bytes.AsSpan(bytes.Length - SealBytes).SequenceEqual(SealOf(bytes.AsSpan(0, bytes.Length - SealBytes))))
+        var length = bytes.Length - SealBytes;
+        if (length < 0 || !bytes.AsSpan(length).SequenceEqual(ComputeSeal(manifest, bytes.AsSpan(0, length))))
             throw new SerializationException($"The journal's event '{manifest}' was changed after it was written.");
         try
         {
-            return codec.Read(new CodedInputStream(bytes));
+            return codec.Read(new CodedInputStream(bytes, 0, length));
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or ArgumentException or OverflowException)
         {
@@ -52,6 +49,6 @@ public sealed class JournalSerializer(ExtendedActorSystem system) : SerializerWi
         }
     }
 
-    private static byte[] SealOf(ReadOnlySpan<byte> bytes) =>
-        [.. SealTag, .. SHA256.HashData(bytes).AsSpan(0, SealBytes - SealTag.Length)];
+    private static byte[] ComputeSeal(string manifest, ReadOnlySpan<byte> content) =>
+        new CanonicalWriter("FA/event/v1").Text(manifest).Bytes(content).Seal().ToBytes()[..SealBytes];
 }

@@ -21,13 +21,17 @@ public static class PostgresDatabase
 
     private const string EpochSetting = "fedactors.epoch";
 
+    private const string ListTables = "SELECT tablename FROM pg_tables WHERE schemaname = current_schema()";
+
     /// <exception cref="FaultException">FA-7130 to FA-7137: the database cannot be reached or used, or is not safe for
-    /// a journal.</exception>
+    /// a journal. FA-3009: it has another format.</exception>
     public static StateDatabase Open(PostgresPlan plan)
     {
         var database = Of(StringOf(plan));
         try
         {
+            using (var reader = new NpgsqlConnection(database.ConnectionString))
+                JournalFormat.Check(reader, ListTables, $"{plan.Place}.database");
             using var connection = database.Connect();
             using var command =
                 connection.Command("SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')");

@@ -6,30 +6,17 @@ namespace FedActors.Actors.Storage;
 
 /// <summary>
 /// The records of the wire or of the journal, one line each. A line names the record's properties in the order of their
-/// Protobuf field numbers: 1, 2, ... The numbers are frozen. A new property goes to the end of the line, wherever it
-/// stands in the record.
-/// <para>Journals of earlier versions have some records in another shape. Their lines use:</para>
-/// <list type="bullet">
-/// <item><c>Ring.Range</c>: a property of a part that has no message of its own.</item>
-/// <item><c>Session = Message.Session</c>: one field for two properties that are always equal.</item>
-/// <item><c>Link?</c>: a digest that is left out if it is unknown.</item>
-/// </list>
+/// Protobuf field numbers: 1, 2, ... A change of a line needs a new <see cref="JournalFormat.Version"/> if a journal
+/// stores the record, and a new <see cref="Transport.ProtocolVersion.Current"/> if nodes send it.
 /// </summary>
 internal sealed class RecordSchema
 {
-    public const string Same = " = ";
-    public const char MayBeUnknown = '?';
-
-    private readonly RecordSchema? _wire;
     private readonly ImmutableDictionary<Type, Line> _lines;
     private readonly ImmutableDictionary<string, Type> _manifests;
     private readonly ConcurrentDictionary<Type, RecordCodec> _codecs = [];
 
-    /// <param name="wire">Null for the schema of the wire. The journal's schema only has lines for records that the
-    /// wire does not have, or has in another shape.</param>
-    public RecordSchema(RecordSchema? wire, params ImmutableArray<Line> lines)
+    public RecordSchema(params ImmutableArray<Line> lines)
     {
-        _wire = wire;
         _lines = lines.ToImmutableDictionary(line => line.Type);
         _manifests = lines.Where(line => line.Manifest.Length > 0)
             .ToImmutableDictionary(line => line.Manifest, line => line.Type);
@@ -52,8 +39,7 @@ internal sealed class RecordSchema
     public (string Manifest, RecordCodec Codec) Of(object message) =>
         _lines.TryGetValue(message.GetType(), out var line) && line.Manifest.Length > 0
             ? (line.Manifest, CodecOf(line.Type))
-            : throw new SerializationException(
-                $"{message.GetType().Name} is not a message of {(_wire is null ? "the wire" : "the journal")}.");
+            : throw new SerializationException($"{message.GetType().Name} is not a message of this schema.");
 
     public RecordCodec? Find(string manifest) =>
         _manifests.TryGetValue(manifest, out var type) ? CodecOf(type) : null;
@@ -69,7 +55,7 @@ internal sealed class RecordSchema
 
     // This recursion ends, because no record is a part of itself.
     private RecordCodec CodecOf(Type type) => _codecs.GetOrAdd(type, type =>
-        new RecordCodec(type, LineOf(type).Names, PartOf, isJournal: _wire is not null));
+        new RecordCodec(type, LineOf(type).Names, PartOf));
 
     private ValueCodec PartOf(Type type)
     {
@@ -80,7 +66,7 @@ internal sealed class RecordSchema
     }
 
     private Line LineOf(Type type) =>
-        _lines.GetValueOrDefault(type) ?? _wire?._lines.GetValueOrDefault(type)
+        _lines.GetValueOrDefault(type)
         ?? throw new InvalidOperationException($"{type.Name} has no line in the schema.");
 
     /// <param name="Manifest">Empty if the record is a part of others.</param>

@@ -58,12 +58,13 @@ public sealed class StateDatabase
 
     /// <summary>Opens or creates the SQLite file in WAL mode. Call this before any actor needs it.</summary>
     /// <param name="isFlushed">See <see cref="IsFlushed"/>.</param>
-    /// <exception cref="FaultException">The file cannot be opened or written, or is not a database.</exception>
+    /// <exception cref="FaultException">The file cannot be opened or written, or has another format.</exception>
     public static StateDatabase Open(string path, bool isFlushed = true)
     {
         var database = OfFile(path, isFlushed);
         try
         {
+            JournalFormat.CheckFile(path);
             PrivateFile.Make(path);
             using var connection = database.Connect();
             // WAL mode is stored in the file, not in the connection. A write takes 1.2 ms instead of 4.2 ms.
@@ -79,7 +80,7 @@ public sealed class StateDatabase
     }
 
     /// <summary>
-    /// Opens a connection. Creates the tables for blobs and for the models of each job if they are missing.
+    /// Opens a connection. Creates the tables for the version, the blobs and the jobs' models if they are missing.
     /// </summary>
     /// <exception cref="DbException">The database cannot be reached or written.</exception>
     public DbConnection Connect()
@@ -88,7 +89,8 @@ public sealed class StateDatabase
         try
         {
             connection.Open();
-            var create = $"CREATE TABLE IF NOT EXISTS blobs {_blobTable}; CREATE TABLE IF NOT EXISTS models "
+            var create = $"{JournalFormat.CreateTable}; CREATE TABLE IF NOT EXISTS blobs {_blobTable}; "
+                + "CREATE TABLE IF NOT EXISTS models "
                 + "(journal TEXT NOT NULL, sha256 TEXT NOT NULL, PRIMARY KEY (journal, sha256))";
             try
             {

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Runtime.Serialization;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using Google.Protobuf;
 using CoreBytes = FedActors.Core.Identity.ByteString;
@@ -11,34 +10,29 @@ namespace FedActors.Actors.Storage;
 
 /// <summary>Writes and reads one type of value after its field's tag.</summary>
 /// <param name="Name">The name in the golden schema.</param>
-/// <param name="Default">The value that the journal leaves out; null if a field of this kind is always written.</param>
 internal sealed record ValueCodec(
-    string Name, WireFormat.WireType Kind, object? Default, Action<CodedOutputStream, object> Write,
-    Func<CodedInputStream, object> Read)
+    string Name, WireFormat.WireType Kind, Action<CodedOutputStream, object> Write, Func<CodedInputStream, object> Read)
 {
     private static readonly ImmutableDictionary<Type, ValueCodec> Known = new Dictionary<Type, ValueCodec>
     {
-        [typeof(int)] = Whole("int32", 0, value => (int)value, value => checked((int)value)),
-        [typeof(long)] = Whole("int64", 0L, value => (long)value, value => value),
-        [typeof(bool)] = Whole("bool", false, value => (bool)value ? 1 : 0, value => value != 0),
-        [typeof(TimeSpan)] = Whole("ticks", TimeSpan.Zero,
-            value => ((TimeSpan)value).Ticks, value => TimeSpan.FromTicks(value)),
-        [typeof(DateTimeOffset)] = Whole("utc-ticks", default(DateTimeOffset),
+        [typeof(int)] = Whole("int32", value => (int)value, value => checked((int)value)),
+        [typeof(long)] = Whole("int64", value => (long)value, value => value),
+        [typeof(bool)] = Whole("bool", value => (bool)value ? 1 : 0, value => value != 0),
+        [typeof(TimeSpan)] = Whole("ticks", value => ((TimeSpan)value).Ticks, value => TimeSpan.FromTicks(value)),
+        [typeof(DateTimeOffset)] = Whole("utc-ticks",
             value => ((DateTimeOffset)value).UtcTicks, value => new DateTimeOffset(value, TimeSpan.Zero)),
-        [typeof(double)] = new("double", WireFormat.WireType.Fixed64, 0.0,
+        [typeof(double)] = new("double", WireFormat.WireType.Fixed64,
             (output, value) => output.WriteDouble((double)value), input => input.ReadDouble()),
-        [typeof(string)] = new("string", WireFormat.WireType.LengthDelimited, "",
+        [typeof(string)] = new("string", WireFormat.WireType.LengthDelimited,
             (output, value) => output.WriteString((string)value), input => input.ReadString()),
-        [typeof(HospitalId)] = new("hospital", WireFormat.WireType.LengthDelimited, null,
+        [typeof(HospitalId)] = new("hospital", WireFormat.WireType.LengthDelimited,
             (output, value) => output.WriteString(value.ToString()), input => new HospitalId(input.ReadString())),
-        [typeof(Digest)] = Raw<Digest>("digest", null, value => value.ToBytes(), bytes => new Digest(bytes)),
-        [typeof(Signature)] = Raw<Signature>("signature", default(Signature),
+        [typeof(Digest)] = Raw<Digest>("digest", value => value.ToBytes(), bytes => new Digest(bytes)),
+        [typeof(Signature)] = Raw<Signature>("signature",
             value => value.Span.ToArray(), bytes => bytes.Length == 0 ? default : new Signature(bytes)),
-        [typeof(CoreBytes)] = Raw<CoreBytes>("bytes", default(CoreBytes),
-            value => value.AsMemory(), bytes => CoreBytes.Own(bytes)),
-        [typeof(ImmutableArray<byte>)] = Raw<ImmutableArray<byte>>("bytes", null,
+        [typeof(CoreBytes)] = Raw<CoreBytes>("bytes", value => value.AsMemory(), bytes => CoreBytes.Own(bytes)),
+        [typeof(ImmutableArray<byte>)] = Raw<ImmutableArray<byte>>("bytes",
             value => value.AsMemory(), ImmutableCollectionsMarshal.AsImmutableArray),
-        [typeof(Metrics)] = MetricsCodec.Codec,
     }.ToImmutableDictionary();
 
     /// <summary>The codec of a scalar, or null if the type is a record.</summary>
@@ -72,20 +66,20 @@ internal sealed record ValueCodec(
 
     /// <summary>A message within another.</summary>
     public static ValueCodec Message(string name, Func<object, byte[]> write, Func<ProtoBytes, object> read) => new(
-        name, WireFormat.WireType.LengthDelimited, null,
+        name, WireFormat.WireType.LengthDelimited,
         (output, value) => WriteBytes(output, write(value)), input => read(input.ReadBytes()));
 
-    private static ValueCodec Whole(string name, object zero, Func<object, long> write, Func<long, object> read) => new(
-        name, WireFormat.WireType.Varint, zero,
+    private static ValueCodec Whole(string name, Func<object, long> write, Func<long, object> read) => new(
+        name, WireFormat.WireType.Varint,
         (output, value) => output.WriteInt64(write(value)), input => read(input.ReadInt64()));
 
     private static ValueCodec Raw<T>(
-        string name, object? empty, Func<T, ReadOnlyMemory<byte>> write, Func<byte[], T> read) where T : struct =>
-        new(name, WireFormat.WireType.LengthDelimited, empty,
+        string name, Func<T, ReadOnlyMemory<byte>> write, Func<byte[], T> read) where T : struct =>
+        new(name, WireFormat.WireType.LengthDelimited,
             (output, value) => WriteBytes(output, write((T)value)), input => read(Array(input.ReadBytes())));
 
     private static ValueCodec Enumeration(Type type) => Whole(
-        "enum", Enum.ToObject(type, 0), value => Convert.ToInt64(value, null), number => Enum.ToObject(type, number));
+        "enum", value => Convert.ToInt64(value, null), number => Enum.ToObject(type, number));
 
     private static void WriteBytes(CodedOutputStream output, ReadOnlyMemory<byte> bytes) =>
         output.WriteBytes(UnsafeByteOperations.UnsafeWrap(bytes));

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Site;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
@@ -13,11 +14,8 @@ namespace FedActors.Actors.Transport;
 /// </summary>
 public sealed class AggregatorHost : ReceiveActor
 {
-    /// <summary>
-    /// Both nodes sign their session under this name. The name changes with the protocol. So nodes with different
-    /// protocols do not connect, and the leading node opens the sum itself.
-    /// </summary>
-    internal static readonly HospitalId LineName = new("aggregator-3");
+    /// <summary>Both nodes sign their session under this name.</summary>
+    internal static readonly HospitalId LineName = new("aggregator");
 
     /// <summary>The largest message, in bytes. Fits a sum of a hundred million coordinates.</summary>
     internal const int MessageBytes = 1 << 30;
@@ -28,12 +26,20 @@ public sealed class AggregatorHost : ReceiveActor
     /// <summary>The other node counts as gone after this time without a heartbeat.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
+    private bool _isMismatchLogged;
+
     public AggregatorHost(HubIdentity identity)
     {
         var nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
         var acceptor = new SessionAcceptor(identity.Key, nonce, epoch: 0);
-        Receive<SessionProtocol.Hello>(
-            hello => hello.Hospital == LineName, hello => Sender.Tell(acceptor.Answer(hello)));
+        Receive<SessionProtocol.Hello>(hello =>
+        {
+            // Without an answer, the leading node opens the sum itself.
+            if (ProtocolVersion.Check("The leading node", hello.Protocol) is { } mismatch)
+                LogMismatch(mismatch);
+            else if (hello.Hospital == LineName)
+                Sender.Tell(acceptor.Answer(hello));
+        });
         Receive<SessionProtocol.Envelope>(piece =>
         {
             if (piece.Hospital == LineName
@@ -43,6 +49,14 @@ public sealed class AggregatorHost : ReceiveActor
     }
 
     public static Props Props(HubIdentity identity) => Akka.Actor.Props.Create<AggregatorHost>(identity);
+
+    // A hello has no signature, so any member of the cluster could fill the log with these lines.
+    private void LogMismatch(Fault mismatch)
+    {
+        if (!_isMismatchLogged)
+            Context.GetLogger().Warning("{Fault}", mismatch);
+        _isMismatchLogged = true;
+    }
 
     /// <summary>
     /// Represents the supervisor and the hospitals to one session's aggregator. Parent: the host. Children: the

@@ -135,6 +135,12 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         // A hello has no signature. Its version counts only until the hospital has a session.
         if (BoxOf(hello.Hospital).End is null)
             Hospitals.HearVersion(hello.Hospital, hello.Version);
+        if (ProtocolVersion.Check($"{hello.Hospital}", hello.Protocol) is { } mismatch)
+        {
+            Log(BoxOf(hello.Hospital).Lines, LogLevel.WarningLevel, "{Fault}", mismatch);
+            Sender.Tell(new SessionProtocol.VersionRefused(ProtocolVersion.Current));
+            return;
+        }
         var roster = _identity.Roster;
         Sender.Tell(_acceptor!.Answer(hello) with
         {
@@ -248,8 +254,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         }
         Hear(wanted.Hospital, box);
         HearKit(wanted.Hospital, box, wanted);
-        if (wanted.Version.Length > 0)
-            Hospitals.HearVersion(wanted.Hospital, wanted.Version);
+        Hospitals.HearVersion(wanted.Hospital, wanted.Version);
         box.Outbox.Heard(wanted.Heard);
         // The newest question counts. An older one belongs to a connection that failed.
         box.Reply(new SessionProtocol.Mail([]));

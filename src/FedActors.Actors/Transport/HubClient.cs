@@ -251,7 +251,7 @@ public sealed class HubClient : IHubClient
 
     private HubException Unreadable(string what) => new(new Fault(FaultNumber.HubUnreachable,
         $"The hub's answer cannot be used: {what}", $"{_hub}",
-        "Check that hub and hospital have neighbouring versions."));
+        "Check that hub and hospital run the same version of FedActors."));
 
     /// <summary>Explains a failed request. Null if the exception has another cause.</summary>
     private HubException? TroubleOf(Exception failure)

@@ -161,6 +161,10 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                     $"The hub does not answer: {failure.Message.TrimEnd('.')}.", "", "Wait."));
                 AskLater(answered.Question);
                 return;
+            case (SessionProtocol.Hello, _) when ProtocolVersion.CheckAnswer(answered.Reply) is { } mismatch:
+                Log(mismatch);
+                AskLater(answered.Question);
+                return;
             case (SessionProtocol.Hello, SessionProtocol.Challenge challenge):
                 if (RefusalOf(challenge) is { } refusal)
                 {
@@ -344,10 +348,10 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         switch (_outbox.End!.Open(piece))
         {
             case SessionStep.Whole whole:
-                if (WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out _))
+                if (WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))
                     _inbox.Tell(new HubInbox.Letter(whole.Conversation, message));
                 else
-                    _log.Warning("A message of the hub cannot be read. Does it have a newer version?");
+                    _log.Warning("A message of the hub cannot be read: {Reason}", PeerText.Safe(reason));
                 return true;
             case SessionStep.Refused refused:
                 _log.Warning("A message in the name of the hub is refused: {Reason}", refused.Reason);

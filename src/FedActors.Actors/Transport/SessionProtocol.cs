@@ -12,6 +12,7 @@ namespace FedActors.Actors.Transport;
 ///   hub connection                           gateway
 ///      │ ── Hello ───────────────────────────▶ │
 ///      │ ◀───────────────────── Challenge ──── │   signed; both random numbers name the session
+///      │ ◀───────────── or VersionRefused ──── │
 ///      │ ── Posted (first: Attach) ──────────▶ │   signed messages, numbered without a gap
 ///      │ ◀───────────────────────── Heard ──── │
 ///      │ ── MailWanted ──────────────────────▶ │   the hub waits until it has a message
@@ -49,7 +50,14 @@ public static class SessionProtocol
     {
         /// <summary>The version of the hospital's software.</summary>
         public string Version { get; init; } = "";
+
+        /// <summary>The sender's <see cref="ProtocolVersion"/>. Null if the sender names none.</summary>
+        public int? Protocol { get; init; } = ProtocolVersion.Current;
     }
+
+    /// <summary>Hub → hospital. The answer to a <see cref="Hello"/> with another protocol version.</summary>
+    /// <param name="Protocol">The hub's <see cref="ProtocolVersion"/>.</param>
+    public sealed record VersionRefused(int Protocol) : IWireMessage;
 
     /// <summary>Hospital → hub. Messages, in the order of their numbers.</summary>
     public sealed record Posted(HospitalId Hospital, ImmutableArray<Envelope> Messages) : WithKit, IQuestion;
@@ -96,6 +104,9 @@ public static class SessionProtocol
 
         /// <summary>The version of the hub's software.</summary>
         public string Version { get; init; } = "";
+
+        /// <summary>The sender's <see cref="ProtocolVersion"/>. Null if the sender names none.</summary>
+        public int? Protocol { get; init; } = ProtocolVersion.Current;
 
         public Digest Statement() =>
             new CanonicalWriter("FA/challenge/v2").Hospital(Hospital).Digest(Nonce).Digest(HubNonce).Int64(

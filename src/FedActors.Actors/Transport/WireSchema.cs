@@ -7,11 +7,12 @@ namespace FedActors.Actors.Transport;
 /// <summary>Every record that may cross between two nodes.</summary>
 internal static class WireSchema
 {
-    public static RecordSchema Records { get; } = new(wire: null,
+    public static RecordSchema Records { get; } = new(
     [
-        Message<Hello>("hello/1", "Hospital", "Nonce", "Version"),
+        Message<Hello>("hello/1", "Hospital", "Nonce", "Version", "Protocol"),
+        Message<VersionRefused>("version-refused/1", "Protocol"),
         Message<Challenge>("challenge/1",
-            "Hospital", "Nonce", "HubNonce", "Signature", "Epoch", "At", "Version", "Roster", "Kit"),
+            "Hospital", "Nonce", "HubNonce", "Signature", "Epoch", "At", "Version", "Roster", "Kit", "Protocol"),
         Message<Envelope>("envelope/1",
             "Session", "Hospital", "IsUp", "Number", "Conversation", "Manifest", "Part", "Parts", "Bytes", "Signature"),
         Message<Attach>("attach/1", "Nonce"),

@@ -182,8 +182,7 @@ public sealed record FixedPointCode
     /// <summary>Decodes the sum of <paramref name="parties"/> encoded updates.</summary>
     /// <param name="parties">The expected number of updates in the sum.</param>
     /// <returns>The weighted mean, or null if the bytes are not a sum of this many updates. The length, the constant,
-    /// the total weight and the counts of parties show this. For example, a journal of an older version has sums with
-    /// another length. </returns>
+    /// the total weight and the counts of parties show this.</returns>
     public DecodedSum? Decode(ReadOnlySpan<byte> sum, int parties)
     {
         if (!IsSumOf(sum, parties))

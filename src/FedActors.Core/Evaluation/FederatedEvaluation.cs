@@ -4,8 +4,7 @@
 //      hospital.
 //  Layout:   the number of hospitals that counted, then the counts for the model's outcome:
 //            BinaryCounts, ClassCounts, RealCounts, SurvivalCounts. These count records.
-//  Repeats:  records that repeat a patient are a second digit of the first count, in base parties + 1. A count of their
-//            own would make the sum longer, and hospitals with an earlier version could not take part.
+//            The last count is the number of records that repeat a patient.
 //  Error:    none for counts. For sums of reals, each hospital rounds its own sum to 2^-FractionBits. So a mean over N
 //            patients of h hospitals is off by at most h/(2N) of such steps.
 //  Proof:    FederatedEvaluation.md
@@ -24,7 +23,7 @@ public static class FederatedEvaluation
     private const int MostFractionBits = 24;
 
     /// <summary>How many counts a hospital sends for the plan's model.</summary>
-    public static int Counts(JobPlan plan) => CountsOf(plan).Length;
+    public static int Counts(JobPlan plan) => CountsOf(plan).Length + 1;
 
     /// <summary>Sums of reals are in steps of 2^-this. Below 0 if the ring has no room for them.</summary>
     public static int FractionBits(JobPlan plan, FixedPointCode code) => FractionBits(CountsOf(plan), code);
@@ -44,17 +43,16 @@ public static class FederatedEvaluation
     {
         var counting = CountsOf(plan);
         var bits = FractionBits(counting, code);
-        if (counts.Length != counting.Length || bits < 0)
+        if (counts.Length != Counts(plan) || bits < 0)
             throw new ArgumentException(
-                $"There are {counts.Length} counts instead of {counting.Length}, or the ring has no room for them.",
+                $"There are {counts.Length} counts instead of {Counts(plan)}, or the ring has no room for them.",
                 nameof(counts));
         counts.Clear();
         // If the counts of two jobs whose caps differ by one differed by one patient, they would reveal that patient.
         var cases = predictions.Truth.Rows;
         var counted = cases <= code.WeightCap ? cases : 1 << BitOperations.Log2((uint)code.WeightCap);
-        counting.Count(predictions.First(counted), predictions.Truth, bits, counts);
-        var repeats = counted - predictions.PatientsOf(counted);
-        counts[0] += (code.Parties + 1) * Math.Min(repeats, (code.CountCap - 1) / (code.Parties + 1));
+        counting.Count(predictions.First(counted), predictions.Truth, bits, counts[..^1]);
+        counts[^1] = counted - predictions.PatientsOf(counted);
         // The encoder would refuse such a count, and a refusal tells the hub something about the patients.
         foreach (var count in counts)
         {
@@ -73,10 +71,11 @@ public static class FederatedEvaluation
         if (counts.IsEmpty)
             return null;
         var counting = CountsOf(plan);
-        if (counts.Length != counting.Length || counts[0] < 0)
+        var repeats = counts[^1];
+        var isPossible = counts[0] >= 0 && counts[0] <= code.Parties && repeats >= 0;
+        if (counts.Length != Counts(plan) || !isPossible)
             return null;
-        var (repeats, hospitals) = Math.DivRem(counts[0], code.Parties + 1);
-        var figures = counting.Of([hospitals, .. counts[1..]], FractionBits(counting, code));
+        var figures = counting.Of(counts[..^1], FractionBits(counting, code));
         return figures?.N - repeats >= plan.Evaluation.MinimumPatients ? figures : null;
     }
 

@@ -57,6 +57,7 @@ public enum FaultNumber
     BlobDamaged = 3005,
     ResultUnreadable = 3007,
     JournalAltered = 3008,
+    JournalOfAnotherVersion = 3009,
 
     TooFewHospitals = 4001,
     HospitalRequired = 4002,
@@ -150,10 +151,10 @@ public enum FaultNumber
     TooManyAttempts = 6042,
     NoiseShareTooSmall = 6050,
     LedgerReplaced = 6060,
+    LedgerOfAnotherVersion = 6061,
     EncoderNotAllowed = 6070,
     NominalPatientsFarOff = 6090,
 
-    // An earlier version used 7001. Do not give that number another meaning.
     NodeFileMissing = 7010,
     NodeFileUnreadable = 7011,
     KitUnreadable = 7012,
@@ -177,6 +178,7 @@ public enum FaultNumber
     KitNotTakenUp = 7031,
     KitsDiffer = 7040,
     KeyUsedTwice = 7041,
+    PeerOfAnotherVersion = 7042,
     EndpointUnreachable = 7090,
     EndpointNotProtected = 7091,
     CommandNotUnderstood = 7092,
@@ -230,5 +232,5 @@ public static class FaultNumbers
             or FaultNumber.LedgerUnavailable or FaultNumber.LedgerLocked or FaultNumber.LedgerDamaged
             or FaultNumber.LedgerRollback or FaultNumber.LedgerMissing or FaultNumber.LedgerOfAnotherScope
             or FaultNumber.PlanChanged or FaultNumber.AccountantDisagreement or FaultNumber.PolicyMissing
-            or FaultNumber.UnitMismatch or FaultNumber.UpdateAgainstPolicy;
+            or FaultNumber.UnitMismatch or FaultNumber.UpdateAgainstPolicy or FaultNumber.LedgerOfAnotherVersion;
 }

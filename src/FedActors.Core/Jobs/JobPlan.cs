@@ -96,8 +96,7 @@ public sealed record JobPlan(
         ? Cohort with { Minimum = Math.Max(Cohort.Minimum, robust.LeastUpdates) }
         : Cohort;
 
-    /// <summary>The plan and the records inside it. Never change their order, because the plan's hash follows it.
-    /// </summary>
+    /// <summary>The plan and the records inside it.</summary>
     internal IEnumerable<object> Parts() =>
         ((object?[])[this, Model, Training, Training.Server, Training.Robust, Cohort, SecureAggregation, Privacy,
             Evaluation]).OfType<object>();

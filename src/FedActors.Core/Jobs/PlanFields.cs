@@ -8,8 +8,7 @@ namespace FedActors.Core.Jobs;
 
 /// <summary>
 /// Lists the properties of the plan's records. A property's position in the list, from 1, is its field number in
-/// network messages. The constructor's properties come first, then the others in the order of their declaration. So add
-/// a new property at the end of its record, and never to the constructor.
+/// network messages. The constructor's properties come first, then the others in the order of their declaration.
 /// </summary>
 public static class PlanFields
 {
@@ -23,26 +22,6 @@ public static class PlanFields
             .OrderBy(property => property.MetadataToken)
             .Select(property => new PlanField(property, property.GetCustomAttribute<SettingAttribute>(), null));
         return [.. ofConstructor, .. others];
-    }
-
-    /// <summary>The values after the first <paramref name="count"/> properties. A list gives one value for each item.
-    /// Leaves out properties with their declared default, so that a new setting does not change existing
-    /// plans.</summary>
-    public static IEnumerable<(string Name, object? Value)> ValuesAfter(int count, object record)
-    {
-        var fields = Of(record.GetType());
-        if (fields.Length <= count)
-            yield break;
-        var usual = ConstructorOf(record.GetType()).Invoke([.. fields.Where(field => field.Parameter is not null)
-            .Select(field => (object?)null)]);
-        foreach (var property in fields.Skip(count).Select(field => field.Property))
-        {
-            var value = property.GetValue(record);
-            if (Equals(value, property.GetValue(usual)))
-                continue;
-            foreach (var item in value is IEnumerable list and not string ? list.Cast<object?>() : [value])
-                yield return ($"{record.GetType().Name}.{property.Name}", item);
-        }
     }
 
     /// <summary>All values of a plan for people, one on each line. Each item of a list has a line of its own.</summary>

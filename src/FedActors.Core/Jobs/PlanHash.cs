@@ -1,36 +1,17 @@
-using System.Globalization;
+using System.Collections;
 using System.Runtime.CompilerServices;
-using System.Text;
 using FedActors.Core.Identity;
 
 namespace FedActors.Core.Jobs;
 
 /// <summary>
 /// Identifies a plan by its content. Two parties compare it to check that they have the same plan, and a run continues
-/// only a run with the same hash. The hash leaves out the number of rounds, the horizon, and the settings that choose
-/// the best model. So a finished run can continue with more rounds or choose its result in another way. Under
-/// differential privacy the hash contains the number of rounds, because the noise depends on it.
+/// only a run with the same hash. The hash covers every property, except those that <see cref="ClearUnhashed"/> names.
 /// </summary>
 public static class PlanHash
 {
     // Plans never change, and all hospitals in a process ask for the hash of the same plan in every round.
     private static readonly ConditionalWeakTable<JobPlan, StrongBox<Digest>> Known = [];
-
-    // The number of properties in each record that Compute writes by name. Never change those lines: policies, ledgers
-    // and journals contain the hashes. Properties that are added later are hashed automatically. Do not change the
-    // numbers here.
-    private static readonly Dictionary<Type, int> Named = new()
-    {
-        [typeof(JobPlan)] = 11,
-        [typeof(ModelPlan)] = 8,
-        [typeof(TrainingPlan)] = 10,
-        [typeof(ServerPlan)] = 5,
-        [typeof(RobustPlan)] = 4,
-        [typeof(CohortPlan)] = 6,
-        [typeof(SecureAggregationPlan)] = 5,
-        [typeof(PrivacyPlan)] = 11,
-        [typeof(EvaluationPlan)] = 6,
-    };
 
     public static Digest Of(JobPlan plan) =>
         Known.GetValue(plan, unknown => new StrongBox<Digest>(Compute(unknown))).Value;
@@ -48,89 +29,72 @@ public static class PlanHash
 
     private static Digest Compute(JobPlan plan)
     {
-        var text = new StringBuilder("FA/plan/v1\n");
-        Line("name", plan.Name);
-        Line("seed", plan.Seed);
-        Line("patients", plan.Patients);
-        // Written only if it is set, so that the hashes of all other plans stay the same.
-        if (plan.StartFrom is { } earlier)
-            Line("start-from", earlier);
-        if (plan.Start is { } start)
-            Line("start", start);
-        Line("model", plan.Model.Kind);
-        foreach (var feature in plan.Model.Features)
-            Line("feature", feature);
-        Line("outcome", plan.Model.Outcome);
-        foreach (var name in plan.Model.Classes)
-            Line("class", name);
-        Line("unit", plan.Model.Unit);
-        foreach (var meaning in plan.Model.Meaning)
-            Line("meaning", meaning);
-        foreach (var size in plan.Model.Hidden)
-            Line("hidden", size);
-        Line("activation", plan.Model.Activation);
-        Line("algorithm", plan.Training.Algorithm);
-        Line("local-steps", plan.Training.LocalSteps);
-        Line("learning-rate", plan.Training.LearningRate);
-        Line("batch-size", plan.Training.BatchSize);
-        Line("l2", plan.Training.L2);
-        Line("server-learning-rate", plan.Training.Server.Rate);
-        Line("momentum", plan.Training.Server.Momentum);
-        Line("beta1", plan.Training.Server.Beta1);
-        Line("beta2", plan.Training.Server.Beta2);
-        Line("tau", plan.Training.Server.Tau);
-        Line("proximal-mu", plan.Training.ProximalMu);
-        Line("faulty", plan.Training.Robust?.Faulty);
-        Line("selected", plan.Training.Robust?.Selected);
-        Line("norm-bound", plan.Training.Robust?.NormBound);
-        foreach (var layer in plan.Training.LocalLayers)
-            Line("local-layer", layer);
-        Line("minimum", plan.Cohort.Minimum);
-        Line("fraction", plan.Cohort.Fraction);
-        Line("minimum-sample-share", plan.Cohort.MinimumSampleShare);
-        foreach (var hospital in plan.Cohort.Require)
-            Line("require", hospital);
-        Line("secure", plan.SecureAggregation.Enabled);
-        Line("ring-bits", plan.SecureAggregation.RingBits);
-        Line("range", plan.SecureAggregation.Range);
-        Line("weight-cap", plan.SecureAggregation.WeightCap);
-        Line("phase-deadline", plan.SecureAggregation.PhaseDeadline);
-        Line("privacy", plan.Privacy.Mode);
-        if (plan.HospitalsEvaluate)
-        {
-            Line("evaluation-every", plan.Evaluation.Every);
-            // This setting decides which metrics are published. So the hash includes this setting.
-            Line("evaluation-minimum-patients", plan.Evaluation.MinimumPatients);
-        }
-        if (plan.Privacy is { Mode: not PrivacyMode.Off } privacy)
-        {
-            // The noise depends on the number of releases.
-            Line("rounds", plan.Training.Rounds);
-            Line("epsilon", privacy.Epsilon);
-            Line("noise-multiplier", privacy.NoiseMultiplier);
-            Line("delta", privacy.Delta);
-            Line("clip", privacy.Clip);
-            Line("sampling-rate", privacy.SamplingRate);
-            Line("spare", privacy.Spare);
-            Line("minimum-survivors", privacy.MinimumSurvivors);
-            Line("minimum-survivor-share", privacy.MinimumSurvivorShare);
-            Line("assumed-colluders", privacy.AssumedColluders);
-            Line("patient-id", privacy.PatientId);
-        }
-        var hashed = plan with { DistinctPatients = 0, Evaluation = plan.Evaluation with { Horizon = null } };
-        foreach (var part in hashed.Parts())
-        {
-            foreach (var (name, value) in PlanFields.ValuesAfter(Named[part.GetType()], part))
-                Line(name, value);
-        }
-        return Digest.Of(Encoding.UTF8.GetBytes(text.ToString()));
+        using var writer = new CanonicalWriter("FA/plan/v2");
+        Write(writer, ClearUnhashed(plan));
+        return writer.Hash();
+    }
 
-        // The length before the text prevents "a\nb" from being read as two lines.
-        void Line(string key, object? value)
+    /// <summary>
+    /// Clears the settings that may change during a run. So a run can continue with more rounds, wait longer for
+    /// hospitals, or choose its result in another way.
+    /// </summary>
+    private static JobPlan ClearUnhashed(JobPlan plan)
+    {
+        var training = plan.Training;
+        // With noise, the rounds stay in the hash, because the noise depends on them.
+        if (plan.Privacy.Mode == PrivacyMode.Off)
+            training = training with { Rounds = 0 };
+        var evaluation = plan.Evaluation with { Metric = default, Keep = default, Patience = 0, Horizon = null };
+        if (!plan.HospitalsEvaluate)
+            evaluation = evaluation with { ByHospitals = false, Every = 0, MinimumPatients = 0 };
+        return plan with
         {
-            var shown = value is double ? value : value?.ToString() ?? "";
-            var written = string.Format(CultureInfo.InvariantCulture, "{0:R}", shown);
-            text.Append(CultureInfo.InvariantCulture, $"{key} {Encoding.UTF8.GetByteCount(written)} {written}\n");
+            DistinctPatients = 0,
+            Training = training,
+            Cohort = plan.Cohort with { Deadline = TimeSpan.Zero, Attempts = 0 },
+            Evaluation = evaluation,
+        };
+    }
+
+    // Each value is a list of no, one or several items. The length comes first, so two plans never give equal bytes.
+    private static void Write(CanonicalWriter writer, object record)
+    {
+        var fields = PlanFields.Of(record.GetType());
+        if (fields.IsEmpty)
+            throw new InvalidOperationException($"A plan's hash cannot cover a {record.GetType().Name}.");
+        foreach (var field in fields)
+        {
+            object[] items = field.Property.GetValue(record) switch
+            {
+                null => [],
+                IEnumerable list and not string => [.. list.Cast<object>()],
+                var single => [single],
+            };
+            writer.Text(field.Property.Name).Int32(items.Length);
+            foreach (var item in items)
+                WriteItem(writer, item);
+        }
+    }
+
+    private static void WriteItem(CanonicalWriter writer, object item)
+    {
+        switch (item)
+        {
+            case double number:
+                writer.Double(number);
+                break;
+            case int or long or bool or Enum:
+                writer.Int64(Convert.ToInt64(item, null));
+                break;
+            case TimeSpan time:
+                writer.Int64(time.Ticks);
+                break;
+            case string or HospitalId or Digest:
+                writer.Text($"{item}");
+                break;
+            default:
+                Write(writer, item);
+                break;
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using FedActors.Core.Identity;
@@ -6,7 +7,7 @@ using FedActors.Core.Identity;
 namespace FedActors.Core.Privacy;
 
 //  Ledger encoding
-//      The bytes of a ledger file: a first line with the name of the format, then the records. Each record is
+//      The bytes of a ledger file: a first line with the format and its version, then the records. Each record is
 //      u32 length || payload || SHA-256 of the payload.
 //      Payload: u64 sequence || 32 bytes previous hash || u8 kind || i64 ticks of the UTC time || the kind's fields.
 //  Numbers:  big-endian, two's complement; doubles as IEEE 754 bits. Text: u16 length, UTF-8. Never change the numbers
@@ -17,13 +18,18 @@ namespace FedActors.Core.Privacy;
 /// <summary>Writes and reads the records of a ledger.</summary>
 public static class LedgerCodec
 {
+    /// <summary>The version in a file's first line. Raise it if records change their shape or their meaning.</summary>
+    public const int Version = 2;
+
+    private const string Title = "FedActors privacy ledger ";
+
     /// <summary>Larger than any record. A larger length means that the file is damaged.</summary>
     private const int LongestPayload = 1 << 16;
 
     private const int FrameBytes = 4 + Digest.Size;
 
     /// <summary>The first line of a ledger file.</summary>
-    public static ReadOnlySpan<byte> Preamble => "FedActors privacy ledger 1\n"u8;
+    public static ReadOnlySpan<byte> Preamble => Encoding.ASCII.GetBytes($"{Title}{Version}\n");
 
     /// <summary>The result of reading a record.</summary>
     public enum Reading
@@ -36,6 +42,16 @@ public static class LedgerCodec
 
         /// <summary>The record was changed.</summary>
         Changed,
+    }
+
+    /// <summary>The version in the first line of a file. Null if the file does not start like a ledger.</summary>
+    public static int? ReadVersion(ReadOnlySpan<byte> file)
+    {
+        var end = file.IndexOf((byte)'\n');
+        if (end < 0 || !file.StartsWith(Encoding.ASCII.GetBytes(Title)))
+            return null;
+        var digits = file[Title.Length..end];
+        return int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version : null;
     }
 
     /// <summary>Creates the record of an event.</summary>

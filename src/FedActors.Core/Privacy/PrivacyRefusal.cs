@@ -57,6 +57,14 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
         FaultNumber.LedgerDamaged, $"The ledger is damaged at record {Sequence}: {Reason}",
         "Find the cause. Then run 'fedactors privacy reconcile', which charges the cost of missing records.");
 
+    /// <summary>The file has an older or a newer format.</summary>
+    public sealed record LedgerOfAnotherVersion(int Version) : PrivacyRefusal(
+        FaultNumber.LedgerOfAnotherVersion,
+        $"Another version of FedActors wrote this ledger. It has format {Version}, and this program reads only "
+            + $"format {LedgerCodec.Version}. The ledger was not changed.",
+        "Keep this file: the budget in it stays spent. Use the version that wrote it. Or ask the data officer to "
+            + "carry the spent budget over, as docs/errors.md describes.");
+
     /// <summary>A witness has a signed head of this ledger that does not match its records.</summary>
     /// <param name="Own">The head that the hospital shows, or null if it shows none.</param>
     public sealed record LedgerRollback(LedgerHead? Own, LedgerHead Witnessed) : PrivacyRefusal(

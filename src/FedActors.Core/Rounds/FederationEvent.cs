@@ -6,7 +6,7 @@ using FedActors.Core.Privacy;
 
 namespace FedActors.Core.Rounds;
 
-/// <summary>An event in the coordinator's journal. New kinds may be added; existing kinds never change.</summary>
+/// <summary>An event in the coordinator's journal.</summary>
 public abstract record FederationEvent(DateTimeOffset At)
 {
     /// <summary>A job with this plan starts from <paramref name="InitialModel"/>, whose bytes are durable.</summary>
@@ -24,9 +24,7 @@ public abstract record FederationEvent(DateTimeOffset At)
         /// hospital.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
 
-        /// <summary>
-        /// The round's <see cref="AuditChain"/> link; default in journals of versions without the chain.
-        /// </summary>
+        /// <summary>The round's <see cref="AuditChain"/> link.</summary>
         public Digest Link { get; init; }
     }
 
@@ -35,9 +33,6 @@ public abstract record FederationEvent(DateTimeOffset At)
         DateTimeOffset At, RoundId Id, FaultNumber Number, string Reason, ImmutableArray<Dropout> Dropped)
         : FederationEvent(At)
     {
-        /// <summary>Older versions wrote this. It is no longer used.</summary>
-        public ImmutableArray<HospitalId> Opened { get; init; } = [];
-
         /// <summary>As in <see cref="RoundCommitted"/>.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
     }

@@ -157,9 +157,9 @@ public sealed record FederationState
             Link = AuditChain.After(Link, e),
         },
         FederationEvent.RoundCommitted e when Job is not null && e.Record.Id == Next
-            && AuditChain.After(Link, e) is var link && (e.Link == link || e.Link == default) => this with
+            && e.Link == AuditChain.After(Link, e) => this with
             {
-                Link = link,
+                Link = e.Link,
                 Model = e.Record.Model,
                 Rounds = Rounds.Add(e.Record),
                 FailedAttempts = 0,

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
@@ -35,13 +34,6 @@ public static class JobEnd
                 failed.Id.Round == 1 ? "Submit the job under another name. This hub has no model of it."
                 : $"Submit the job under another name with start-from = {plan.Name}: it goes on from the newest model "
                     + "that this hub has.");
-        // Another attempt would use the same model, patients and batches. Only the noise would differ.
-        if (plan.Privacy.Mode == PrivacyMode.Off && Lost(DropReason.Diverged) is [_, ..] diverged)
-        {
-            var fault = Divergence.Fault($"{round} too few hospitals are left, since the training of "
-                + $"{Names(diverged)} diverged.");
-            return fault with { Fix = $"{fault.Fix} What was committed stays." };
-        }
         if (failed.Number != FaultNumber.JournalFailed && attempts < plan.Cohort.Attempts)
             return null;
         return new Fault(failed.Number, $"{round} {failed.Reason}", failed.Number switch

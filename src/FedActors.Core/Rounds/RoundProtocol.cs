@@ -53,8 +53,8 @@ public static class RoundProtocol
         /// own ledger must contain them. Before <see cref="To"/>, the heads of all hospitals.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
 
-        /// <summary>For a secure sum: the hash of the list of members when the round was opened. Null from older
-        /// hubs.</summary>
+        /// <summary>For a secure sum: the hash of the list of members when the round was opened. Null for a plain
+        /// sum.</summary>
         public Digest? Roster { get; init; }
 
         /// <summary>The offer for one hospital.</summary>
@@ -165,10 +165,6 @@ public enum DropReason
 
     /// <summary>The hospital's rules or data do not fit the job.</summary>
     Refused = 2,
-
-    /// <summary>The local training diverged. Only older versions use this reason. Now a masked sum counts such
-    /// failures.</summary>
-    Diverged = 3,
 
     /// <summary>The hospital could not get the model.</summary>
     ModelUnavailable = 4,

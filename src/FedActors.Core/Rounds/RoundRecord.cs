@@ -10,8 +10,6 @@ namespace FedActors.Core.Rounds;
 /// <param name="Loss">Mean training loss of the model at the start of the round, over the survivors' patients. The
 /// loss of each hospital is cut at the range.</param>
 /// <param name="Metrics">The metrics of the new model on held-out patients; null if not evaluated.</param>
-/// <param name="Saturated">How many coordinates were cut to the range. Only older versions cut single
-/// coordinates.</param>
 /// <param name="BytesUp">Payload bytes from the hospitals.</param>
 /// <param name="BytesDown">Payload bytes to the hospitals: one model for each.</param>
 /// <param name="Sum">SHA-256 of the open sum that led to the model.</param>
@@ -25,7 +23,6 @@ public sealed record RoundRecord(
     double Loss,
     Metrics? Metrics,
     long TotalWeight,
-    long Saturated,
     long BytesUp,
     long BytesDown,
     TimeSpan Duration,

@@ -28,8 +28,6 @@ public static class RoundWords
                 + "or its upload takes longer than job.secure-aggregation.phase-deadline."),
         DropReason.Refused => ("Its own rules or its data do not fit this job.",
             "The detail begins with an error number. Look it up in docs/errors.md to see what to change."),
-        DropReason.Diverged => ("Its training diverged: weights or loss were not finite.",
-            "Lower job.training.learning-rate, or ask the hospital to check the scaling of its features."),
         DropReason.ModelUnavailable => ("It could not get the round's model.",
             "Check its connection and the free space in its data folder. The next round asks it again."),
         DropReason.Malformed => ("It sent a message that the protocol does not allow.",

@@ -13,8 +13,6 @@ namespace FedActors.Simulation.Results;
 /// included hospitals.</param>
 /// <param name="Auroc">The AUROC of the new model on the held-out patients; NaN if it was not evaluated.</param>
 /// <param name="Epsilon">The largest epsilon that a hospital has spent so far; 0 if privacy is off.</param>
-/// <param name="Saturated">How many coordinates were cut to the range. Only older versions cut single
-/// coordinates.</param>
 /// <param name="LogLoss">The log loss of the new model on the held-out patients, in nats; NaN if it was not
 /// evaluated.</param>
 /// <param name="ByHospitals">The hospitals' own evaluation of the previous round's model, counted in the secure sum.
@@ -31,7 +29,6 @@ public sealed record RoundLine(
     double DurationMs,
     string ModelSha256,
     double Epsilon,
-    long Saturated,
     double LogLoss,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] Metrics? ByHospitals = null)
 {

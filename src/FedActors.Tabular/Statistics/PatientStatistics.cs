@@ -67,7 +67,7 @@ public sealed partial record PatientStatistics(
             && !questions.Any(question => question is CrossTableQuestion or GroupsQuestion { IsSurvival: true }))
             throw new FaultException(new Fault(FaultNumber.ResultUnreadable,
                 "Some patients have several records, but these statistics count only records.", "job.name",
-                "Give the job another name, and run the command again with a hub of this version."));
+                "A hospital's patients changed between two sums. Give the job another name, and run it again."));
         var columns = ImmutableArray.CreateBuilder<ColumnDescription>();
         SurvivalCurve? survival = null;
         ImmutableArray<TargetGroup> groups = [];

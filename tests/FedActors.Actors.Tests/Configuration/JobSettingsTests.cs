@@ -38,32 +38,6 @@ public sealed class JobSettingsTests
         Assert.That(unnamed.Except([ModelKind.Statistics, Algorithm.Sum]), Is.Empty);
     }
 
-    /// <summary>Policies, ledgers and journals of earlier versions hold this hash.</summary>
-    [Test]
-    public void The_hash_of_a_job_is_the_one_that_earlier_versions_gave()
-    {
-        var plan = JobFile.Open(Path.Combine(SampleData.Repository, "samples", "breast-tumour", "job.conf"), [])
-            .Read([]);
-        // These are the inputs as an earlier version wrote them into a plan.
-        var inputs = SampleData.ByRange(SampleData.Table("breast-tumour")).ToArray();
-        var job = plan with
-        {
-            Patients = 200,
-            Model = new ModelPlan(ModelKind.LogisticRegression, [.. inputs.Select(input => input.Column)])
-            {
-                Meaning =
-                [
-                    .. inputs.Select(input => $"(value - {input.Centre:R}) / {input.Scale:R}"),
-                    "'malignant': 1 for 'malignant', 0 for 'benign'",
-                ],
-            },
-        };
-
-        job = job with { Training = job.Training.For(job.Model) };
-        Assert.That(PlanHash.Of(job).ToString(),
-            Is.EqualTo("1ef621f3305e906bc40a9d150acc975a551a0f16cd64449829e30b02df5272b6"));
-    }
-
     private sealed record NewPlan
     {
         [Setting("Length of the first step.")]

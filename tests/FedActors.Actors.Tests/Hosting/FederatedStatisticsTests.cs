@@ -122,7 +122,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That(_federation.ResultOf("small"),
             Is.EqualTo(await SmallFederation.Simulated(simulated.Plan, simulated.Trainers)));
         Assert.That(Count("coordinator-small.statistics", "round-committed/1"), Is.EqualTo(1));
-        Assert.That(Count("desk", "job-prepared/1"), Is.EqualTo(1));
+        Assert.That(Count("scheduler", "job-prepared/1"), Is.EqualTo(1));
     }
 
     [TestCase("paris", "if(nr < 4, NULL, nr) AS dose", "if(nr < 4, 'none', 'some') AS dose",

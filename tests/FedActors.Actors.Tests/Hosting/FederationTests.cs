@@ -38,7 +38,7 @@ public sealed class FederationTests : IAsyncDisposable
     public async Task Nodes_leave_no_file_that_other_users_can_read()
     {
         _federation.WriteJob(keys: "training.algorithm = scaffold, secure-aggregation.enabled = on");
-        // Create the folder with default permissions, as an earlier version did.
+        // Create the folder with default permissions, as an operator may do.
         Directory.CreateDirectory(_federation.Office.PathOf("berlin", "state"));
         var hub = await _federation.StartHub("job = small.conf");
         foreach (var hospital in SmallFederation.Hospitals)

@@ -132,8 +132,7 @@ public sealed class NodeFileTests
         foreach (var port in (int[])[7071, 7072])
             yield return Case($"node {{ role = hub, hub {{ address = \"a:7071\", cluster {{ nodes = [\"a:{port}\"], "
                 + $"self = \"a:{port}\" }} }} }}", FaultNumber.PortTakenTwice, "node.hub.cluster.self");
-        // Earlier versions called the key door.
-        yield return Case("node { role = hub, hub { door = \"a:7071\", management.port = 7071 } }",
+        yield return Case("node { role = hub, hub { address = \"a:7071\", management.port = 7071 } }",
             FaultNumber.PortTakenTwice, "node.hub.management.port");
         yield return Case("node { role = hub, hub { job = [a] } }", FaultNumber.WrongType, "node.hub.job");
         yield return Case("node { role = hub, hospital { hub = [] } }", FaultNumber.SettingOfAnotherRole,

@@ -20,16 +20,16 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         [.. SmallFederation.Hospitals.Select(name => new HospitalId(name))];
 
     private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of(Hospitals);
-    private TestProbe _door = null!;
+    private TestProbe _gateway = null!;
     private TestProbe _blobs = null!;
     private IActorRef _scheduler = ActorRefs.Nobody;
 
     [SetUp]
     public async Task BeginAJobWithNoise()
     {
-        (_door, _blobs) = (CreateTestProbe(), CreateTestProbe());
+        (_gateway, _blobs) = (CreateTestProbe(), CreateTestProbe());
         var hospitals = new RemoteHospitals(() => Hospitals, TimeSpan.FromMinutes(10), Clock);
-        hospitals.Open(_door);
+        hospitals.Open(_gateway);
         foreach (var hospital in Hospitals)
             hospitals.Hear(hospital);
         _scheduler = Sys.ActorOf(JobScheduler.Props(
@@ -95,7 +95,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     }
 
     private TMessage Told<TMessage>(HospitalId hospital) =>
-        (TMessage)_door.ExpectMsg<HospitalGateway.Say>(say => say.Hospital == hospital).Message;
+        (TMessage)_gateway.ExpectMsg<HospitalGateway.Say>(say => say.Hospital == hospital).Message;
 
     private SignedLedgerHead HeadOf(HospitalId hospital, long record) => SignedLedgerHead.By(
         _consortium.SecurityOf(hospital, new MemorySpool()).Key, hospital, "ward",

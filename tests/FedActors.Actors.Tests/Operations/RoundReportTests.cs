@@ -111,7 +111,7 @@ public sealed class RoundReportTests
     [Test]
     public void A_round_shows_failed_programs_instead_of_a_false_loss_and_the_hospitals_evaluation()
     {
-        var record = new RoundRecord(new RoundId("first", 3, 1), [Berlin, Paris], [], default, 4.25, null, 200, 0, 0, 0,
+        var record = new RoundRecord(new RoundId("first", 3, 1), [Berlin, Paris], [], default, 4.25, null, 200, 0, 0,
             TimeSpan.Zero, default, new Core.Evaluation.Metrics { Auroc = 0.8125, N = 60 })
         { Failed = 1 };
 

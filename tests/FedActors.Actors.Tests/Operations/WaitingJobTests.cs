@@ -20,16 +20,16 @@ public sealed class WaitingJobTests : VirtualTimeTest
     private ImmutableArray<HospitalId> _members =
         [new("berlin"), new("madrid"), new("milan"), new("paris"), Rome, new("zurich")];
     private RemoteHospitals _hospitals = null!;
-    private TestProbe _door = null!;
+    private TestProbe _gateway = null!;
     private TestProbe _blobs = null!;
     private IActorRef _scheduler = ActorRefs.Nobody;
 
     [SetUp]
     public void Start()
     {
-        (_door, _blobs) = (CreateTestProbe(), CreateTestProbe());
+        (_gateway, _blobs) = (CreateTestProbe(), CreateTestProbe());
         _hospitals = new RemoteHospitals(() => _members, Patience, Clock);
-        _hospitals.Open(_door);
+        _hospitals.Open(_gateway);
         Hear();
         _scheduler = Sys.ActorOf(JobScheduler.Props(
             new HubServices(_hospitals, _blobs, new ModelCache(), Clock, ActorRefs.Nobody, null), _hospitals, "",
@@ -42,7 +42,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         Tell("small");
         foreach (var hospital in _members.Remove(Rome))
         {
-            _door.FishForMessage<HospitalGateway.Say>(say => say.Message is WitnessProtocol.SurvivorsAsked);
+            _gateway.FishForMessage<HospitalGateway.Say>(say => say.Message is WitnessProtocol.SurvivorsAsked);
             _scheduler.Tell(new WitnessProtocol.SurvivorsRemembered(hospital, WithoutNoise.SameHospitals, _members));
         }
 
@@ -57,7 +57,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     {
         Tell("small");
         foreach (var _ in _members.Remove(Rome))
-            _door.FishForMessage<HospitalGateway.Say>(say => say.Message is WitnessProtocol.SurvivorsAsked);
+            _gateway.FishForMessage<HospitalGateway.Say>(say => say.Message is WitnessProtocol.SurvivorsAsked);
         await Received(_scheduler);
 
         Advance(TimeSpan.FromSeconds(2));

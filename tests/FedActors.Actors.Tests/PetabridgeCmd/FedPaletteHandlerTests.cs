@@ -110,7 +110,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
         {
             var record = new RoundRecord(
                 new RoundId("small", 1, 1), [new HospitalId("berlin"), new HospitalId("paris")], [], Digest.Of("m"u8),
-                    0.5, null, 16, 0, 9, 9,
+                    0.5, null, 16, 9, 9,
                 TimeSpan.FromSeconds(1), Digest.Of("s"u8));
             var job = new ScheduledJob("small", "", At, stage, stage == JobStage.Done ? "its model" : "", false);
             Receive<JobScheduler.ViewWanted>(wanted =>

@@ -42,21 +42,20 @@ public sealed class PrivacyLedgerFileTests
         Assert.That(again.Ledger.Grants.Single().Charged, Is.EqualTo(2));
     }
 
-    /// <summary>The code of commit 7ccefd4 wrote these files and printed these figures.</summary>
-    [TestCase("basic", "21f665c011ad4acd", "epsilon 2.5523 at delta 2e-6")]
-    [TestCase("renyi", "94040f1cbdb05b1a", "epsilon 1.6831 at delta 1e-6")]
-    public void A_ledger_of_the_previous_version_has_the_same_total_and_its_open_job_continues(
-        string rule, string hash, string spent)
+    [TestCase(LedgerCodec.Version - 1)]
+    [TestCase(LedgerCodec.Version + 10)]
+    public void A_ledger_of_another_version_is_refused_and_keeps_its_bytes(int version)
     {
-        File.Copy($"{ArchitectureTests.Root()}/tests/FedActors.Actors.Tests/Site/{rule}.previous.ledger", Path);
-        using var ledger = Open();
-        Assert.That($"{ledger.Ledger.Head.Hash}", Does.StartWith(hash));
+        PrivacyLedgerFile.Create(Path, "ward", Basic, true, Now, Limit).Dispose();
+        var title = System.Text.Encoding.ASCII.GetBytes($"FedActors privacy ledger {version}\n");
+        byte[] other = [.. title, .. Bytes().Skip(LedgerCodec.Preamble.Length)];
+        File.WriteAllBytes(Path, other);
 
-        ledger.Charge(new ChargeRequest("b", Digest.Of("plan"u8), 2, 1, Terms), Limit, Now);
+        Assert.That(PrivacyLedgerFile.Open(Path, "ward", true, out var refusal), Is.Null);
+        Assert.Throws<InvalidDataException>(() => PrivacyLedgerFile.Mend(Path, "Ode", "why", null, Limit, Now, out _));
 
-        Assert.That($"{ledger.Ledger.Spent}", Is.EqualTo(spent));
-        Assert.That(ledger.Ledger.Grants.Select(grant => (grant.Job, grant.Charged, grant.IsClosed)),
-            Is.EqualTo(new[] { ("a", 2L, true), ("b", 2L, false) }));
+        Assert.That(refusal, Is.EqualTo(new PrivacyRefusal.LedgerOfAnotherVersion(version)));
+        Assert.That(Bytes(), Is.EqualTo(other));
     }
 
     [Test]
@@ -128,7 +127,7 @@ public sealed class PrivacyLedgerFileTests
 
     [Test]
     [UnsupportedOSPlatform("windows")]
-    public void Only_the_owner_can_read_a_ledger_even_one_that_an_earlier_version_made()
+    public void Only_the_owner_can_read_a_ledger_even_one_that_was_restored_with_other_permissions()
     {
         PrivacyLedgerFile.Create(Path, "ward", Basic, true, Now, Limit).Dispose();
         Assert.That(File.GetUnixFileMode(Path), Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite));

@@ -34,7 +34,7 @@ public sealed class JournalSerializerTests : ActorTest
             TimeSpan.FromSeconds(4)));
     private static readonly SignedLedgerHead Head =
         new(A, "ward", new LedgerHead(60, Two, new PrivacyBudget(1.5, 1e-6)), Signature);
-    private static readonly Dropout Gone = new(B, RoundPhase.Training, DropReason.Diverged, "It diverged.");
+    private static readonly Dropout Gone = new(B, RoundPhase.Training, DropReason.Failed, "It failed.");
 
     private static readonly (object Event, string Manifest)[] Golden =
     [
@@ -50,12 +50,12 @@ public sealed class JournalSerializerTests : ActorTest
                 N = 10,
                 Missed = 1,
                 FalseAlarms = 2,
-            }, 40, 3, 500, 600, TimeSpan.FromMilliseconds(12), Two)),
+            }, 40, 500, 600, TimeSpan.FromMilliseconds(12), Two)),
             "round-committed/1"),
         (new FederationEvent.RoundCommitted(At,
-            new RoundRecord(Id, [A], [], One, 0.25, null, 40, 0, 5, 6, TimeSpan.Zero, Two)), "round-committed/1"),
+            new RoundRecord(Id, [A], [], One, 0.25, null, 40, 5, 6, TimeSpan.Zero, Two)), "round-committed/1"),
         (new FederationEvent.RoundCommitted(At,
-            new RoundRecord(Id, [A], [], One, 0.25, null, 40, 0, 5, 6, TimeSpan.Zero, Two,
+            new RoundRecord(Id, [A], [], One, 0.25, null, 40, 5, 6, TimeSpan.Zero, Two,
             new Metrics
             {
                 Hospitals = 5,
@@ -118,7 +118,7 @@ public sealed class JournalSerializerTests : ActorTest
         (new SchedulerEvent.AbortAsked(At, "job", "why"), "abort-asked/1"),
         (new SchedulerEvent.JobEnded(At, "job", JobStage.Aborted, "why"), "job-ended/1"),
         (new FederationEvent.RoundCommitted(At,
-            new RoundRecord(Id, [A], [], One, 0.25, null, 40, 0, 5, 6, TimeSpan.Zero, Two)) { Ledgers = [Head] },
+            new RoundRecord(Id, [A], [], One, 0.25, null, 40, 5, 6, TimeSpan.Zero, Two)) { Ledgers = [Head] },
             "round-committed/1"),
         (new FederationEvent.AttemptFailed(At, Id, FaultNumber.TooFewHospitals, "few", [Gone]) { Ledgers = [Head] },
             "attempt-failed/1"),
@@ -130,8 +130,6 @@ public sealed class JournalSerializerTests : ActorTest
         (new SchedulerEvent.JobResumed(At, "job"), "job-resumed/1"),
         (new SchedulerEvent.HospitalSuspended(At, A, "why"), "hospital-suspended/1"),
         (new SchedulerEvent.HospitalResumed(At, A), "hospital-resumed/1"),
-        (new FederationEvent.AttemptFailed(At, Id, FaultNumber.TooFewHospitals, "few", [Gone]) { Opened = [A, B] },
-            "attempt-failed/1"),
         (Counted(new Metrics
         {
             Hospitals = 5,
@@ -153,7 +151,7 @@ public sealed class JournalSerializerTests : ActorTest
     private JournalSerializer Serializer => new((ExtendedActorSystem)Sys);
 
     [Test]
-    public void Figures_of_every_kind_of_model_read_back([Range(0, 37)] int index)
+    public void Figures_of_every_kind_of_model_read_back([Range(0, 36)] int index)
     {
         if (Golden[index].Event is not FederationEvent.RoundCommitted committed)
             return;
@@ -166,7 +164,7 @@ public sealed class JournalSerializerTests : ActorTest
     [Test]
     public void Shortened_updates_and_failures_of_a_round_read_back()
     {
-        var record = new RoundRecord(Id, [A], [], One, 0.25, null, 40, 0, 5, 6, TimeSpan.Zero, Two)
+        var record = new RoundRecord(Id, [A], [], One, 0.25, null, 40, 5, 6, TimeSpan.Zero, Two)
         {
             Shortened = 3,
             Failed = 2,
@@ -190,13 +188,13 @@ public sealed class JournalSerializerTests : ActorTest
     }
 
     private static FederationEvent.RoundCommitted Counted(Metrics figures) =>
-        new(At, new RoundRecord(Id, [A], [], One, 0.25, null, 40, 0, 5, 6, TimeSpan.Zero, Two, figures));
+        new(At, new RoundRecord(Id, [A], [], One, 0.25, null, 40, 5, 6, TimeSpan.Zero, Two, figures));
 
     private static FederationEvent.RoundCommitted Judged(Metrics metrics) =>
-        new(At, new RoundRecord(Id, [A], [], One, 0.25, metrics, 40, 0, 5, 6, TimeSpan.Zero, Two));
+        new(At, new RoundRecord(Id, [A], [], One, 0.25, metrics, 40, 5, 6, TimeSpan.Zero, Two));
 
     [Test]
-    public void Every_event_reads_back_as_it_was_written([Range(0, 37)] int index)
+    public void Every_event_reads_back_as_it_was_written([Range(0, 36)] int index)
     {
         var (@event, manifest) = Golden[index];
 
@@ -205,43 +203,36 @@ public sealed class JournalSerializerTests : ActorTest
         Assert.That(Serializer.ToBinary(again), Is.EqualTo(Serializer.ToBinary(@event)));
     }
 
-    /// <summary>Existing databases hold these bytes. You may add lines to the file, but never change one.</summary>
+    /// <summary>If you change a line of the file, raise <see cref="JournalFormat.Version"/>.</summary>
     [Test]
-    public void The_bytes_of_every_event_are_those_that_older_journals_hold()
+    public void The_bytes_of_every_event_are_those_of_the_golden_file()
     {
         var written =
-            Golden.Select(line => $"{line.Manifest} {Convert.ToHexStringLower(Unsealed(line.Event))}").ToArray();
+            Golden.Select(line => $"{line.Manifest} {Convert.ToHexStringLower(Serializer.ToBinary(line.Event))}").ToArray();
 
         Assert.That(written, Is.EqualTo(File.ReadAllLines(Beside("journal.golden.txt"))), string.Join('\n', written));
     }
 
-    /// <summary>The file has the journals of the hub and of one hospital from two jobs of the previous version, one
-    /// without and one with noise. A new version adds journals of its own.</summary>
     [Test]
-    public void Journals_that_earlier_versions_wrote_read_back_byte_for_byte()
-    {
-        var committed = 0;
-        foreach (var line in File.ReadLines(Beside("journal.previous.txt")).Select(line => line.Split(' ')))
-        {
-            var @event = Serializer.FromBinary(Convert.FromHexString(line[1]), line[0]);
-            Assert.That(Convert.ToHexStringLower(Serializer.ToBinary(@event)), Is.EqualTo(line[1]), line[0]);
-            if (@event is FederationEvent.RoundCommitted { Record.Included.Length: 5, Record.TotalWeight: > 0 })
-                committed++;
-        }
-        Assert.That(committed, Is.EqualTo(4));
-    }
-
-    [Test]
-    public void An_event_of_an_older_journal_which_has_no_seal_reads_back([Range(0, 37)] int index)
+    public void An_event_without_its_seal_is_refused([Range(0, 36)] int index)
     {
         var (@event, manifest) = Golden[index];
+        var unsealed = Serializer.ToBinary(@event)[..^JournalSerializer.SealBytes];
 
-        Assert.That(Serializer.ToBinary(Serializer.FromBinary(Unsealed(@event), manifest)),
-            Is.EqualTo(Serializer.ToBinary(@event)));
+        Assert.That(() => Serializer.FromBinary(unsealed, manifest),
+            Throws.TypeOf<SerializationException>().With.Message.Contains("was changed"));
     }
 
     [Test]
-    public void An_event_with_a_changed_byte_is_refused_or_reads_back_unchanged([Range(0, 37)] int index)
+    public void An_event_under_the_manifest_of_another_event_with_the_same_fields_is_refused()
+    {
+        var paused = Serializer.ToBinary(new SchedulerEvent.JobPaused(At, "job", "why"));
+
+        Assert.Throws<SerializationException>(() => Serializer.FromBinary(paused, "abort-asked/1"));
+    }
+
+    [Test]
+    public void An_event_with_a_changed_byte_is_refused([Range(0, 36)] int index)
     {
         var (@event, manifest) = Golden[index];
         var written = Serializer.ToBinary(@event);
@@ -249,42 +240,9 @@ public sealed class JournalSerializerTests : ActorTest
         {
             var changed = (byte[])written.Clone();
             changed[at] ^= 1;
-            try
-            {
-                Assert.That(Serializer.ToBinary(Serializer.FromBinary(changed, manifest)), Is.EqualTo(written));
-            }
-            catch (SerializationException)
-            {
-                // Refused.
-            }
+            Assert.Throws<SerializationException>(() => Serializer.FromBinary(changed, manifest));
         }
     }
-
-    /// <summary>
-    /// Without a seal, some damage goes undetected. All other damage must be refused as such, so that the hub reports
-    /// it.
-    /// </summary>
-    [Test]
-    public void Damage_in_an_event_without_a_seal_causes_no_other_exception([Range(0, 37)] int index)
-    {
-        var (@event, manifest) = Golden[index];
-        var written = Unsealed(@event);
-        for (var bit = 0; bit < 8 * written.Length; bit++)
-        {
-            var changed = (byte[])written.Clone();
-            changed[bit / 8] ^= (byte)(1 << (bit % 8));
-            try
-            {
-                Serializer.FromBinary(changed, manifest);
-            }
-            catch (SerializationException)
-            {
-                // Refused.
-            }
-        }
-    }
-
-    private byte[] Unsealed(object @event) => Serializer.ToBinary(@event)[..^JournalSerializer.SealBytes];
 
     [Test]
     public void Every_kind_of_event_has_a_manifest_and_a_golden_line()

@@ -55,6 +55,20 @@ public sealed class PostgresDatabaseTests : ActorTest
             Refused(FaultNumber.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
     }
 
+    [TestCase("CREATE TABLE journal (message bytea)")]
+    [TestCase("CREATE TABLE journal_format AS SELECT 99 AS version")]
+    public void A_database_of_another_version_is_refused_and_gets_no_table(string sql)
+    {
+        using var connection = PostgresDatabase.Open(Plan).Connect();
+        connection.Execute($"DROP TABLE journal_format, blobs, models; {sql}");
+
+        Assert.That(() => PostgresDatabase.Open(Plan),
+            Refused(FaultNumber.JournalOfAnotherVersion, "database", ExitCode.BadInput));
+
+        using var tables = connection.Command("SELECT count(*) FROM pg_tables WHERE schemaname = current_schema()");
+        Assert.That(tables.ExecuteScalar(), Is.EqualTo(1));
+    }
+
     [Test]
     public void A_missing_password_is_reported_as_a_refused_login() => Assert.That(
         () => PostgresDatabase.Open(Plan with { PasswordFile = "" }),

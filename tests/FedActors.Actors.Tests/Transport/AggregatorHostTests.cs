@@ -98,6 +98,15 @@ public sealed class AggregatorHostTests : ActorTest
     }
 
     [Test]
+    public void A_leader_of_another_version_gets_no_challenge()
+    {
+        _caller.Send(_host, new SessionProtocol.Hello(AggregatorHost.LineName, Digest.Of([9])) { Protocol = null });
+        _caller.Send(_host, new SessionProtocol.Hello(AggregatorHost.LineName, Nonce));
+
+        Assert.That(_caller.ExpectMsg<SessionProtocol.Challenge>().Nonce, Is.EqualTo(Nonce));
+    }
+
+    [Test]
     public void A_greeting_under_the_wrong_name_gets_no_answer()
     {
         _caller.Send(_host, new SessionProtocol.Hello(new HospitalId("berlin"), Nonce));

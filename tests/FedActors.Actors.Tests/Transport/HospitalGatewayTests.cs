@@ -111,6 +111,19 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         Assert.That(asker.ExpectMsg<RoundProtocol.UpdateReady>().Id.Round, Is.EqualTo(2));
     }
 
+    [TestCase(null)]
+    [TestCase(ProtocolVersion.Current + 1)]
+    public void A_hospital_of_another_version_gets_no_challenge_and_the_log_names_it(int? protocol)
+    {
+        var warnings = CreateTestProbe();
+        Sys.EventStream.Subscribe(warnings, typeof(Warning));
+
+        var refused = Ask<VersionRefused>(new Hello(Paris, default) { Protocol = protocol });
+
+        Assert.That(refused.Protocol, Is.EqualTo(ProtocolVersion.Current));
+        Assert.That($"{warnings.ExpectMsg<Warning>().Message}", Does.StartWith("FA-7042: paris runs another version"));
+    }
+
     [Test]
     public void An_unsigned_hello_does_not_change_the_version_of_an_attached_hospital()
     {

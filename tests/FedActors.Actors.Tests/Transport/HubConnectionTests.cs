@@ -47,6 +47,29 @@ public sealed class HubConnectionTests : VirtualTimeTest
     }
 
     [Test]
+    public async Task A_hospital_begins_no_session_with_a_hub_of_an_older_version()
+    {
+        Connect();
+
+        await IsRefused(hello => LedBy("first", epoch: 1).Answer(hello) with { Protocol = null }, "FA-7042");
+
+        await _hub.Next<Hello>();
+    }
+
+    [Test]
+    public async Task A_hospital_says_why_a_hub_of_a_newer_version_refuses_it()
+    {
+        Connect();
+        var warnings = CreateTestProbe();
+        Sys.EventStream.Subscribe(warnings, typeof(Warning));
+
+        await _hub.Answer<Hello, VersionRefused>(_ => new VersionRefused(99));
+
+        var warning = await warnings.ExpectMsgAsync<Warning>(Patience);
+        Assert.That($"{warning.Message}", Does.Contain("FA-7042").And.Contain("protocol 99"));
+    }
+
+    [Test]
     public async Task A_hospital_whose_session_is_refused_warns_and_pauses_before_the_next_one()
     {
         Connect();

@@ -69,7 +69,7 @@ public sealed class RemoteHospitalsTests
         {
             Identity = new HubIdentity(hub.Key, roster),
         };
-        Assert.That(hospitals.OtherKitOf(Berlin), Is.Null, "an older version of the node does not tell");
+        Assert.That(hospitals.OtherKitOf(Berlin), Is.Null, "the hospital has not named its kit yet");
 
         hospitals.HearKit(Berlin, roster.Hash, version);
         Assert.That(hospitals.OtherKitOf(Berlin), Is.Null);

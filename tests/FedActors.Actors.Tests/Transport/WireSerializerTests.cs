@@ -22,6 +22,7 @@ public sealed class WireSerializerTests : ActorTest
     private static readonly string[] Bare =
     [
         "hello/1", "challenge/1", "posted/1", "heard/1", "mail-wanted/1", "mail/1", "broken/1", "not-leading/1", "envelope/1", "pulse/1",
+        "version-refused/1",
     ];
 
     private static readonly Type[] Messages =
@@ -47,69 +48,13 @@ public sealed class WireSerializerTests : ActorTest
                 message),
         iter: 50, print: message => Convert.ToHexStringLower(WireSerializer.Write(message)));
 
-    /// <summary>Other nodes run other versions: lines may be added to the file, never changed or taken out.</summary>
+    /// <summary>If you change the file, raise <see cref="ProtocolVersion.Current"/>.</summary>
     [Test]
-    public void Manifests_and_field_numbers_stay_those_that_other_nodes_know()
+    public void Manifests_and_field_numbers_are_those_of_the_golden_file()
     {
         var schema = WireSchema.Records.Describe().ToArray();
 
-        Assert.That(File.ReadAllLines(Beside("wire.golden.txt")), Is.SubsetOf(schema), string.Join('\n', schema));
-    }
-
-    /// <summary>
-    /// A node of the version before may send or read these messages. After a release, add a file with its messages, and delete
-    /// the oldest one. An empty file is filled with this version's messages, once.
-    /// </summary>
-    [TestCase("wire-0.2.golden.txt")]
-    public void Messages_of_neighbouring_versions_keep_their_meaning(string file)
-    {
-        if (new FileInfo(Beside(file)).Length == 0)
-            File.WriteAllLines(Beside(file), Messages.Select(type => Samples.Of(type).Single())
-                .Select(message => $"{WireSerializer.ManifestOf(message)} {Convert.ToHexStringLower(WireSerializer.Write(message))}")
-                .Order(StringComparer.Ordinal));
-
-        Assert.Multiple(() =>
-        {
-            foreach (var line in File.ReadAllLines(Beside(file)))
-            {
-                var (manifest, bytes) = (line.Split(' ')[0], line.Split(' ')[1]);
-                var again = WireSerializer.Write(WireSerializer.Read(manifest, Convert.FromHexString(bytes)));
-                Assert.That(KeepsEachField(Convert.FromHexString(bytes), again), $"{manifest} {Convert.ToHexStringLower(again)}");
-            }
-        });
-    }
-
-    [TestCase("0a020801", "0a0408011002", true, TestName = "A part of a message may get a new field")]
-    [TestCase("0a020801", "0a0408021002", false, TestName = "A field of a part may not change")]
-    [TestCase("08011001", "0801", false, TestName = "A field may not get lost")]
-    [TestCase("0a0141", "0a0142", false, TestName = "A text may not change")]
-    public void The_comparison_with_earlier_messages_allows_only_new_fields(string before, string now, bool isKept) =>
-        Assert.That(KeepsEachField(Convert.FromHexString(before), Convert.FromHexString(now)), Is.EqualTo(isKept));
-
-    // New properties have the highest field numbers, so they come last in a message and in each of its parts.
-    private static bool KeepsEachField(byte[] before, byte[] now)
-    {
-        using CodedInputStream earlier = new(before), later = new(now);
-        try
-        {
-            while (earlier.ReadTag() is not 0 and var tag)
-            {
-                if (later.ReadTag() != tag || !(WireFormat.GetTagWireType(tag) switch
-                {
-                    WireFormat.WireType.Varint => earlier.ReadUInt64() == later.ReadUInt64(),
-                    WireFormat.WireType.Fixed64 => earlier.ReadFixed64() == later.ReadFixed64(),
-                    WireFormat.WireType.LengthDelimited => (earlier.ReadBytes(), later.ReadBytes()) is var (one, other)
-                        && (one == other || one.Length < other.Length && KeepsEachField(one.ToByteArray(), other.ToByteArray())),
-                    _ => false,
-                }))
-                    return false;
-            }
-            return true;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return false;
-        }
+        Assert.That(File.ReadAllLines(Beside("wire.golden.txt")), Is.EqualTo(schema), string.Join('\n', schema));
     }
 
     [Test]
@@ -230,19 +175,27 @@ public sealed class WireSerializerTests : ActorTest
         Assert.That(() => WireSerializer.Read("pulse/1", []),
             Throws.InstanceOf<SerializationException>().With.Message.Contains("Pulse.Heard"));
 
-    /// <summary>So a message of an earlier version, which does not know the property, still reads.</summary>
     [Test]
-    public void A_missing_property_that_no_constructor_takes_has_its_default()
+    public void A_missing_property_that_no_constructor_takes_is_refused_too()
     {
         // Both have a session as field 1, and only one of them has a signature.
         var unsigned = WireSerializer.Write(new SessionProtocol.Broken(Digest.Of([1])));
 
-        Assert.That(WireSerializer.Read("masked-wanted/1", unsigned),
-            Is.EqualTo(new SecureAggregationProtocol.MaskedWanted(Digest.Of([1]))));
+        Assert.That(() => WireSerializer.Read("masked-wanted/1", unsigned),
+            Throws.InstanceOf<SerializationException>().With.Message.Contains("MaskedWanted.Signature"));
     }
 
     [Test]
-    public void A_field_of_a_later_version_is_skipped()
+    public void A_hello_that_names_no_protocol_version_does_not_get_ours()
+    {
+        var hello = new SessionProtocol.Hello(new HospitalId("a"), default) { Protocol = null };
+
+        Assert.That(WireSerializer.Read("hello/1", WireSerializer.Write(hello)), Is.EqualTo(hello));
+    }
+
+    /// <summary>So a node can read the protocol version in any hello, and name it in its refusal.</summary>
+    [Test]
+    public void A_field_with_an_unknown_number_is_skipped()
     {
         using var stream = new MemoryStream();
         using (var output = new CodedOutputStream(stream, leaveOpen: true))

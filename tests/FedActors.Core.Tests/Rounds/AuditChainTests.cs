@@ -52,12 +52,12 @@ public sealed class AuditChainTests
     }
 
     [Test]
-    public void A_journal_that_is_older_than_the_chain_is_read_and_has_the_same_links()
+    public void A_committed_round_without_its_link_is_refused()
     {
-        ImmutableArray<FederationEvent> old =
-            [.. Journal.Select(e => e is FederationEvent.RoundCommitted round ? round with { Link = default } : e)];
+        var unlinked = (FederationEvent.RoundCommitted)Journal[^1] with { Link = default };
+        var before = Fold(Journal[..^1]);
 
-        Assert.That(Links(old), Is.EqualTo(Links(Journal)));
+        Assert.Throws<InvalidOperationException>(() => before.Apply(unlinked));
     }
 
     private static ImmutableArray<FederationEvent> Write(string second = "second")
@@ -66,7 +66,7 @@ public sealed class AuditChainTests
         foreach (var model in (string[])["one", second, "three"])
         {
             var record = new RoundRecord(
-                state.Next, Hospitals, [Lost], Digest.Of(System.Text.Encoding.UTF8.GetBytes(model)), 0.5, null, 10, 0,
+                state.Next, Hospitals, [Lost], Digest.Of(System.Text.Encoding.UTF8.GetBytes(model)), 0.5, null, 10,
                 1, 1, TimeSpan.FromSeconds(1), Digest.Of("sum"u8));
             var decision = (Decision<FederationEvent>.Accepted)state.DecideCommit(record, Now);
             state = state.Apply(decision.Events.Single());

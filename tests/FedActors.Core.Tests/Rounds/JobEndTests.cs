@@ -33,18 +33,6 @@ public sealed class JobEndTests
     }
 
     [Test]
-    public void Divergence_at_too_many_hospitals_ends_the_job_and_names_hospitals_round_and_setting()
-    {
-        var enough = Failed(Hospitals - Needed, DropReason.Diverged);
-        var all = Failed(Hospitals, DropReason.Diverged);
-
-        Assert.That(JobEnd.After(Plan, Hospitals, enough, attempts: 1), Is.Null);
-        var fault = JobEnd.After(Plan, Hospitals, all, attempts: 1)!;
-        Assert.That((fault.Number, fault.Where), Is.EqualTo((FaultNumber.NotFinite, "job.training.learning-rate")));
-        Assert.That(fault.What, Does.Contain("Round 7, attempt 1").And.Contain("h0, h1, h2, h3, h4 and 5 more"));
-    }
-
-    [Test]
     public void A_hub_that_is_behind_too_many_hospitals_is_told_how_the_training_goes_on()
     {
         var fault = JobEnd.After(Plan, Hospitals, Failed(Hospitals, DropReason.Ahead), attempts: 1)!;
@@ -53,15 +41,6 @@ public sealed class JobEndTests
         Assert.That(fault.Fix, Does.Contain("start-from = job"));
         var first = Failed(Hospitals, DropReason.Ahead) with { Id = new RoundId("job", 1, 1) };
         Assert.That(JobEnd.After(Plan, Hospitals, first, attempts: 1)!.Fix, Does.Not.Contain("start-from"));
-    }
-
-    [Test]
-    public void Under_noise_another_draw_may_stay_finite()
-    {
-        var all = Failed(Hospitals, DropReason.Diverged);
-        var noisy = Plan with { Privacy = new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 2) };
-
-        Assert.That(JobEnd.After(noisy, Hospitals, all, attempts: 1), Is.Null);
     }
 
     [Test]
@@ -75,12 +54,12 @@ public sealed class JobEndTests
     }
 
     [Test]
-    public void A_required_hospital_that_diverges_ends_the_job_alone()
+    public void A_required_hospital_that_is_ahead_ends_the_job_alone()
     {
-        var one = Failed(1, DropReason.Diverged);
+        var one = Failed(1, DropReason.Ahead);
         var plan = Plan with { Cohort = Plan.Cohort with { Require = [new HospitalId("h0")] } };
 
-        Assert.That(JobEnd.After(plan, Hospitals, one, attempts: 1)!.Number, Is.EqualTo(FaultNumber.NotFinite));
+        Assert.That(JobEnd.After(plan, Hospitals, one, attempts: 1)!.Number, Is.EqualTo(FaultNumber.HubBehind));
     }
 
     [Test]

@@ -108,7 +108,7 @@ public class ModelSelectionTests
     private static RoundRecord[] Of(Metrics?[] figures) =>
     [
         .. figures.Select((one, i) => new RoundRecord(
-            new RoundId("job", i + 1, 1), [], [], Digest.Of([(byte)i]), 0, null, 0, 0, 0, 0, TimeSpan.Zero, default,
+            new RoundId("job", i + 1, 1), [], [], Digest.Of([(byte)i]), 0, null, 0, 0, 0, TimeSpan.Zero, default,
             one)),
     ];
 }

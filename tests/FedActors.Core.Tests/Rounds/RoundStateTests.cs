@@ -44,11 +44,11 @@ public sealed class RoundStateTests
         Assert.That(Opened().NotAwaited(IsGone, Cohort.Length - 1), Is.EqualTo(new[] { Cohort[1] }));
         Assert.That(Opened().NotAwaited(IsGone, Cohort.Length), Is.Empty, "the sum needs all hospitals");
         Assert.That(Opened(require: [Cohort[1]]).NotAwaited(IsGone, 2), Is.Empty, "the hospital is required");
-        Assert.That(Opened().Drop(Cohort[0], DropReason.Diverged, "").NotAwaited(IsGone, Cohort.Length - 1), Is.Empty,
+        Assert.That(Opened().Drop(Cohort[0], DropReason.Failed, "").NotAwaited(IsGone, Cohort.Length - 1), Is.Empty,
             "another hospital dropped out");
     }
 
-    [TestCase(DropReason.Diverged, ExpectedResult = 1)]
+    [TestCase(DropReason.Failed, ExpectedResult = 1)]
     [TestCase(DropReason.Silent, ExpectedResult = 0)]
     public int A_hospital_that_is_gone_is_not_awaited_if_its_return_cannot_save_the_round(DropReason ofOther) =>
         Opened().Drop(Cohort[0], ofOther, "").NotAwaited(hospital => hospital == Cohort[1], Cohort.Length).Length;
@@ -62,14 +62,14 @@ public sealed class RoundStateTests
     [Test]
     public void The_survivor_set_names_who_is_in_and_why_each_other_is_not()
     {
-        var state = Opened().Drop(Cohort[1], DropReason.Diverged, "It diverged.");
+        var state = Opened().Drop(Cohort[1], DropReason.Failed, "It failed.");
 
         var @event = (RoundEvent.SurvivorSetFixed)Events(state.DecideSurvivors([Cohort[3], Cohort[0]], Sum, 99, Now))
             .Single();
 
         Assert.That(@event.Survivors, Is.EqualTo(new[] { Cohort[0], Cohort[3] }));
         Assert.That(@event.Dropped.Select(drop => (drop.Hospital, drop.Reason)),
-            Is.EqualTo(new[] { (Cohort[1], DropReason.Diverged), (Cohort[2], DropReason.Silent) }));
+            Is.EqualTo(new[] { (Cohort[1], DropReason.Failed), (Cohort[2], DropReason.Silent) }));
         Assert.That(state.Apply(@event).Phase, Is.EqualTo(RoundPhase.Consistency));
     }
 
@@ -105,13 +105,13 @@ public sealed class RoundStateTests
     [Test]
     public void Hospitals_that_are_out_for_the_same_reason_are_named_together()
     {
-        var state = Opened().Drop(Cohort[2], DropReason.Diverged, "It diverged.");
+        var state = Opened().Drop(Cohort[2], DropReason.Failed, "It failed.");
 
         var aborted = (RoundEvent.Aborted)Events(state.DecideSurvivors([Cohort[0]], Sum, 1, Now)).Single();
 
         Assert.That(aborted.Reason, Is.EqualTo(
             "Too few hospitals took part: 1, where the job asks for 2. "
-                + "Missing: b, d (Silent: Nothing came before the deadline.); c (Diverged: It diverged.)"));
+                + "Missing: b, d (Silent: Nothing came before the deadline.); c (Diverged: It failed.)"));
     }
 
     [Test]

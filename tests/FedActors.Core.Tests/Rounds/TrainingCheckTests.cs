@@ -80,7 +80,7 @@ public sealed class TrainingCheckTests
         };
         var round = new RoundRecord(new RoundId("job", 1, 1), [],
             hasDropout ? [new Dropout(new HospitalId("a"), RoundPhase.Training, DropReason.Silent, "")] : [],
-            default, 0.69, null, counted, 0, 0, 0, TimeSpan.Zero, default);
+            default, 0.69, null, counted, 0, 0, TimeSpan.Zero, default);
         Assert.That(Of(plan, [round])?.Number, Is.EqualTo(warns ? FaultNumber.WeightCapped : null));
     }
 
@@ -92,7 +92,7 @@ public sealed class TrainingCheckTests
         var plan = PrivatePlans.Of(3) with { Privacy = new PrivacyPlan(PrivacyMode.Off) };
         plan = plan with { Training = plan.Training with { Algorithm = Algorithm.Newton, Rounds = planned } };
         RoundRecord[] rounds = [.. new[] { 1.4, 1.8, third, 1.2995 }.Select((loss, k) => new RoundRecord(
-            new RoundId("job", k + 1, 1), [], [], default, loss, null, 100, 0, 0, 0, TimeSpan.Zero, default))];
+            new RoundId("job", k + 1, 1), [], [], default, loss, null, 100, 0, 0, TimeSpan.Zero, default))];
         Assert.That(Of(plan, rounds)?.Number, Is.EqualTo(warns ? FaultNumber.NotConverged : null));
     }
 

@@ -381,7 +381,7 @@ public class PreparationStatisticsTests
         Assert.That((curve.ShareAt(30), curve.ShareAt(99)), Is.EqualTo((1, 0.75)));
     }
 
-    // A hub of an earlier version made such statistics.
+    // A hospital can restart with other patients between the two sums.
     [Test]
     public void Statistics_that_count_only_records_are_refused_if_a_patient_has_several()
     {

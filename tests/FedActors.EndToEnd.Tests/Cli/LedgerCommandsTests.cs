@@ -92,7 +92,7 @@ public sealed class LedgerCommandsTests
     }
 
     [Test]
-    public async Task A_new_ledger_has_a_holdout_key_and_an_older_one_gets_it_by_one_command()
+    public async Task A_new_ledger_has_a_holdout_key_and_one_command_replaces_a_lost_key()
     {
         var key = Ledger + ".holdout-key";
         Assert.That(await Run("privacy", "create", "--ledger", Ledger, "--policy", Policy), Is.Zero);

@@ -96,7 +96,7 @@ public sealed class ResultFolderTests
         Assert.That(Keys(line), Is.EqualTo((string[])
         [
             "round", "attempt", "included", "dropped", "loss", "auroc", "bytesUp", "bytesDown", "durationMs",
-            "modelSha256", "epsilon", "saturated", "logLoss",
+            "modelSha256", "epsilon", "logLoss",
             "byHospitals", "shortened", "failed",
         ]));
         Assert.That(Keys(line["dropped"]![0]), Is.EqualTo((string[])["hospital", "phase", "reason"]));
