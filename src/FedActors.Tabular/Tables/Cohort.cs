@@ -182,11 +182,6 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 var lots = roles.PatientColumn is { } named ? holdout.LotsOf(named.Words) : holdout.LotsOf(rowKeys!);
                 return Array.ConvertAll(patientOf, patient => lots[patient]);
             }),
-            Pseudonyms = roles.PatientColumn is not { } people ? null : job =>
-            {
-                var pseudonyms = holdout.PseudonymsOf([.. people.Words, ""], job);
-                return (pseudonyms[^1], Array.ConvertAll(patientOf, patient => pseudonyms[patient]));
-            },
         };
         // The order of the training rows must not depend on which of several equal rows only tests.
         if (copies > 0)

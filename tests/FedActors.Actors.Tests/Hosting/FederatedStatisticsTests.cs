@@ -122,7 +122,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That(_federation.ResultOf("small"),
             Is.EqualTo(await SmallFederation.Simulated(simulated.Plan, simulated.Trainers)));
         Assert.That(Count("coordinator-small.statistics", "round-committed/1"), Is.EqualTo(1));
-        Assert.That(Count("desk", "job-prepared/1"), Is.EqualTo(1));
+        Assert.That(Count("scheduler", "job-prepared/1"), Is.EqualTo(1));
     }
 
     [TestCase("paris", "if(nr < 4, NULL, nr) AS dose", "if(nr < 4, 'none', 'some') AS dose",
@@ -201,32 +201,6 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
         Assert.That(ended.Reason, Does.StartWith(number).And.Contain(told));
-    }
-
-    [Test]
-    public async Task Hospitals_with_a_common_key_find_their_shared_patients_and_name_the_rows()
-    {
-        File.WriteAllText(_federation.Office.PathOf("hub", "overlap.conf"),
-            "job { name = overlap, kind = statistics, target = y, find-shared-patients = on }");
-        var (key, named) = (HoldoutKeyFile.Draw(), new List<Task>());
-        var hub = await _federation.StartHub("");
-        foreach (var hospital in SmallFederation.Hospitals)
-        {
-            var (file, state) = (_federation.WriteHospital(hospital), _federation.Office.PathOf(hospital, "state"));
-            // The patients in rows 3 and 6 are at every hospital. One of them has no target.
-            File.WriteAllText(file, File.ReadAllText(file).Replace("SELECT x, y = 'a'",
-                $"SELECT if(nr % 3 = 2, '', '{hospital}') || nr AS patient, x, if(nr = 2, NULL, y = 'a')", StringComparison.Ordinal));
-            HoldoutKeyFile.Write(Path.Combine(Directory.CreateDirectory(state).FullName, "holdout-key"), key);
-            named.Add(LogLine.Of((await _federation.StartAsync(file)).Systems[0],
-                "Patients who also have records at another hospital: 2. Their first rows in the query: 3, 6."));
-        }
-
-        await Submit(hub, _federation.Office.PathOf("hub", "overlap.conf"));
-
-        var ended = await EndOf(hub);
-        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        await Task.WhenAll(named);
-        Assert.That(Described("overlap").Shared, Is.EqualTo(new SharedPatients(2, 3, IsComplete: true)));
     }
 
     [Test]
