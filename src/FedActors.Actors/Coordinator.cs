@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using Akka.Actor;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
@@ -9,6 +10,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors;
 
@@ -27,24 +29,24 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
     private JobProtocol.StartJob? _job;
     private IActorRef _submitter = ActorRefs.Nobody;
     private IActorRef _supervisor = ActorRefs.Nobody;
-    private IAggregationStrategy? _strategy;
-    private GlobalModel? _model;
+    private AnalysisRun? _run;
+    private State _analysis = State.Empty;
+    private RoundTask? _round;
+    private AwaitedBlob? _awaited;
     private Commit? _commit;
     private Digest _planHash;
     private DateTimeOffset _submittedAt;
     private ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> _remembered = None;
     private string _leftOut = "";                       // as last reported to the submitter
-    private bool _isEnding;
+    private bool _isModelAnnounced;
     private string? _abort;
 
     public Coordinator(HubServices hub, string id)
     {
         (_hub, PersistenceId, JournalPluginId) = (hub, id, hub.Journal);
         Command<JobProtocol.StartJob>(Start);
-        Command<BlobStore.Stored>(OnStored);
-        Command<BlobStore.Found>(found =>
-            OnFound(GlobalModel.FromBytes(
-                found.Bytes.AsSpan(), _job!.InitialParameters.Length, _job.Plan.Model.Layout.Element)));
+        Command<BlobStore.Stored>(stored => OnBlob(stored.Name, []));
+        Command<BlobStore.Found>(found => OnBlob(found.Name, found.Bytes));
         Command<BlobStore.Missing>(missing =>
             Fail(FaultNumber.BlobDamaged, $"The model {missing.Name} is missing or damaged."));
         Command<BlobStore.Failed>(failed =>
@@ -67,13 +69,12 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
             _job = _job! with { Ledgers = _job.Ledgers.AddRange(seen.Heads) });
         Command<WitnessProtocol.SurvivorsRemembered>(answer =>
             _remembered = _remembered.SetItem(answer.Hospital, answer));
-        Command<JobProtocol.ModelWanted>(wanted =>
+        Command<JobProtocol.ModelWanted>(_ =>
         {
-            var round = wanted.Round ?? _state.Rounds.Count;
-            if (_state.Job is null || round < 0 || round > _state.Rounds.Count)
+            if (_state.Model == default)
                 Sender.Tell(new JobProtocol.NoRound());
             else
-                _hub.Blobs.Forward(new BlobStore.Get(_state.ModelOf(round)));
+                _hub.Blobs.Forward(new BlobStore.Get(_state.Model));
         });
         Command<JobProtocol.RoundStatusWanted>(wanted =>
         {
@@ -107,72 +108,83 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
 
     private void Start(JobProtocol.StartJob start)
     {
-        var strategy = AggregationStrategies.Create(start.Plan, start.Plan.Model.Layout);
-        var model = NextGlobalModel.First(
-            strategy, start.InitialParameters.AsSpan(), start.Plan.Model.Layout.Element);
-        switch (_state.DecideJob(start.Plan.Name, start.Identity, start.Roster, model.Hash, Now))
+        var run = new AnalysisRun(start.Plan, _hub.Analyses(start.Plan));
+        var weights = GlobalModel.None;
+        if (!start.InitialParameters.IsEmpty)
+            weights = GlobalModel.Of(start.InitialParameters.AsSpan(), element: start.Plan.Model.Element);
+        var first = run.Start(weights);
+        var decision = _state.DecideJob(start.Plan.Name, start.Identity, start.Roster, first.Weights.Hash, Now);
+        if (decision is Decision<FederationEvent>.Rejected rejected)
         {
-            case Decision<FederationEvent>.Rejected rejected:
-                Sender.Tell(new JobProtocol.JobRefused(start.Plan.Name, rejected.Reason));
-                return;
-            case Decision<FederationEvent>.Accepted accepted:
-                (_job, _submitter, _planHash, _strategy) = (start, Sender, PlanHash.Of(start.Plan), strategy);
-                (_isEnding, _abort) = (false, null);
-                (_submittedAt, _remembered, _leftOut) = (start.SubmittedAt ?? Now, start.Remembered ?? None, "");
-                if (_state.Job is null)
-                {
-                    _model = model;
-                    Keep(model, []);
-                    return;
-                }
-                Record(accepted.Events, () =>
-                {
-                    AnnounceStart();
-                    _hub.Blobs.Tell(new BlobStore.Get(_state.Model));
-                });
-                return;
+            Sender.Tell(new JobProtocol.JobRefused(start.Plan.Name, rejected.Reason));
+            return;
         }
-    }
-
-    // The stored model is either the job's first model, or the result of the round that is being committed.
-    private void OnStored(BlobStore.Stored stored)
-    {
-        if (_commit is null && _state.Job is null && _model is { } initial)
-        {
-            Record(_state.DecideJob(_job!.Plan.Name, _job.Identity, _job.Roster, initial.Hash, Now), () =>
-            {
-                AnnounceStart();
-                Begin(initial);
-            });
-        }
-        else if (_commit is { } commit && stored.Name == commit.Model.Hash)
-        {
-            if (IsDue(commit.Ended.Id.Round) && !_hub.Evaluator.IsNobody())
-                _hub.Evaluator.Tell(new JobProtocol.EvaluateModel(commit.Ended.Id, [.. commit.Model.Parameters]));
-            else
-                CommitRound(null);
-        }
-    }
-
-    // The job either continues from this model, or ends with it as the result.
-    private void OnFound(GlobalModel model)
-    {
-        if (_isEnding)
-            Finish(model);
+        (_job, _submitter, _planHash, _run) = (start, Sender, PlanHash.Of(start.Plan), run);
+        (_isModelAnnounced, _abort, _analysis) = (false, null, State.Empty);
+        (_submittedAt, _remembered, _leftOut) = (start.SubmittedAt ?? Now, start.Remembered ?? None, "");
+        if (_state.Rounds.IsEmpty)
+            Store(first, () => Record(decision, () => Begin(first)));
         else
-            Begin(model);
+            Record(decision, () => Load(_state.Rounds[^1], Begin));
     }
 
-    private void AnnounceStart() => _submitter.Tell(new JobProtocol.JobStarted(_job!.Plan.Name, [.. _state.Rounds]));
-
-    private void Begin(GlobalModel model)
+    // Stores the parts that have changed. The committed state stays in the store until the next one replaces it.
+    private void Store(State state, Action then)
     {
-        _model = model;
-        _hub.Models.Add(model);
+        var (findings, weights) = (state.Findings, state.Weights);
+        Store($"findings-{PersistenceId}", findings.Hash, findings.Bytes, _analysis.Findings.Hash, () =>
+            Store(PersistenceId, weights.Hash, weights.ToBytes(), _analysis.Weights.Hash, then));
+    }
+
+    private void Store(string owner, Digest name, ImmutableArray<byte> bytes, Digest committed, Action then)
+    {
+        if (name == committed || name == default)
+        {
+            then();
+            return;
+        }
+        _awaited = new AwaitedBlob(name, _ => then());
+        _hub.Blobs.Tell(new BlobStore.Put(name, bytes) { Models = new BlobStore.ModelsOf(owner, [committed]) });
+    }
+
+    private void Load(RoundRecord last, Action<State> then) => Load(last.Findings, findings =>
+        Load(last.Model, weights =>
+            then(new State(Findings.Parse(findings), GlobalModel.Unread(weights, last.Model)) { Sums = last.Id.Round })));
+
+    private void Load(Digest name, Action<byte[]> then)
+    {
+        if (name == default)
+        {
+            then([]);
+            return;
+        }
+        _awaited = new AwaitedBlob(name, then);
+        _hub.Blobs.Tell(new BlobStore.Get(name));
+    }
+
+    private void OnBlob(Digest name, ImmutableArray<byte> bytes)
+    {
+        if (_awaited is not { } awaited || awaited.Name != name)
+            return;
+        _awaited = null;
+        awaited.Then(ImmutableCollectionsMarshal.AsArray(bytes)!);
+    }
+
+    private void Begin(State state)
+    {
+        _submitter.Tell(new JobProtocol.JobStarted(_job!.Plan.Name, [.. _state.Rounds]));
+        Publish(state);
         // Only simulated hospitals share this memory with the hub. They may have lost the end of their journals.
         if (!_state.Rounds.IsEmpty)
-            _hub.Models.Trust(new ModelClaim(RoundCode.TrainingOf(_planHash), _state.Next.Round, model.Hash));
+            _hub.Models.Trust(new ModelClaim(RoundCode.TrainingOf(_planHash), _state.Next.Round, state.Hash));
         OpenNext();
+    }
+
+    private void Publish(State state)
+    {
+        _analysis = state;
+        _hub.Models.Add(state.Weights);
+        _hub.Models.Add(state.Findings);
     }
 
     private void OpenNext()
@@ -182,18 +194,33 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
             Fail(FaultNumber.JobAborted, reason);
             return;
         }
-        if (_state.IsOver(_job!.Plan))
+        try
         {
-            End();
-            return;
+            if (_run!.NextStep(_analysis) is { } step)
+                Open(step);
+            else
+                Finish();
         }
-        var (next, rules, members) = (_state.Next, _job.Plan.CohortRules, _hub.Hospitals.Members);
+        catch (FaultException e)
+        {
+            Fail(e.Faults[0]);
+        }
+    }
+
+    private void Open(Step step)
+    {
+        if (step.Iteration > 0 && !_isModelAnnounced)
+            _submitter.Tell(new JobProtocol.ModelDecided(step.Plan));
+        _isModelAnnounced |= step.Iteration > 0;
+        var (next, members) = (_state.Next, _hub.Hospitals.Members);
         if (!members.IsDefault && !members.SequenceEqual(_state.Roster))
         {
             Wait("Hospitals joined or left the federation.");
             return;
         }
-        var invitation = Invitation.Of(_job.Plan, next.Round, _state.Roster, AbsenceOf, _remembered);
+        var invitation = _run!.Limits.IsExact
+            ? Invitation.OfAll(step.Plan, ListRequired(), AbsenceOf, _remembered)
+            : Invitation.Of(step.Plan, step.Iteration, _state.Roster, AbsenceOf, _remembered);
         if (invitation is Invitation.Blocked blocked && !members.IsDefault)
         {
             Wait(blocked.Reason);
@@ -204,7 +231,9 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
             : (_state.Roster, false);
         var leftOut = (invitation as Invitation.Ready)?.LeftOut ?? "";
         if (leftOut != _leftOut)
-            _submitter.Tell(new JobProtocol.HospitalsLeftOut(_job.Plan.Name, _leftOut = leftOut));
+            _submitter.Tell(new JobProtocol.HospitalsLeftOut(_job!.Plan.Name, _leftOut = leftOut));
+        _round = _run.PlanRound(_analysis, cohort);
+        var rules = _round.Step.Plan.CohortRules;
         var hub = _hub with { Identity = _hub.Identity?.AtThisMoment() };
         _supervisor = Context.ActorOf(
             RoundSupervisor.Props(next, needsAll ? rules with { Require = cohort } : rules, hub),
@@ -212,8 +241,10 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
         Context.Watch(_supervisor);
         var previousSum = _state.Rounds.IsEmpty ? Digest.Of([]) : _state.Rounds[^1].Sum;
         var order = new SupervisionProtocol.OpenRound(
-            next, _job.Plan, _planHash, _state.Model, previousSum, cohort)
+            next, _job!.Plan, _planHash, _state.Model, previousSum, cohort)
         {
+            Findings = _analysis.Findings.Hash,
+            Step = _round.Step,
             Ledgers = _state.Witness.Remember(_job.Ledgers).Of(cohort),
         };
         _supervisor.Tell(_job.Plan.Training.KeepsOwnState
@@ -224,7 +255,14 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
     private string? AbsenceOf(HospitalId hospital) => _hub.Hospitals.AbsenceOf(hospital)
         ?? (_job!.Plan.SecureAggregation.Enabled ? _hub.Hospitals.OtherKitOf(hospital) : null);
 
-    private void Wait(string reason) => _submitter.Tell(new JobProtocol.JobWaits(_job!.Plan.Name, reason));
+    // An exact job takes all hospitals that no operator has suspended, and keeps them from its first sum on.
+    private ImmutableArray<HospitalId> ListRequired() =>
+        _analysis.Find<FixedHospitals>()?.ToIds() ?? _state.Roster.RemoveAll(_hub.Hospitals.Suspended.Contains);
+
+    private void Wait(string reason) => _submitter.Tell(new JobProtocol.JobWaits(_job!.Plan.Name, reason)
+    {
+        Required = _analysis.Find<FixedHospitals>()?.ToIds() ?? [],
+    });
 
     private void OnRoundEnded(SupervisionProtocol.RoundEnded ended)
     {
@@ -232,15 +270,17 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
             return;
         try
         {
-            _commit = new Commit(ended, NextGlobalModel.Of(
-                _strategy!, _model!, ended.Sum, isOfPrograms: _job!.Plan.Model.Kind == ModelKind.External));
+            // A restarted round keeps its hospitals, even if this actor would now invite others.
+            var cohort = ended.Survivors.Union(ended.Dropped.Select(drop => drop.Hospital)).Order().ToImmutableArray();
+            var round = cohort.SequenceEqual(_round!.Cohort) ? _round : _run!.PlanRound(_analysis, cohort);
+            _commit = new Commit(ended, _run!.Fold(round, ended.Sum));
         }
         catch (FaultException e)
         {
             Discard(ended, e.Faults[0]);
             return;
         }
-        Keep(_commit.Model, [.. ModelSelection.Needed(_state.Rounds, _job!.Plan).Select(_state.ModelOf)]);
+        Store(_commit.State, EvaluateOrCommit);
     }
 
     // The sum gives no model. If the job is submitted again, a new attempt asks the hospitals.
@@ -255,13 +295,16 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
         });
     }
 
-    private void Keep(GlobalModel model, ImmutableArray<Digest> needed) =>
-        _hub.Blobs.Tell(new BlobStore.Put(model.Hash, model.ToBytes())
-        {
-            Models = new BlobStore.ModelsOf(PersistenceId, needed),
-        });
-
-    private bool IsDue(int round) => round % _job!.Plan.Evaluation.Every == 0 || round == _job.Plan.LastRound;
+    private void EvaluateOrCommit()
+    {
+        var (iteration, plan) = (_round!.Step.Iteration, _round.Step.Plan);
+        var isDue = iteration > 0 && (iteration % _job!.Plan.Evaluation.Every == 0 || iteration == _job.Plan.LastRound);
+        if (isDue && !_hub.Evaluator.IsNobody())
+            _hub.Evaluator.Tell(new JobProtocol.EvaluateModel(
+                _commit!.Ended.Id, plan, [.. _commit.State.Weights.As(plan.Model.Layout).Parameters]));
+        else
+            CommitRound(null);
+    }
 
     private void OnEvaluated(JobProtocol.ModelEvaluated evaluated)
     {
@@ -277,10 +320,9 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
 
     private void CommitRound(Metrics? metrics)
     {
-        var (ended, model) = (_commit!.Ended, _commit.Model);
+        var (ended, state) = _commit!;
         var (sum, now) = (ended.Sum, Now);
-        // Under differential privacy, hospitals do not report their loss.
-        var loss = _job!.Plan.Privacy.Mode == PrivacyMode.Off ? sum.Mean[^1] : double.NaN;
+        var (model, loss) = (state.Weights, state.Loss);
         var bytesDown = (long)model.Bytes * (ended.Survivors.Length + ended.Dropped.Length);
         var record = new RoundRecord(
             ended.Id, ended.Survivors, ended.Dropped, model.Hash, loss, metrics, sum.TotalWeight,
@@ -288,17 +330,20 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
         {
             Shortened = sum.Shortened,
             Failed = sum.Failed,
+            Findings = state.Findings.Hash,
+            Step = _round!.Step.Name,
+            Iteration = _round.Step.Iteration,
         };
         Record(_state.DecideCommit(record, now, ended.Ledgers), () =>
         {
-            (_model, _commit) = (model, null);
+            _commit = null;
             // These hospitals signed this set, and now remember it as their last sum.
             foreach (var hospital in record.Included)
             {
                 if (_remembered.TryGetValue(hospital, out var known))
                     _remembered = _remembered.SetItem(hospital, known with { Last = record.Included });
             }
-            _hub.Models.Add(model);
+            Publish(state);
             _submitter.Tell(new JobProtocol.RoundReported(record));
             CloseRound(ended.Id, model.Hash);
             OpenNext();
@@ -319,7 +364,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
             if (_abort is { } asked)
                 Fail(FaultNumber.JobAborted, asked);
             else if (JobEnd.After(
-                _job!.Plan, _state.Roster.Length, failed, _state.AttemptsSince(_submittedAt)) is { } fault)
+                _round!.Step.Plan, _state.Roster.Length, failed, _state.AttemptsSince(_submittedAt)) is { } fault)
                 Fail(fault);
             // A hub pauses briefly, then asks its hospitals again which sums they take part in.
             else if (!_hub.Hospitals.Members.IsDefault)
@@ -344,20 +389,14 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
         _supervisor = ActorRefs.Nobody;
     }
 
-    private void End()
+    private void Finish()
     {
-        _isEnding = true;
-        var kept = _state.ModelOf(KeptRound);
-        if (kept == _model!.Hash)
-            Finish(_model);
-        else
-            _hub.Blobs.Tell(new BlobStore.Get(kept));
+        var result = _run!.Finish(_analysis, _state.Rounds);
+        var bytes = result.ToBytes();
+        var name = Digest.Of(bytes);
+        Store($"result-{PersistenceId}", name, [.. bytes], committed: default, () =>
+            _submitter.Tell(new JobProtocol.JobFinished(_job!.Plan.Name, _analysis, result, name)));
     }
-
-    private void Finish(GlobalModel model) =>
-        _submitter.Tell(new JobProtocol.JobFinished(_job!.Plan.Name, [.. model.Parameters], model.Hash, KeptRound));
-
-    private int KeptRound => ModelSelection.Kept(_state.Rounds, _job!.Plan.Evaluation);
 
     // Aborts the open attempt first. If its sum is already known, the round is committed before the job ends.
     private void Abort(JobProtocol.AbortJob asked)
@@ -389,5 +428,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
 
     private DateTimeOffset Now => _hub.Clock.GetUtcNow();
 
-    private sealed record Commit(SupervisionProtocol.RoundEnded Ended, GlobalModel Model);
+    private sealed record Commit(SupervisionProtocol.RoundEnded Ended, State State);
+
+    private sealed record AwaitedBlob(Digest Name, Action<byte[]> Then);
 }

@@ -1,12 +1,11 @@
 using Akka.Actor;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Actors;
 
-// All hospitals train on the same model: see ModelChain.
+// All hospitals derive their question from the same state: see ModelChain.
 public sealed partial class HospitalAgent
 {
     // Computes the next model from the sum, so that this hospital trains on no other.
@@ -15,12 +14,11 @@ public sealed partial class HospitalAgent
         if (_lastSum is not { } last || last.Round != published.Id.Round)
             return;
         _aggregator = Sender;
-        if (published.Id == _offer?.Id && last.Training == RoundCode.TrainingOf(_offer.PlanHash)
-            && _models.TryGet(_offer.Model, out var model))
+        if (published.Id == _offer?.Id && last.Training == RoundCode.TrainingOf(_offer.PlanHash))
         {
             _isApplyingSum = true;
-            _masker.Value.Tell(
-                new MaskingWorker.ComputeNextModel(_offer, model, published.Residues, last.Sum, _survivors, _models));
+            _masker.Value.Tell(new MaskingWorker.ComputeNextModel(
+                _offer, _round!, published.Residues, last.Sum, _survivors, _models));
         }
         // After a restart, the hospital repeats what its journal says.
         else if (_ledger.Models.ModelOf(last.Training, last.Round + 1) is not null)
@@ -32,34 +30,34 @@ public sealed partial class HospitalAgent
         var training = _lastSum!.Value.Training;
         var round = applied.Id.Round + 1;
         Record(applied.Next is { } next
-            ? [new MaskingEvent.ModelKnown(training, round, next.Model, next.Parameters, IsComputed: true)]
+            ? [new MaskingEvent.ModelKnown(training, round, next.State, next.Parameters, IsComputed: true)]
             : [], () =>
         {
             if (applied.Next is { } known)
-                _models.Trust(new ModelClaim(training, round, known.Model));
+                _models.Trust(new ModelClaim(training, round, known.State));
             _isApplyingSum = false;
             _aggregator.Tell(new RoundProtocol.SumApplied(applied.Id, _site.Hospital));
             Stash.UnstashAll();
         });
     }
 
-    private void TrainIfKnown(RoundProtocol.RoundOffered offer, GlobalModel model)
+    private void TrainIfKnown(RoundProtocol.RoundOffered offer, RoundTask round)
     {
         var claim = MaskingWorker.ClaimOf(offer);
         if (_ledger.Models.ModelOf(claim.Training, claim.Round) is { } known)
         {
             if (known == claim.Model)
-                Train(offer, model);
+                Train(offer, round);
             else
                 DeclineModel(offer, "This hospital knows another model for this round.");
         }
         else if (_models.Trusts(claim))
-            TrainFromNowOn(offer, model);
+            TrainFromNowOn(offer, round);
         else if (offer.Id.Round == 1)
         {
             // Signatures name the plan's start. They count only once the offered model is known to be that start.
             (_unchecked, _unproven) = (offer, null);
-            _masker.Value.Tell(new MaskingWorker.CheckStart(offer, model, _models));
+            _masker.Value.Tell(new MaskingWorker.CheckStart(offer, round, _models));
         }
         else
             AskOthers(offer, claim);
@@ -83,7 +81,7 @@ public sealed partial class HospitalAgent
             && !_ledger.Models.Supports(ModelClaim.OfStart(named)))
             AskOthers(offer, ModelClaim.OfStart(named));
         else
-            TrainFromNowOn(offer, start.Model);
+            TrainFromNowOn(offer, start.Round);
     }
 
     private void SignModel(RoundProtocol.SignatureWanted wanted)
@@ -97,7 +95,7 @@ public sealed partial class HospitalAgent
 
     private void OnModelProven(RoundProtocol.ModelProven proven)
     {
-        if (_unproven is not { } offer || proven.Id != offer.Id || _models.ModelOf(offer) is not { } model)
+        if (_unproven is not { } offer || proven.Id != offer.Id || Derive(offer).Round is not { } round)
             return;
         var claim = offer is { Id.Round: 1, Plan.Start: { } start }
             ? ModelClaim.OfStart(start)
@@ -106,7 +104,7 @@ public sealed partial class HospitalAgent
             claim.SignersAmong(proven.Signatures, _site.Security!.Roster),
             RoundCode.ThresholdsOf(offer.Plan, offer.Cohort.Length).Corrupt + 1);
         if (signers >= needed)
-            TrainFromNowOn(offer, model);
+            TrainFromNowOn(offer, round);
         else if (offer is { Id.Round: 1, Plan.Start: { } weights })
             DeclineModel(offer, $"This hospital does not know the job's start weights, whose SHA-256 is {weights}. "
                 + "Name their file as start beside the trainer's command, or add the hash to the policy's "
@@ -116,7 +114,7 @@ public sealed partial class HospitalAgent
                 + $"computed the model must sign it, and {signers} did.");
     }
 
-    private void TrainFromNowOn(RoundProtocol.RoundOffered offer, GlobalModel model)
+    private void TrainFromNowOn(RoundProtocol.RoundOffered offer, RoundTask round)
     {
         var claim = MaskingWorker.ClaimOf(offer);
         _unproven = null;
@@ -124,7 +122,7 @@ public sealed partial class HospitalAgent
         Record([known], () =>
         {
             _models.Trust(claim);
-            Train(offer, model);
+            Train(offer, round);
         });
     }
 

@@ -45,7 +45,7 @@ public sealed partial class HospitalAgent
         {
             case RoundOpen open:
                 Apply(_masking!.Receive(open, new LocalView(
-                    _offer!.Model, PlanHash.OfUpdates(_offer.Plan, _offer.PlanHash),
+                    _round!.State.Hash, PlanHash.Of(_round.Step.Plan),
                     _lastSum is { } last && (last.Training, last.Round) == (open.Spec.Training, open.Spec.Round - 1)
                         ? last.Sum
                         : null,
@@ -119,8 +119,8 @@ public sealed partial class HospitalAgent
         if (_offer is not { } offer)
             return false;
         var expected = RoundCode.SpecOf(
-            offer.Plan, offer.Id, offer.PlanHash, offer.Model, spec.PreviousSum, offer.Cohort, security.Roster.Hash,
-            RoundCode.Of(offer));
+            _round!.Step.Plan, offer.Id, offer.PlanHash, _round.State.Hash, spec.PreviousSum, offer.Cohort,
+            security.Roster.Hash, _round.Code);
         return expected.SessionId() == spec.SessionId();
     }
 
@@ -166,7 +166,7 @@ public sealed partial class HospitalAgent
                 OnNextModel(new MaskingWorker.NextModelComputed(follow.Offer.Id, null));
                 break;
             case MaskingWorker.CheckStart check:
-                OnStartChecked(new MaskingWorker.StartChecked(check.Offer, check.Model, IsRight: false));
+                OnStartChecked(new MaskingWorker.StartChecked(check.Offer, check.Round, IsRight: false));
                 break;
             case MaskingWorker.SessionStep step:
                 var isOfThisAttempt = ReferenceEquals(step.Masking, _masking);

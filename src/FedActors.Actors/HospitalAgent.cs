@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Site;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -30,7 +29,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
     private ParticipationState _state;
     private RoundProtocol.RoundOffered? _offer;
     private RoundProtocol.Declined? _declined;
-    private (Digest PlanHash, Readiness? Answer)? _ready;                       // null answer: the trainer gets ready
+    private RoundTask? _round;                                                  // derived from the offer
     private CancellationTokenSource _training = new();
     private IActorRef _supervisor = ActorRefs.Nobody;
     private IActorRef _aggregator = ActorRefs.Nobody;
@@ -58,7 +57,6 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         var context = Context;
         _masker = new Lazy<IActorRef>(() => context.ActorOf(MaskingWorker.Props(), "masker"));
         Command<RoundProtocol.RoundOffered>(Answer);
-        Command<TrainingWorker.Prepared>(OnPrepared);
         Command<TrainingWorker.Result>(OnTrained);
         Command<RoundProtocol.UploadRequested>(OnUploadRequested);
         Command<FromCoordinator>(OnSessionMessage);
@@ -118,13 +116,8 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         }
         if (IsClearing(offer))
             return;
-        var model = _models.ModelOf(offer);
-        var answer = _state.Answer(offer, FactsFor(offer, model));
-        if (answer is OfferAnswer.Train && ReadinessFor(offer) is null)
-        {
-            Stash.Stash();
-            return;
-        }
+        var (round, misfit) = Derive(offer);
+        var answer = _state.Answer(offer, FactsFor(offer, round, misfit));
         if (answer is not (OfferAnswer.Behind or OfferAnswer.NotInvited))
             _supervisor = Sender;
         if (!offer.Plan.SecureAggregation.Enabled)
@@ -137,9 +130,9 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
                 if (HasOtherMembers(offer))
                     DeclineOtherMembers(offer.Id);
                 else if (offer.Plan.SecureAggregation.Enabled)
-                    TrainIfKnown(offer, model!);
+                    TrainIfKnown(offer, round!);
                 else
-                    Train(offer, model!);
+                    Train(offer, round!);
                 break;
             case OfferAnswer.Decline decline:
                 if (PrivacyRefusal.NumberIn(decline.Detail) == FaultNumber.JobNotAllowed)
@@ -169,46 +162,42 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         }
     }
 
-    // The trainer sees a job only once the hospital's own rules allow the job. The trainer prepares for one job at a
-    // time. Otherwise two waiting offers of different jobs would replace each other forever.
-    private Readiness? ReadinessFor(RoundProtocol.RoundOffered offer)
+    // An offer contains no question. The hospital asks its own copy of the analysis.
+    private (RoundTask? Round, Fault? Misfit) Derive(RoundProtocol.RoundOffered offer)
     {
-        if (_ready is { Answer: null })
-            return null;
-        if (_ready?.PlanHash != offer.PlanHash)
+        try
         {
-            // An offer that waits for its model belongs to the job that the trainer now forgets.
-            (_ready, _unchecked, _unproven) = ((offer.PlanHash, null), null, null);
-            _trainer.Tell(new TrainingWorker.Prepare(offer));
+            return (_models.Derive(offer, _site.Analyses), null);
         }
-        return _ready?.Answer;
+        catch (FaultException e)
+        {
+            return (null, e.Faults[0]);
+        }
+        // Plan and state come from the hub and are not proven yet. They can cause any exception.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return (null, PlanRules.FaultOf(offer.Plan) ?? new Fault(FaultNumber.SecaggPlanMismatch,
+                "The offered state does not fit the job.", Unforeseen.PlaceOf(e),
+                "Use the same version of FedActors at the hub and at the hospital."));
+        }
     }
 
-    private void OnPrepared(TrainingWorker.Prepared prepared)
-    {
-        if (_ready?.PlanHash == prepared.PlanHash)
-        {
-            _ready = (prepared.PlanHash, prepared.Readiness);
-            foreach (var note in prepared.Readiness.Notes)
-                _log.Warning("{Hospital} should check its data: {Note}", _site.Hospital, note);
-        }
-        Stash.UnstashAll();
-    }
-
-    private void Train(RoundProtocol.RoundOffered offer, GlobalModel model)
+    // The worker sees a job only once the hospital's rules allow it, and the state is known to be the job's.
+    private void Train(RoundProtocol.RoundOffered offer, RoundTask round)
     {
         // No session of an earlier offer may mask the new update.
         EndSession();
         // The hub's receipt for the last attempt may arrive later, or never.
         if (offer.Plan.SecureAggregation.Enabled)
         {
-            var task = PlanHash.OfUpdates(offer.Plan, offer.PlanHash);
+            var task = PlanHash.Of(round.Step.Plan);
             foreach (var session in _ledger.SessionsBefore(offer.Id, task).ToArray())
                 Forget(session);
         }
         _state = _state.Begin(offer.Id);
         (_offer, _declined, _unchecked, _unproven) = (offer, null, null, null);
-        _trainer.Tell(new TrainingWorker.Train(offer, model, _training.Token));
+        _round = round;
+        _trainer.Tell(new TrainingWorker.Train(offer, round, _training.Token));
     }
 
     // 'fedactors policy clear-hospitals' writes a marker file, so the command also works while the node is stopped. If
@@ -239,12 +228,11 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         $"{FaultNumber.KitsDiffer.Code()}: This hospital has the kit of version {_site.Security!.Roster.Version}, and "
             + "the hub opened the round with another list of members.");
 
-    private HospitalFacts FactsFor(RoundProtocol.RoundOffered offer, GlobalModel? model)
+    private HospitalFacts FactsFor(RoundProtocol.RoundOffered offer, RoundTask? round, Fault? misfit)
     {
-        var readiness = _ready?.PlanHash == offer.PlanHash ? _ready.Value.Answer : null;
         return new HospitalFacts(
-            model, _site.Security is not null, _site.Security is { RequiresSecureSums: true }, _site.Privacy?.Policy,
-            CanKeep: _site.Own is not null, Misfit: readiness?.Fault, PatientId: _site.Privacy?.PatientId,
+            round, _site.Security is not null, _site.Security is { RequiresSecureSums: true }, _site.Privacy?.Policy,
+            CanKeep: _site.Own is not null, Misfit: misfit, PatientId: _site.Privacy?.PatientId,
             Masked: offer.Plan.SecureAggregation.Enabled
                 ? _ledger.LastOf(RoundCode.TrainingOf(offer.PlanHash))
                 : default)
@@ -258,17 +246,7 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
 
     private void OnTrained(TrainingWorker.Result result)
     {
-        var (id, hash) = (result.Offer.Id, result.Offer.PlanHash);
-        if (result is TrainingWorker.Failed && _ready is { Answer: null } preparing && preparing.PlanHash == hash)
-        {
-            // The trainer failed while it prepared. The hospital declines every offer of this job.
-            _ready = (hash, new Readiness(
-                new Fault(FaultNumber.Unexpected, "The trainer cannot take part in the job.", $"{id}", ""), 1));
-            Stash.UnstashAll();
-        }
-        // The exception restarted the worker, so the worker must prepare again.
-        else if (result is TrainingWorker.Failed && _ready is { Answer: not null })
-            _ready = null;
+        var id = result.Offer.Id;
         // The hub can offer the same round again with other hospitals. The noise of the first offer is then wrong.
         if (!ReferenceEquals(result.Offer, _offer) || _state.Phase != ParticipationPhase.Training)
             return;
@@ -279,6 +257,9 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
                 break;
             case TrainingWorker.Refused refused:
                 Decline(id, DropReason.PrivacyRefused, refused.Reason.ToString());
+                break;
+            case TrainingWorker.Unfit unfit:
+                Decline(id, DropReason.Refused, unfit.Fault.ToString());
                 break;
             case TrainingWorker.StateNotKept failed:
                 _log.Error("{Hospital} cannot keep its state of {RoundId}: {Reason}",

@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors;
 
@@ -37,22 +37,22 @@ public sealed class MaskingWorker : ReceiveActor
     /// <summary>Worker → agent. The masked update could not be written. No part of it may leave.</summary>
     public sealed record NotKept(HospitalMasking Masking, string Reason) : INoSerializationVerificationNeeded;
 
-    /// <summary>Agent → worker. Compute the next model from this round's model and its open sum.</summary>
+    /// <summary>Agent → worker. Compute the next state from this round's state and its open sum.</summary>
     /// <param name="SumHash">The hash of <paramref name="Sum"/> in the session's result.</param>
     /// <param name="Models">Caches the answer, so that the hospitals of one process compute it only once.</param>
     public sealed record ComputeNextModel(
-        RoundProtocol.RoundOffered Offer, GlobalModel Model, ImmutableArray<byte> Sum, Digest SumHash, int Parties,
+        RoundProtocol.RoundOffered Offer, RoundTask Round, ImmutableArray<byte> Sum, Digest SumHash, int Parties,
         ModelCache Models) : INoSerializationVerificationNeeded;
 
     /// <summary>Worker → agent. The next model; null if the sum leads to none.</summary>
-    public sealed record NextModelComputed(RoundId Id, GlobalModelName? Next) : INoSerializationVerificationNeeded;
+    public sealed record NextModelComputed(RoundId Id, StateName? Next) : INoSerializationVerificationNeeded;
 
     /// <summary>Agent → worker. May the job start from this model?</summary>
-    public sealed record CheckStart(RoundProtocol.RoundOffered Offer, GlobalModel Model, ModelCache Models)
+    public sealed record CheckStart(RoundProtocol.RoundOffered Offer, RoundTask Round, ModelCache Models)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>Worker → agent. The result of <see cref="NextGlobalModel.IsStartOf"/>.</summary>
-    public sealed record StartChecked(RoundProtocol.RoundOffered Offer, GlobalModel Model, bool IsRight)
+    /// <summary>Worker → agent. The result of <see cref="AnalysisRun.IsStart"/>.</summary>
+    public sealed record StartChecked(RoundProtocol.RoundOffered Offer, RoundTask Round, bool IsRight)
         : INoSerializationVerificationNeeded;
 
     /// <summary>Worker → agent. An unforeseen exception. The agent owns session and update again.</summary>
@@ -64,8 +64,8 @@ public sealed class MaskingWorker : ReceiveActor
     {
         Receive<Share>(task => Sender.Tell(new Stepped(task.Masking, task.Update, task.Masking.Receive(task.Roster))));
         Receive<Seal>(task => Sender.Tell(MaskAndKeep(task)));
-        Receive<CheckStart>(task => Sender.Tell(new StartChecked(task.Offer, task.Model,
-            task.Models.Trusts(ClaimOf(task.Offer)) || NextGlobalModel.IsStartOf(task.Offer.Plan, task.Model))));
+        Receive<CheckStart>(task => Sender.Tell(new StartChecked(task.Offer, task.Round,
+            task.Models.Trusts(ClaimOf(task.Offer)) || task.Round.Run.IsStart(task.Round.State))));
         Receive<ComputeNextModel>(task =>
         {
             Sender.Tell(new NextModelComputed(task.Offer.Id, NextOf(task)));
@@ -76,9 +76,9 @@ public sealed class MaskingWorker : ReceiveActor
     public static Props Props() =>
         Akka.Actor.Props.Create<MaskingWorker>().WithDispatcher("fedactors.masking-dispatcher");
 
-    /// <summary>Names the model of an offer for its round.</summary>
+    /// <summary>Names the state of an offer for its round.</summary>
     public static ModelClaim ClaimOf(RoundProtocol.RoundOffered offer) =>
-        new(RoundCode.TrainingOf(offer.PlanHash), offer.Id.Round, offer.Model);
+        new(RoundCode.TrainingOf(offer.PlanHash), offer.Id.Round, State.Name(offer.Findings, offer.Model));
 
     // Reply, or the agent waits forever.
     protected override void PreRestart(Exception reason, object message)
@@ -105,21 +105,19 @@ public sealed class MaskingWorker : ReceiveActor
         return new Stepped(task.Masking, [], decision);
     }
 
-    private static GlobalModelName? NextOf(ComputeNextModel task)
+    private static StateName? NextOf(ComputeNextModel task)
     {
-        var step = new ModelStep(task.Offer.PlanHash, task.Offer.Model, task.SumHash, task.Parties);
+        var step = new FoldInputs(ClaimOf(task.Offer), task.Round.Cohort, task.SumHash, task.Parties);
         if (task.Models.NextOf(step) is { } known)
             return known;
-        var plan = task.Offer.Plan;
-        var code = RoundCode.Of(task.Offer);
+        var code = task.Round.Code;
         if (task.Sum.Length != code.Bytes || Digest.Of(task.Sum.AsSpan()) != task.SumHash
             || code.Decode(task.Sum.AsSpan(), task.Parties) is not { } sum)
             return null;
         try
         {
-            var layout = plan.Model.Layout;
-            var next = NextGlobalModel.Of(AggregationStrategies.Create(plan, layout), task.Model.As(layout), sum);
-            var name = new GlobalModelName(next.Hash, next.ParametersHash);
+            var next = task.Round.Run.Fold(task.Round, sum);
+            var name = new StateName(next.Hash, next.Weights.ParametersHash);
             task.Models.Remember(step, name);
             return name;
         }

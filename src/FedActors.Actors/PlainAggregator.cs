@@ -95,7 +95,7 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
     {
         _task = task;
         var cohort = task.Offer.Cohort;
-        IUpdateSink sink = task.Offer.Plan.Training.Robust is { } plan
+        IUpdateSink sink = task.Robust is { } plan
             ? _robust = new RobustCollection(plan, RoundCode.SingleOf(task.Code), SpoolFor(task))
             : new ModularSum(task.Code.RingBits, task.Code.Bytes) { Code = task.Code };
         _uploads = new UploadCollection(sink, cohort);

@@ -24,14 +24,14 @@ public sealed partial class RoundSupervisor
     }
 
     // n_c + 1: at least one of so many hospitals is honest.
-    private int ToldByHonest => RoundCode.ThresholdsOf(_order!.Plan, _state.Cohort.Length).Corrupt + 1;
+    private int ToldByHonest => RoundCode.ThresholdsOf(Plan, _state.Cohort.Length).Corrupt + 1;
 
     // Hospitals ask about this round's model, or about the start that the plan names. One question serves all of them.
     private void OnModelUnknown(RoundProtocol.ModelUnknown unknown)
     {
         var claim = unknown.Claim;
         if (unknown.Id != _id || _hub.Identity is not { Roster: var roster }
-            || claim != new ModelClaim(RoundCode.TrainingOf(_state.PlanHash), _id.Round, _state.Model)
+            || claim != new ModelClaim(RoundCode.TrainingOf(_state.PlanHash), _id.Round, StateHash)
             && (_order!.Plan.Start is not { } start || claim != ModelClaim.OfStart(start)))
             return;
         var proof = _proofs.GetValueOrDefault(claim) ?? new ModelProof(claim, ToldByHonest,

@@ -11,6 +11,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors;
 
@@ -171,7 +172,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
     // A hospital that returns before the attempt ends still counts.
     private void LookForGone()
     {
-        if (_order is not { Plan: var plan } || _state.Phase.IsDecided())
+        if (_order is not { Step.Plan: var plan } || _state.Phase.IsDecided())
             return;
         var gone = _state.NotAwaited(
             _hub.Hospitals.IsGone, RoundCode.SurvivorsNeeded(plan, _state.Cohort.Length));
@@ -230,13 +231,15 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
             left > TimeSpan.Zero ? left : TimeSpan.FromMilliseconds(1));
         var offer = new RoundProtocol.RoundOffered(_id, _order!.Plan, _state.PlanHash, _state.Model, _state.Cohort)
         {
+            Findings = _order.Findings,
             Ledgers = _order.Ledgers,
             Roster = IsSecure ? _hub.Identity?.Roster.Hash : null,
         };
         if (!IsSecure)
         {
             _aggregator = Context.ActorOf(PlainAggregator.Props(_hub, Robust is not null), "aggregator");
-            _aggregator.Tell(new SupervisionProtocol.BeginCollecting(_id, Code(), offer, _order.LastIncluded));
+            _aggregator.Tell(
+                new SupervisionProtocol.BeginCollecting(_id, Code(), offer, _order.LastIncluded) { Robust = Robust });
             return;
         }
         foreach (var hospital in _state.Cohort)
@@ -295,7 +298,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
             return;
         }
         var spec = _spec ??= RoundCode.SpecOf(
-            _order!.Plan, _id, _state.PlanHash, _state.Model, _order.PreviousSum, _state.Cohort,
+            Plan, _id, _state.PlanHash, StateHash, _order!.PreviousSum, _state.Cohort,
             identity.Roster.Hash, Code());
         var journal = _state.Session;
         if (journal.Any(known => known.Session != spec.SessionId()))
@@ -413,7 +416,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
     private void Finish(SupervisionProtocol.SumOpened opened)
     {
         var sum = opened.Sum;
-        Record(_state.DecideShare(sum.TotalWeight, _order!.Plan.Patients, Now), () =>
+        Record(_state.DecideShare(sum.TotalWeight, Plan.Patients, Now), () =>
         {
             if (_state.Phase == RoundPhase.Aborted)
             {
@@ -421,7 +424,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
                 return;
             }
             _state = _state.Reach(RoundPhase.Commit);
-            var figures = FederatedEvaluation.Of(_order.Plan, sum.Counts.AsSpan(), Code());
+            var figures = Plan.IsSum ? null : FederatedEvaluation.Of(Plan, sum.Counts.AsSpan(), Code());
             _coordinator.Tell(new SupervisionProtocol.RoundEnded(
                 _id, sum, opened.SumHash, _state.Survivors, [.. _state.Dropped.Values], _state.OpenedAt,
                 _state.BytesUp, figures)
@@ -465,10 +468,14 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
 
     private bool IsSecure => _order is { Plan.SecureAggregation.Enabled: true };
 
-    private RobustPlan? Robust => _order!.Plan.Training.Robust;
+    private JobPlan Plan => _order!.Step.Plan;
+
+    private Digest StateHash => State.Name(_order!.Findings, _state.Model);
+
+    private RobustPlan? Robust => Plan.Training.Robust;
 
     private DateTimeOffset Now => _hub.Clock.GetUtcNow();
 
     private FixedPointCode Code() =>
-        _code ??= RoundCode.Of(_order!.Plan, _id.Round, _state.Cohort.Length, _order.Plan.UpdateLength);
+        _code ??= RoundCode.Of(Plan, _order!.Step.Iteration, _state.Cohort.Length, Plan.UpdateLength);
 }

@@ -9,6 +9,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors;
 
@@ -17,15 +18,9 @@ namespace FedActors.Actors;
 /// </summary>
 public sealed class TrainingWorker : ReceiveActor
 {
-    /// <summary>Agent → worker. Can the trainer take part in the offered job?</summary>
-    public sealed record Prepare(RoundProtocol.RoundOffered Offer) : INoSerializationVerificationNeeded;
-
-    /// <summary>Worker → agent.</summary>
-    public sealed record Prepared(Digest PlanHash, Readiness Readiness) : INoSerializationVerificationNeeded;
-
     /// <summary>Agent → worker. Answered by a <see cref="Result"/>.</summary>
     /// <param name="Stop">Cancelled once nobody needs the update any more.</param>
-    public sealed record Train(RoundProtocol.RoundOffered Offer, GlobalModel Model, CancellationToken Stop)
+    public sealed record Train(RoundProtocol.RoundOffered Offer, RoundTask Round, CancellationToken Stop)
         : INoSerializationVerificationNeeded;
 
     /// <summary>Agent → worker. Write the declined plan into a file. The hub completes some plans, so the data
@@ -44,6 +39,9 @@ public sealed class TrainingWorker : ReceiveActor
     /// <summary>The hospital's ledger does not allow the release. Nothing was computed.</summary>
     public sealed record Refused(RoundProtocol.RoundOffered Offer, PrivacyRefusal Reason) : Result(Offer);
 
+    /// <summary>The hospital's data or programs do not fit the job. Nothing was computed.</summary>
+    public sealed record Unfit(RoundProtocol.RoundOffered Offer, Fault Fault) : Result(Offer);
+
     /// <summary>The hospital's own state of the round could not be written. No update may leave.</summary>
     public sealed record StateNotKept(RoundProtocol.RoundOffered Offer, string Reason) : Result(Offer);
 
@@ -58,15 +56,13 @@ public sealed class TrainingWorker : ReceiveActor
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HospitalSite _site;
-    private long _patients = 1;
-    private Digest? _prepared;                                                  // the plan that the trainer is ready for
+    private readonly HashSet<string> _notes = [];                               // logged for the open job
+    private OpenJob? _job;
     private Digest? _declined;                                                  // the plan in the data officer's file
-    private (JobPlan Plan, FixedPointCode Code)? _code;
 
     public TrainingWorker(HospitalSite site)
     {
         _site = site;
-        Receive<Prepare>(task => Answer(PrepareAsync(task)));
         Receive<Train>(task => Answer(TrainAsync(task)));
         Receive<KeepForApproval>(task => WriteDeclined(task.Offer));
     }
@@ -77,7 +73,7 @@ public sealed class TrainingWorker : ReceiveActor
     // Reply, or the agent waits forever.
     protected override void PreRestart(Exception reason, object message)
     {
-        if (((message as Train)?.Offer ?? (message as Prepare)?.Offer) is { } offer)
+        if (message is Train { Offer: var offer })
             Sender.Tell(new Failed(offer, Unforeseen.PlaceOf(reason)));
         base.PreRestart(reason, message);
     }
@@ -92,44 +88,82 @@ public sealed class TrainingWorker : ReceiveActor
             RunTask(async () => Sender.Tell(await work));
     }
 
-    private async ValueTask<Prepared> PrepareAsync(Prepare task)
+    // A refusal is not remembered: the hospital may have corrected its data before the next attempt.
+    private async ValueTask<Readiness> PrepareAsync(Train task)
     {
-        _prepared = null;
-        if (PlanRules.FaultOf(task.Offer.Plan) is { } faulty)
-            return new Prepared(task.Offer.PlanHash, new Readiness(faulty, 1));
-        var readiness = await _site.Trainer.PrepareAsync(task.Offer.Plan, CancellationToken.None);
-        _patients = readiness.Patients;
-        if (HospitalRound.Misfit(_site.Trainer, task.Offer.Plan) is { } misfit)
-            readiness = readiness with { Fault = misfit };
-        _prepared = readiness.Fault is null ? task.Offer.PlanHash : null;
-        return new Prepared(task.Offer.PlanHash, readiness);
+        try
+        {
+            if (_job?.Hash != task.Offer.PlanHash)
+            {
+                _job = null;
+                _notes.Clear();
+                if (PlanRules.FaultOf(task.Offer.Plan) is { } faulty)
+                    return new Readiness(faulty, 1);
+                _job = new OpenJob(task.Offer.PlanHash, await _site.Data.OpenAsync(task.Offer.Plan, default));
+            }
+            var readiness = task.Round.Step is SumStep sum
+                ? _job.Data.Check(sum.Question)
+                : await PrepareTrainerAsync(_job, task.Round.Step.Plan);
+            foreach (var note in readiness.Notes.Where(_notes.Add))
+                _log.Warning("{Hospital} should check its data: {Note}", _site.Hospital, note);
+            return readiness;
+        }
+        catch (FaultException e)
+        {
+            return new Readiness(e.Faults[0], 1);
+        }
+    }
+
+    // The ledger is charged for this plan. A trainer that is prepared for another one could reveal more.
+    private async ValueTask<Readiness> PrepareTrainerAsync(OpenJob job, JobPlan plan)
+    {
+        if (job.Trainer is { } known && job.TrainedPlan == PlanHash.Of(plan))
+            return known;
+        if ((PlanRules.FaultOf(plan) ?? HospitalRound.Misfit(job.Data.Trainer, plan)) is { } misfit)
+            return new Readiness(misfit, 1);
+        var readiness = await job.Data.Trainer.PrepareAsync(plan, CancellationToken.None);
+        _job = job with { TrainedPlan = PlanHash.Of(plan), Trainer = readiness };
+        return readiness;
     }
 
     private async ValueTask<Result> TrainAsync(Train task)
     {
-        var (id, plan, training) = (task.Offer.Id, task.Offer.Plan, task.Offer.Plan.Training);
+        var (id, step) = (task.Offer.Id, task.Round.Step);
+        var (plan, training) = (step.Plan, step.Plan.Training);
         if (task.Stop.IsCancellationRequested)
             return new Cancelled(task.Offer);
-        // The ledger is charged for this plan. A trainer that is prepared for another one could reveal more.
-        if (_prepared != task.Offer.PlanHash)
-            throw new InvalidOperationException("The trainer is not prepared for this job.");
-        if (training.Algorithm == Algorithm.Scaffold && task.Model.StateLength != task.Model.Length)
+        var readiness = await PrepareAsync(task);
+        if (readiness.Fault is { } fault)
+        {
+            _job = null;
+            return new Unfit(task.Offer, fault);
+        }
+        if (training.Algorithm == Algorithm.Scaffold && task.Round.Model.StateLength != task.Round.Model.Length)
             throw new InvalidOperationException("The offered model lacks SCAFFOLD's control variate.");
         var privacy = plan.Privacy.Mode == PrivacyMode.Off ? null : _site.Privacy?.ForRound(_site.Security?.Key.Public);
         if (plan.Privacy.Mode != PrivacyMode.Off && privacy is null)
             return new Refused(task.Offer, _site.Privacy?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
         var (kept, own) = training.KeepsOwnState ? OwnFor(task) : (OwnState.Empty, []);
-        var code = CodeOf(task.Offer);
+        var code = task.Round.Code;
         var update = UpdateBuffers.Rent(HospitalRound.BytesOf(plan, code));
+        // The ledger keeps one grant for each plan. So the training and a later sum each have their own.
+        var offer = task.Offer with
+        {
+            Id = step is TrainingStep ? id with { Round = step.Iteration } : id,
+            Plan = plan,
+            PlanHash = PlanHash.Of(plan),
+        };
         var round = new HospitalRound(
-            _site.Hospital, _site.Trainer, task.Offer, task.Model, code, _patients, privacy, own)
+            _site.Hospital, _job!.Data.Trainer, offer, task.Round.Model, code, readiness.Patients, privacy, own)
         {
             Charged = _log.IsInfoEnabled ? ledger => LogCharge(task.Offer, ledger) : null,
             Progress = _log.IsInfoEnabled ? new ProgressLog(_log, _site.Hospital, id) : null,
         };
         try
         {
-            var outcome = await round.MakeUpdateAsync(update, task.Stop);
+            var outcome = step is SumStep sum
+                ? await new HospitalAnswer(round, _job.Data, sum.Question).MakeAsync(update, task.Stop)
+                : await round.MakeUpdateAsync(update, task.Stop);
             if (outcome.Refusal is { } refusal)
             {
                 UpdateBuffers.Return(update);
@@ -152,20 +186,10 @@ public sealed class TrainingWorker : ReceiveActor
         return new Trained(task.Offer, update);
     }
 
-    // The code is cached. Only rounds in which the hospitals evaluate need another one.
-    private FixedPointCode CodeOf(RoundProtocol.RoundOffered offer)
-    {
-        var evaluates = offer.Plan.HospitalsEvaluateIn(offer.Id.Round);
-        if (_code is not { } known || !ReferenceEquals(known.Plan, offer.Plan)
-            || known.Code.Parties != offer.Cohort.Length || known.Code.Counts > 0 != evaluates)
-            _code = known = (offer.Plan, RoundCode.Of(offer));
-        return known.Code;
-    }
-
     // The hospital's own values as of the last round that counted, and the state that contains them.
     private (OwnState Kept, double[] Own) OwnFor(Train task)
     {
-        var (plan, layout) = (task.Offer.Plan.Training, task.Offer.Plan.Model.Layout);
+        var (plan, layout) = (task.Round.Step.Plan.Training, task.Round.Step.Plan.Model.Layout);
         var stored = _site.Own!.Read(task.Offer.PlanHash) is { } bytes
             ? OwnState.FromBytes(bytes, plan.OwnLength(layout))
             : OwnState.Empty;
@@ -177,7 +201,7 @@ public sealed class TrainingWorker : ReceiveActor
             return (kept, [.. kept.Kept]);
         var own = new double[plan.OwnLength(layout)];
         if (plan.Algorithm != Algorithm.Scaffold)
-            SharedLayers.Gather(plan, layout, task.Model.Parameters, own, local: true);
+            SharedLayers.Gather(plan, layout, task.Round.Model.Parameters, own, local: true);
         return (kept, own);
     }
 
@@ -237,6 +261,9 @@ public sealed class TrainingWorker : ReceiveActor
         if (offer.Plan.Privacy.Declared)
             _log.Info("The epsilon of job {Job} is {Caveat}", offer.Id.Job, DpEvent.DeclaredGaussian.Caveat);
     }
+
+    /// <param name="Trainer">The trainer's answer to <paramref name="TrainedPlan"/>; null before the training.</param>
+    private sealed record OpenJob(Digest Hash, IJobData Data, Digest TrainedPlan = default, Readiness? Trainer = null);
 
     /// <summary>Tells the hospital's own log how far a long training is.</summary>
     private sealed class ProgressLog(ILoggingAdapter log, HospitalId hospital, RoundId id) : IProgress<TrainingProgress>

@@ -30,7 +30,7 @@ internal sealed class JobQuestion
         var overrides = OverridesIn(parsed);
         var (faults, file) = (new List<Fault>(), JobFile.Open(job, overrides));
         var read = file.Read(faults);
-        if (faults.Count == 0 && read.Model.Kind == ModelKind.Statistics)
+        if (faults.Count == 0 && read.Model.Kind == ModelKind.None)
             return (PreparationStatistics.Needed(read) is null ? PreparationStatistics.Complete(read, []) : read, null);
         try
         {

@@ -182,7 +182,7 @@ internal static class OperatorCommands
         try
         {
             var model = JobFile.Of(text, path, []).ReadOrThrow().Model;
-            if (model.Kind is ModelKind.External or ModelKind.Statistics || !Preparation.Of(model).Inputs.IsEmpty)
+            if (model.Kind is ModelKind.External or ModelKind.None || !Preparation.Of(model).Inputs.IsEmpty)
                 return text;
             var inputs = Preparation.Of(SimulatedJob.Load(new(path, null, null, [], Fresh: false), cancel).Plan.Model)
                 .Inputs.Select(input => input.Column).ToList();

@@ -9,6 +9,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 using FedActors.Tabular;
 using FedActors.Tabular.Tables;
 
@@ -36,12 +37,12 @@ public sealed class InProcessFederation : IAsyncDisposable
     private readonly ActorSystem _system;
     private readonly IActorRef _coordinator;
     private readonly ImmutableArray<IActorRef> _hospitals;
-    private readonly ImmutableArray<ITrainer> _trainers;
+    private readonly ImmutableArray<IHospitalData> _trainers;
     private readonly string _ledgers;
 
     private InProcessFederation(
         ActorSystem system, IActorRef coordinator, ImmutableArray<IActorRef> hospitals,
-        ImmutableArray<ITrainer> trainers, string? ledgers) =>
+        ImmutableArray<IHospitalData> trainers, string? ledgers) =>
         (_system, _coordinator, _hospitals, _trainers, _ledgers) =
             (system, coordinator, hospitals, trainers, ledgers ?? "");
 
@@ -53,14 +54,34 @@ public sealed class InProcessFederation : IAsyncDisposable
             plan, [.. patients.Select(pair => KeyValuePair.Create(pair.Key, (ITrainer)new TabularTrainer(pair.Value)))],
             storage, judged, privacy);
 
+    /// <summary>Starts hospitals that only train, for a job that leaves nothing open.</summary>
+    public static InProcessFederation Start(
+        JobPlan plan, IReadOnlyCollection<KeyValuePair<HospitalId, ITrainer>> trainers, SimulationStorage storage,
+        PatientTable? judged, SimulatedPrivacy? privacy = null) => Start(plan, TrainingRounds.Alone,
+            trainers.ToDictionary(pair => pair.Key, IHospitalData (pair) => new TrainerData(pair.Value)),
+            storage, judged, privacy);
+
+    /// <summary>Runs a job in memory, from its first round to its result.</summary>
+    /// <inheritdoc cref="RunAsync" path="/exception"/>
+    public static async Task<JobProtocol.JobFinished> AnalyseAsync(
+        JobPlan plan, AnalysisFactory analyses, IReadOnlyDictionary<HospitalId, IHospitalData> hospitals,
+        SimulatedPrivacy? privacy = null, CancellationToken cancel = default)
+    {
+        JobProtocol.JobFinished? finished = null;
+        await using var federation = Start(plan, analyses, hospitals, SimulationStorage.InMemory, null, privacy);
+        await federation.RunAsync(plan, PlanHash.Of(plan), [.. hospitals.Keys],
+            message => finished = message as JobProtocol.JobFinished, cancel);
+        return finished!;
+    }
+
     /// <summary>Starts the actors. They wait for the job.</summary>
     /// <param name="plan">Sets the model and whether sums are secure.</param>
-    /// <param name="trainers">Each hospital with its trainer.</param>
+    /// <param name="trainers">Each hospital with its patients.</param>
     /// <param name="judged">Held-out patients for the evaluation of models; null for no evaluation.</param>
     /// <param name="privacy">The hospitals' policies and ledgers; null for a job without noise.</param>
     public static InProcessFederation Start(
-        JobPlan plan, IReadOnlyCollection<KeyValuePair<HospitalId, ITrainer>> trainers, SimulationStorage storage,
-        PatientTable? judged, SimulatedPrivacy? privacy = null)
+        JobPlan plan, AnalysisFactory analyses, IReadOnlyDictionary<HospitalId, IHospitalData> trainers,
+        SimulationStorage storage, PatientTable? judged, SimulatedPrivacy? privacy = null)
     {
         var config = ConfigurationFactory.ParseString(Dispatchers)
             .WithFallback(storage.PersistenceConfig()).WithFallback(Reference.Config);
@@ -82,6 +103,7 @@ public sealed class InProcessFederation : IAsyncDisposable
             var own = plan.Training.KeepsOwnState ? storage.OwnOf(hospital) : null;
             var site = new HospitalSite(hospital, trainer, security, own)
             {
+                Analyses = analyses,
                 Privacy = privacy?.Of(hospital),
                 Starts = plan.Start is { } start ? [start] : [],
             };
@@ -92,8 +114,11 @@ public sealed class InProcessFederation : IAsyncDisposable
         var blobs = system.ActorOf(BlobStore.Props(storage.Hub), "blobs");
         var evaluator = judged is null
             ? ActorRefs.Nobody
-            : system.ActorOf(ModelEvaluator.Props(judged, plan.Model), "evaluator");
-        var hub = new HubServices(hospitals, blobs, models, TimeProvider.System, evaluator, consortium?.Hub);
+            : system.ActorOf(ModelEvaluator.Props(judged), "evaluator");
+        var hub = new HubServices(hospitals, blobs, models, TimeProvider.System, evaluator, consortium?.Hub)
+        {
+            Analyses = analyses,
+        };
         var coordinator = system.ActorOf(Coordinator.Props(hub), "coordinator");
         return new InProcessFederation(
             system, coordinator, agents.ToImmutable(), [.. trainers.Select(pair => pair.Value)], privacy?.Folder);
@@ -134,8 +159,7 @@ public sealed class InProcessFederation : IAsyncDisposable
         var done = new TaskCompletionSource<ImmutableArray<RoundRecord>>(
             TaskCreationOptions.RunContinuationsAsynchronously);
         await using var _ = cancel.Register(() => done.TrySetCanceled(cancel));
-        var start = new JobProtocol.StartJob(
-            plan, identity, roster, initial ?? plan.Model.Layout.Start(plan.Seed));
+        var start = new JobProtocol.StartJob(plan, identity, roster, initial ?? []);
         _system.ActorOf(Props.Create<Submitter>(start, _coordinator, _hospitals, _ledgers, watch, done), "submitter");
         return await done.Task;
     }
@@ -156,6 +180,7 @@ public sealed class InProcessFederation : IAsyncDisposable
                 + "of the job. To start with a full budget, remove the folder or give another --out.";
 
         private readonly List<RoundRecord> _records = [];
+        private int _weights;
 
         public Submitter(
             JobProtocol.StartJob start, IActorRef coordinator, ImmutableArray<IActorRef> hospitals, string ledgers,
@@ -169,11 +194,14 @@ public sealed class InProcessFederation : IAsyncDisposable
                     case JobProtocol.JobStarted started:
                         _records.AddRange(started.Committed);
                         break;
+                    case JobProtocol.ModelDecided decided:
+                        _weights = decided.Plan.Model.Layout.Length;
+                        break;
                     case JobProtocol.RoundReported reported:
                         _records.Add(reported.Record);
                         // A commit leaves some 30 bytes of garbage for each weight, in large arrays. Without this call,
                         // the collector would free them only after several rounds.
-                        if (start.InitialParameters.Length > LargeModel)
+                        if (_weights > LargeModel)
                             GC.Collect(2, GCCollectionMode.Forced, blocking: true);
                         break;
                     case JobProtocol.JobFinished:
@@ -181,14 +209,13 @@ public sealed class InProcessFederation : IAsyncDisposable
                         break;
                     case JobProtocol.JobRefused refused:
                         done.TrySetException(new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
-                            refused.Reason, "state.db", "Give another --out, or --fresh to start over there."
-                                + (start.Plan.Privacy.Mode == PrivacyMode.Off ? ""
-                                    : " A job with noise cannot get more rounds later."))));
+                            refused.Reason, "state.db", "Give another --out, or --fresh to start over there. "
+                                + "To train a finished model further, use job.start-from.")));
                         break;
                     case JobProtocol.JobFailed { Fault: var fault }:
                         done.TrySetException(fault.Number.IsRefusal()
                             ? new FaultException(ExitCode.Refused, fault with { Where = ledgers, Fix = FixOfLedgers })
-                            : new FaultException(ExitCode.Failed, fault));
+                            : new FaultException(fault.Number.IsAboutInput() ? ExitCode.BadInput : ExitCode.Failed, fault));
                         break;
                 }
             });

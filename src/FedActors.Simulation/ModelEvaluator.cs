@@ -1,7 +1,6 @@
 using Akka.Actor;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Tables;
@@ -12,11 +11,11 @@ namespace FedActors.Simulation;
 /// none.</summary>
 public sealed class ModelEvaluator : ReceiveActor
 {
-    public ModelEvaluator(PatientTable patients, ModelPlan plan)
+    public ModelEvaluator(PatientTable patients)
     {
-        var model = ModelCatalog.Create(plan);
         Receive<JobProtocol.EvaluateModel>(message =>
         {
+            var model = ModelCatalog.Create(message.Plan.Model);
             Metrics? metrics = null;
             try
             {
@@ -30,6 +29,6 @@ public sealed class ModelEvaluator : ReceiveActor
         });
     }
 
-    public static Props Props(PatientTable patients, ModelPlan plan) =>
-        Akka.Actor.Props.Create<ModelEvaluator>(patients, plan).WithDispatcher("fedactors.training-dispatcher");
+    public static Props Props(PatientTable patients) =>
+        Akka.Actor.Props.Create<ModelEvaluator>(patients).WithDispatcher("fedactors.training-dispatcher");
 }

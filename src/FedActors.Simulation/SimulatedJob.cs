@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Numerics;
-using System.Numerics.Tensors;
 using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 using FedActors.Simulation.Results;
 using FedActors.Tabular;
 using FedActors.Tabular.Export;
@@ -56,6 +56,9 @@ public sealed record SimulatedJob(
         return folder.MissingFiles(Plan.Model) is { } fault ? throw new FaultException(fault) : folder;
     }
 
+    /// <summary>The job as the federation gets it. Its own first sum decides the rest of <see cref="Plan"/>.</summary>
+    public JobPlan Submitted { get; private init; } = Plan;
+
     /// <summary>The program that trains; null if FedActors trains.</summary>
     public TrainerProgram? Program { get; private init; }
 
@@ -78,9 +81,9 @@ public sealed record SimulatedJob(
         var (plan, source, cohort, _, earlier, program) = opened;
         var notes = opened.Notes.ToList();
         var (preparation, said, path) = (Preparation.Of(plan.Model), plan.Patients, options.JobFile);
-        if (plan.Model.Kind == ModelKind.Statistics)
+        if (plan.Model.Kind == ModelKind.None)
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether, "A statistics job trains no model.",
-                $"{path}: job.kind", $"Run 'fedactors stats {path}', or remove the key."));
+                $"{path}: job.analysis", $"Run 'fedactors stats {path}', or remove the key."));
         var isDecided = plan.Model.IsDecided;
         if (preparation.Target.Kind is OutcomeKind.Binary or OutcomeKind.Survival
             && plan.Privacy.Mode == PrivacyMode.Off
@@ -90,8 +93,7 @@ public sealed record SimulatedJob(
         if (isDecided)
             plan = plan.With(preparation);
         else
-            plan = PreparationStatistics.Complete(
-                plan, SumsOf(PreparationStatistics.Before(plan), MayDecide(plan, cohort)), notes);
+            plan = Prepare(plan, MayDecide(plan, cohort), notes);
         if (!isDecided && plan.Privacy.Mode != PrivacyMode.Off)
             notes.Add("The test patients decided how inputs are scaled, because epsilon protects the patients that the "
                 + "model learns from. In a federation, the job must give constants in its section 'inputs'.");
@@ -122,6 +124,9 @@ public sealed record SimulatedJob(
                 + $"{records:#,0}. They are left out. A patient with other records still counts.");
         return new SimulatedJob(plan, source, cohort, data, [.. notes])
         {
+            Submitted = isDecided || plan.Privacy.Mode != PrivacyMode.Off
+                ? plan
+                : opened.Plan with { SecureAggregation = plan.SecureAggregation },
             Start = earlier,
             Program = program,
             LeftOut = leftOut == 0 ? "" : $"{leftOut:#,0} {(leftOut == 1 ? "patient is" : "patients are")} left out: "
@@ -200,23 +205,20 @@ public sealed record SimulatedJob(
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
                 "This command shows exact sums, but the job asks for noise.", $"{options.JobFile}: job.privacy.mode",
                 "Set mode = off. With --node, the hospitals of a federation add the noise and charge their ledgers."));
-        var statistics = StatisticsJob.Of(plan, StatisticsJob.NameFor(plan), plan.Model.Meaning, 0);
-        var first = SumsOf(PreparationStatistics.Before(statistics), cohort);
-        // A federation counts a patient at each of the patient's hospitals. A simulation knows who is the same person.
-        var everybody = cohort.Together(cohort.OfHospitals);
-        var counting = CountingJob.Of(statistics, first, everybody.HasSeveralRows);
-        var sums = new double[counting.Model.Sums];
-        Question.Answer(Question.In(counting.Model), everybody, sums);
-        var described = PatientStatistics.Of(counting.Model, sums) with
+        var counting = plan.ForSum(length: 0) with
         {
-            Hospitals = PatientsQuestion.Read(first).Hospitals,
+            Name = DescribePatients.NameFor(plan),
+            Analysis = DescribePatients.Name,
+            Model = new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing, Meaning = plan.Model.Meaning },
+            Start = null,
         };
-        var counted = cohort with
+        // The totals are the same without masks, and a table of one or two hospitals can be described too.
+        var quick = counting with
         {
-            Hospitals = [.. cohort.Hospitals.Select(one => one with { Train = Records.All([one.Train, one.Test]) })],
-            OfNoHospital = new Records(cohort.Table, [], []),
+            Cohort = counting.Cohort with { Minimum = 1 },
+            SecureAggregation = counting.SecureAggregation with { Enabled = false },
         };
-        notes.AddRange(DifferencesOf(counted, ((PatientsQuestion)Question.In(counting.Model)[1]).Pooled!));
+        var described = DescribePatients.Read(Analyse(quick, AnalysisCatalog.Create, cohort).Result);
         notes.AddRange([.. described.Doubts().Except(notes)]);
         if (cohort.OfNoHospital.Count > 0)
             notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. They are not counted.");
@@ -343,18 +345,26 @@ public sealed record SimulatedJob(
             new(new Fault(FaultNumber.NoModelToStartFrom, what, $"{options.JobFile}: job.start-from", fix));
     }
 
-    /// <summary>The answers of all hospitals together to a statistics job. A federation finds the same numbers in a
-    /// secure sum, because sums of whole numbers are exact.</summary>
-    public static double[] SumsOf(JobPlan job, Cohort cohort)
+    // The comparisons need the model's inputs before the run, so that they can train at the same time.
+    private static JobPlan Prepare(JobPlan plan, Cohort cohort, List<string> notes)
     {
-        var questions = Question.In(job.Model);
-        var (sums, own) = (new double[job.Model.Sums], new double[job.Model.Sums]);
-        foreach (var one in cohort.Hospitals)
+        var quick = plan with
         {
-            Question.Answer(questions, one.Train, own, one.Test);
-            TensorPrimitives.Add(sums, own, sums);
-        }
-        return sums;
+            Cohort = plan.Cohort with { Minimum = 1, Require = [] },
+            SecureAggregation = plan.SecureAggregation with { Enabled = false },
+            Privacy = new PrivacyPlan(PrivacyMode.Off),
+        };
+        var state = Analyse(quick, job => new PrepareInputs(job), cohort).State;
+        notes.AddRange(state.Find<PreparedInputs>()!.Notes);
+        return new PrepareInputs(plan).PlanIn(state);
+    }
+
+    private static JobProtocol.JobFinished Analyse(JobPlan plan, AnalysisFactory analyses, Cohort cohort)
+    {
+        var hospitals = cohort.Hospitals.ToDictionary(one => one.Hospital,
+            IHospitalData (one) => new JobPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test)));
+        return InProcessFederation.AnalyseAsync(SimulationRun.WithLongDeadlines(plan), analyses, hospitals)
+            .GetAwaiter().GetResult();
     }
 
     // The job's inputs, or all columns that have no other meaning. Without notes, suspicious columns stay.

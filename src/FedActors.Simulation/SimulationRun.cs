@@ -9,6 +9,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Simulation.Results;
+using FedActors.Tabular;
 using FedActors.Tabular.Export;
 using FedActors.Tabular.Models;
 using FedActors.Tabular.Statistics;
@@ -74,13 +75,17 @@ public static class SimulationRun
         var committedBefore = 0;
         var releases = 0L;
         JobProtocol.JobFinished? model = null;
-        var unhurriedPlan = WithLongDeadlines(plan);
+        var unhurriedPlan = WithLongDeadlines(job.Submitted with { Start = plan.Start });
         // People simulate to try their program out. So the first failure ends the run, and says what the program said.
         var failure = new TaskCompletionSource<ImmutableArray<RoundRecord>>();
         var trainers = job.Program is null
             ? job.Trainers
             : job.ProgramsIn(folder.Trainers, observer.Note, fault => failure.TrySetException(fault));
-        var federation = InProcessFederation.Start(unhurriedPlan, trainers, storage, comparison.TestPatients, privacy);
+        var rows = job.Cohort.Hospitals.ToDictionary(one => one.Hospital);
+        var hospitals = trainers.ToDictionary(pair => pair.Key,
+            IHospitalData (pair) => new JobPatients(rows[pair.Key].Train, rows[pair.Key].Test, pair.Value));
+        var federation = InProcessFederation.Start(
+            unhurriedPlan, AnalysisCatalog.Create, hospitals, storage, comparison.TestPatients, privacy);
         ImmutableArray<RoundRecord> records;
         await using (federation)
         {
@@ -88,10 +93,9 @@ public static class SimulationRun
             records = await await Task.WhenAny(failure.Task, federation.RunAsync(
                 unhurriedPlan, IdentityOf(plan, data), roster, Watch, cancel, initial));
         }
+        records = RoundRecord.ListIterations(records);
         var finishedBefore = committedBefore == records.Length;
         var words = WordsOf(story, plan.Model);
-        if (records.Length > plan.LastRound)
-            observer.Note($"The run in this folder has {records.Length:#,0} rounds already. For fewer, use --fresh.");
         var tested = TestHashOf(plan, data, threshold);
         if (finishedBefore && results.Read() is { Summary: var stored, Rounds: var storedLines }
             && (stored.ModelSha256, stored.TestSha256) == ($"{model!.Model}", tested)
@@ -101,7 +105,7 @@ public static class SimulationRun
                 observer.Note(warning);
             return new RunOutcome(stored, storedLines, words, folder.Path, AlreadyFinished: true, committedBefore);
         }
-        var file = TrainedModelOf(plan, job, model!, threshold);
+        var file = TrainedModelOf(plan, model!, threshold);
         results.WriteModel(lines, file);
         if (comparing is { IsCompleted: false })
             observer.Note("The model is saved. The models for the comparison are not ready yet.");
@@ -129,8 +133,8 @@ public static class SimulationRun
         if (file is { Baseline: not null, Caveat: { } caveat })
             remarks.Add(caveat);
         if (plan.Evaluation.Keep == KeptModel.Best)
-            remarks.Add($"The job keeps the model of round {model!.Round:#,0} of {records.Length:#,0}. The hospitals "
-                + "chose it on their test patients, so its figures are somewhat too good.");
+            remarks.Add($"The job keeps the model of round {model!.Result.KeptRound ?? records.Length:#,0} of "
+                + $"{records.Length:#,0}. The hospitals chose it on their test patients, so its figures are somewhat too good.");
         summary = summary with { Warnings = [.. warnings ?? [], .. remarks], TestSha256 = tested };
         foreach (var warning in summary.Warnings)
             observer.Note(warning);
@@ -164,9 +168,9 @@ public static class SimulationRun
             {
                 case JobProtocol.JobStarted started:
                     // After a restart, the coordinator reports all committed rounds again.
-                    (committedBefore, releases) = (started.Committed.Length, 0);
+                    (committedBefore, releases) = (started.Committed.Count(record => record.Iteration > 0), 0);
                     lines.Clear();
-                    lines.AddRange(started.Committed.Select(NextLine));
+                    lines.AddRange(RoundRecord.ListIterations(started.Committed).Select(NextLine));
                     observer.Started(new RunHeader(
                         plan.Name, Names.Of(plan.Training.Algorithm), data.Hospitals.Length, plan.LastRound,
                         committedBefore, folder.Path, MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name));
@@ -184,10 +188,10 @@ public static class SimulationRun
                             observer.Note(warning);
                     }
                     break;
-                case JobProtocol.RoundReported reported:
-                    var line = NextLine(reported.Record);
+                case JobProtocol.RoundReported { Record.Iteration: > 0 } reported:
+                    var line = NextLine(RoundRecord.ListIterations([reported.Record])[0]);
                     lines.Add(line);
-                    var isFirst = reported.Record.Id.Round == committedBefore + 1;
+                    var isFirst = reported.Record.Iteration == committedBefore + 1;
                     results.AppendRounds(isFirst ? lines : [line], isFirst);
                     observer.RoundClosed(line, plan.LastRound);
                     break;
@@ -214,7 +218,7 @@ public static class SimulationRun
             .Select(one => $"{one.Hospital}");
 
     // Hospitals of one process cannot go away. On a busy machine they may be slow, and must not drop out for that.
-    private static JobPlan WithLongDeadlines(JobPlan plan) => plan with
+    internal static JobPlan WithLongDeadlines(JobPlan plan) => plan with
     {
         Cohort = plan.Cohort with { Deadline = AtLeastADay(plan.Cohort.Deadline) },
         SecureAggregation = plan.SecureAggregation with
@@ -243,11 +247,12 @@ public static class SimulationRun
             var sizes = $"{hospital.Hospital} {hospital.Train.Rows} {hospital.Train.Units}\n";
             hash.AppendData(System.Text.Encoding.UTF8.GetBytes(sizes));
             Append(hash, hospital.Train);
+            Append(hash, hospital.Test);
         }
         return new Digest(hash.GetHashAndReset());
     }
 
-    // With other test patients, a finished run keeps its model and gets new figures.
+    // With other patients of no hospital, a finished run keeps its model and gets new figures.
     private static string TestHashOf(JobPlan plan, FederatedData data, double threshold)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -278,19 +283,17 @@ public static class SimulationRun
     }
 
     // A model with differential privacy contains no number that was computed from patients without noise.
-    private static TrainedModel TrainedModelOf(
-        JobPlan plan, SimulatedJob job, JobProtocol.JobFinished model, double threshold)
+    private static TrainedModel TrainedModelOf(JobPlan plan, JobProtocol.JobFinished model, double threshold)
     {
         var isPrivate = plan.Privacy.Mode != PrivacyMode.Off;
-        return new TrainedModel(plan.Name, plan.Model, model.Parameters, $"{model.Model}")
+        var weights = model.State.Weights.As(plan.Model.Layout);
+        return new TrainedModel(plan.Name, plan.Model, [.. weights.Parameters], $"{model.Model}")
         {
             Threshold = plan.Model.Outcome != OutcomeKind.Binary ? null
                 : isPrivate ? plan.Evaluation.Threshold
                 : threshold,
             WantedHorizon = plan.Evaluation.Horizon,
-            Baseline = BaselineQuestion.After(plan, model.Parameters) is { } after
-                ? BaselineQuestion.Read(SimulatedJob.SumsOf(after, job.Cohort), plan.Evaluation.Horizon)
-                : null,
+            Baseline = model.State.Find<Baseline>(),
         };
     }
 

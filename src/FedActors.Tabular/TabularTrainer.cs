@@ -17,8 +17,8 @@ using FedActors.Tabular.Training;
 namespace FedActors.Tabular;
 
 /// <summary>
-/// Trains regressions, survival models and perceptrons on a table of patients, in this process, and answers the
-/// questions of statistics jobs. The same job, round and patients give the same bits.
+/// Trains regressions, survival models and perceptrons on a table of patients, in this process.
+/// The same job, round and patients give the same bits.
 /// </summary>
 public sealed class TabularTrainer : ITrainer, IClipsPatients
 {
@@ -37,7 +37,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     private SortedDictionary<string, int> _leftOut = [];                        // patients, by reason
     private IModel? _model;
     private ElementType _element;
-    private ImmutableArray<GroupsQuestion>? _counts;                            // statistics with noise
     private Action<string>? _log;                                               // null in a simulation
     private string _query = "";
 
@@ -52,10 +51,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     public TabularTrainer(PatientTable table, PatientTable? heldOut = null) => (_table, _heldOut) = (table, heldOut);
 
     /// <summary>For nodes whose patients are in tables.</summary>
-    public static TrainerKind Kind { get; } = new(
-        Load, PreparationStatistics.Needed,
-        (job, sums, notes) => PreparationStatistics.Complete(job, sums.AsSpan(), notes),
-        BaselineQuestion.After, BaselineQuestion.AddTo, ProgramFiles.DigestOf);
+    public static TrainerKind Kind { get; } = new(Load, AnalysisCatalog.Create, ProgramFiles.DigestOf);
 
     /// <summary>Reads a hospital's patients. See <see cref="TrainerFactory"/>.</summary>
     /// <exception cref="FaultException">FA-20nn: the query or its result cannot be used.</exception>
@@ -72,7 +68,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         var tables = new TabularTrainer(own.Train, own.Test) { _log = programs.Log, _query = patients.Query };
         var (trainer, notes, starts) = HospitalTrainers.Open(
             tables, programs, new PatientFolder(own.Train, own.Test, patients));
-        return new LoadedTrainer(trainer, own.Train.Count, own.Test.Count)
+        var data = new JobPatients(own.Train, own.Test, trainer) { WantsAdvice = true };
+        return new LoadedTrainer(data, own.Train.Count, own.Test.Count)
         {
             Notes =
             [
@@ -85,21 +82,13 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     }
 
     /// <inheritdoc />
-    public int Patients => _counts is null ? _table.Units : _records!.Count;
+    public int Patients => _table.Units;
 
     /// <inheritdoc />
     public ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
     {
         _model = null;
         _element = job.Model.Element;
-        _counts = null;
-        if (job.Model.Kind == ModelKind.Statistics)
-        {
-            var questions = Question.In(job.Model);
-            return ValueTask.FromResult(PrepareToCount(job, questions) is { } fault
-                ? new Readiness(fault, 1)
-                : new Readiness(null, 1) { Notes = [.. NotesOn(questions)] });
-        }
         var misfit = Misfit(job.Model, job.Privacy.Mode != PrivacyMode.Off);
         if (misfit is not null)
             return ValueTask.FromResult(new Readiness(misfit, 0));
@@ -118,49 +107,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             .Concat(ColumnChecks.OutOfRange(preparation, _records!.Table))
             .Concat(ColumnChecks.UnknownWords(preparation, _records!))
             .Concat(PreparationStatistics.Suspicions(preparation, _records!));
-
-    private IEnumerable<string> NotesOn(ImmutableArray<Question> questions) => questions switch
-    {
-        [BaselineQuestion baseline] => PreparationStatistics.Differences(baseline.Model, _records!, all: 0),
-        [_, PatientsQuestion described, ..] => NotesOn(described),
-        _ => [],
-    };
-
-    private IEnumerable<string> NotesOn(PatientsQuestion described)
-    {
-        var (who, all) = (described.Who, _testRecords is null ? _records! : Records.All([_records!, _testRecords]));
-        var notes = ColumnChecks.WordsAmongNumbers(who, all).Concat(ColumnChecks.OutOfRange(who, all.Table))
-            .Append(ColumnChecks.CensoredEvent(who.Target, _query)).OfType<string>();
-        return described.Pooled is { } pooled
-            ? notes.Union(PreparationStatistics.Differences(pooled, all, described.PooledRecords))
-            : notes;
-    }
-
-    private Fault? PrepareToCount(JobPlan job, ImmutableArray<Question> questions)
-    {
-        var records = _records ?? throw new InvalidOperationException("A prepared table has no columns to count.");
-        if (PreparedTable.Missing(questions.SelectMany(question => question.Columns), records.Table) is { } missing)
-            return missing;
-        // Else a single patient could decide whether the whole answer fails. No noise would hide that.
-        if (questions.Sum(question => question.Length) != job.Model.Sums)
-            return new Fault(FaultNumber.HospitalUnfit,
-                "The hospital's answers do not have the length that the job expects.", "job",
-                "Use the same version of FedActors at the hub and at the hospital.");
-        // A table of many columns would hold the rows of single patients.
-        if (questions.Any(question => question is GroupsQuestion { Axes.Length: > 2 }))
-            return new Fault(FaultNumber.HospitalUnfit,
-                "The job asks for a table of more than two columns.",
-                "job", "No job file asks this, so the hub may be dishonest. Tell the federation's office.");
-        if (job.Privacy.Mode != PrivacyMode.Off)
-            _counts = [.. questions.Cast<GroupsQuestion>()];
-        // The first sum has shown which columns hold numbers at most hospitals, and which hold words.
-        else if (questions is [_, PatientsQuestion { Who: var who }, ..])
-            return PreparedTable.Misfit(who with
-            {
-                Inputs = who.Inputs.RemoveAll(input => input.Kind == ColumnKind.Category && input.Values.IsEmpty),
-            }, records.Table);
-        return null;
-    }
 
     /// <summary>The refusal of a job whose program this hospital does not have.</summary>
     internal static Fault NoProgram(ModelPlan plan) => new(FaultNumber.HospitalUnfit,
@@ -223,8 +169,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     /// <inheritdoc />
     public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
     {
-        if (task.Job.Model.Kind == ModelKind.Statistics)
-            return ValueTask.FromResult(Count(task.Job.Model, MemoryMarshal.Cast<byte, double>(update.Span)));
         var (job, model, scratch) = (task.Job, Model, Idle.TryTake(out var idle) ? idle : new());
         try
         {
@@ -264,12 +208,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             _log!($"Job {job.Name}: {HospitalChecks.SwappedTarget}");
     }
 
-    private TrainingResult Count(ModelPlan plan, Span<double> answers)
-    {
-        Question.Answer(Question.In(plan), _records!, answers, _testRecords);
-        return new TrainingResult(1, 0);
-    }
-
     /// <inheritdoc />
     public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
         ValueTask.FromResult(Model.Predict(NumbersOf(model, _element), _heldOut ?? _table));
@@ -280,11 +218,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         CancellationToken stop)
     {
         stop.ThrowIfCancellationRequested();
-        if (_counts is { } questions)
-        {
-            NoisyStatistics.ClippedSum(questions, _records!, patients.Span, clip, sum.Span);
-            return ValueTask.CompletedTask;
-        }
         var scratch = Idle.TryTake(out var idle) ? idle : new();
         try
         {

@@ -30,9 +30,6 @@ public static class FederationJob
     /// <summary>The problems with training the plan at these hospitals; empty if there are none.</summary>
     public static IEnumerable<Fault> Faults(JobPlan plan, ImmutableArray<HospitalId> members, string path)
     {
-        // The questions of a statistics job can still be open. Their number does not matter here.
-        if (plan.Model is { Kind: ModelKind.Statistics, Sums: 0 })
-            plan = plan with { Model = plan.Model with { Sums = 1 } };
         // The hub does not know how many patients each hospital has. A hospital above the weight cap counts as the cap.
         var length = plan.UpdateLength;
         return PlanCheck.Faults(plan, members.ToDictionary(member => member, _ => 1), length, path);
@@ -63,7 +60,7 @@ public static class FederationJob
                 $"{path}: job.inputs",
                 "List the columns that every hospital's query returns: inputs = [age, sex]. "
                 + "'fedactors simulate' shows them."));
-        else if (plan.Model.Kind != ModelKind.Statistics && preparation.IsDecided)
+        else if (plan.Model.Kind != ModelKind.None && preparation.IsDecided)
         {
             if (plan.Patients == 0)
                 faults.Add(new Fault(FaultNumber.JobNotForFederation,
@@ -75,7 +72,7 @@ public static class FederationJob
             faults.AddRange(ModelRules.Faults(plan, path));
         }
         else if (plan.Privacy.Mode != PrivacyMode.Off
-            && (plan.Model.Kind != ModelKind.Statistics || preparation.Inputs.Any(input => !input.IsBounded)))
+            && (plan.Model.Kind != ModelKind.None || preparation.Inputs.Any(input => !input.IsBounded)))
             faults.Add(ConstantsNeeded(plan.Model.Kind, preparation, path));
         else if (plan.Privacy.Mode != PrivacyMode.Off && preparation.Target.Time is { Length: > 0 } time
             && !preparation.Inputs.Any(input => input.Column == time && input.Maximum is not null))
@@ -107,7 +104,7 @@ public static class FederationJob
     /// <param name="path">The job file.</param>
     public static Fault ConstantsNeeded(ModelKind kind, Preparation preparation, string path)
     {
-        if (kind == ModelKind.Statistics)
+        if (kind == ModelKind.None)
             return new Fault(FaultNumber.NotAllowedTogether,
                 "Statistics with noise count patients in groups, but the job does not bound "
                     + $"'{preparation.Inputs.First(input => !input.IsBounded).Column}'.", $"{path}: job.inputs",

@@ -48,9 +48,9 @@ internal static class InputSection
 
     private static TargetPlan Target(HoconReader job, ModelKind kind)
     {
-        if (kind == ModelKind.Statistics && !job.Has("target"))
+        if (kind == ModelKind.None && !job.Has("target"))
             return new TargetPlan();
-        var outcomes = kind == ModelKind.Statistics ? [] : ModelTraits.Of(kind).Outcomes;
+        var outcomes = kind == ModelKind.None ? [] : ModelTraits.Of(kind).Outcomes;
         // The hospitals have no statistics of a program's target, so the job says what it is.
         var target = new TargetPlan
         {

@@ -147,8 +147,8 @@ public sealed class JobFile
     public JobPlan Read(List<Fault> faults)
     {
         var job = HoconReader.Of(_config, "job", Path, faults);
-        if (job.OneOf("kind", ["training", "statistics"], "training") == "statistics")
-            return ReadStatistics(job, faults);
+        if (job.Text("analysis", JobPlan.Train) != JobPlan.Train)
+            return ReadWithoutModel(job, faults);
         var training = ReadTraining(job.Section("training"));
         var secure = ReadSecureAggregation(job.Section("secure-aggregation"), training.Algorithm);
         var (model, start) = ReadModel(job);
@@ -178,8 +178,8 @@ public sealed class JobFile
         return plan.Model.IsDecided ? plan with { Training = training.For(plan.Model) } : plan;
     }
 
-    // A statistics job needs only its columns and its hospitals. The defaults of training do not matter.
-    private JobPlan ReadStatistics(HoconReader job, List<Fault> faults)
+    // An analysis without a model needs only its columns and its hospitals. The defaults of training do not matter.
+    private JobPlan ReadWithoutModel(HoconReader job, List<Fault> faults)
     {
         var secure = ReadSecureAggregation(job.Section("secure-aggregation"), Algorithm.Sum);
         var plan = SettingReader.Read<JobPlan>(job) with
@@ -189,9 +189,13 @@ public sealed class JobFile
             Evaluation = ReadAll<EvaluationPlan>(job.Section("evaluation")),
         };
         CheckName(job, plan.Name);
-        var privacy = PrivacySection.Read(job.Section("privacy"));
-        plan = StatisticsJob.Of(plan, plan.Name, [], 0, privacy.Mode == PrivacyMode.Off ? null : privacy);
-        plan = plan with { Model = InputSection.Read(job, ModelKind.Statistics).In(plan.Model) };
+        var noModel = new ModelPlan(ModelKind.None, []);
+        plan = plan.ForSum(length: 0) with
+        {
+            Model = InputSection.Read(job, ModelKind.None).In(noModel) with { Outcome = OutcomeKind.Nothing },
+            Privacy = PrivacySection.Read(job.Section("privacy")),
+            StartFrom = null,
+        };
         Finish(job, plan, faults);
         return plan;
     }

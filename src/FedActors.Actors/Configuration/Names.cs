@@ -16,8 +16,8 @@ public static class Names
     /// <summary>As <see cref="Read{T}(HoconReader, string)"/>, for the enum of a job's setting.</summary>
     public static object Read(HoconReader reader, string key, Type type)
     {
-        // job.kind = statistics sets these two. No job can choose them.
-        var values = Enum.GetValues(type).Cast<Enum>().Except([ModelKind.Statistics, Algorithm.Sum])
+        // job.analysis sets these two. No job can choose them.
+        var values = Enum.GetValues(type).Cast<Enum>().Except([ModelKind.None, Algorithm.Sum])
             .ToDictionary(EnumText.Of);
         // JobFile replaces the names of networks before this method sees them. They are only missing in the list.
         var networks = type == typeof(ModelKind) ? JobFile.Networks.Keys : Enumerable.Empty<string>();

@@ -17,10 +17,11 @@ public sealed partial class JobScheduler
         try
         {
             plan = FederationJob.Parse(submit.Text, submit.Where, _hospitals.Members);
+            _ = _hub.Analyses(plan);                                            // refuses settings that do not fit
             if (plan.StartFrom is { } earlier && !CanStartFrom(earlier, plan))
                 throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom,
                     _state.Find(earlier) is { Prepared: null, Stage: JobStage.Waiting }
-                    && _hub.Trainers?.Needed(plan) is not null
+                    && !plan.Model.IsDecided
                         ? $"The inputs of job '{earlier}' are not decided yet. Submit this job when that one trains."
                         : $"This hub has no job '{earlier}' with the same inputs and layers to start from.",
                     $"{submit.Where}: job.start-from", "'fedactors job list' shows this hub's jobs."));
@@ -31,6 +32,7 @@ public sealed partial class JobScheduler
             return;
         }
         var job = plan.Name;
+        var isNew = _state.Find(job) is null;
         var (decision, sender) = (DecideSubmit(plan, submit), Sender);
         if (decision is Decision<SchedulerEvent>.Rejected rejected)
             Refuse(new Fault(FaultNumber.JobNameTaken, rejected.Reason, submit.Where,
@@ -39,6 +41,8 @@ public sealed partial class JobScheduler
             Record(events, () =>
             {
                 _log.Info("Job {Job} is accepted", job);
+                if (isNew)
+                    _required[job] = [];
                 _accepted.Add((sender, job));
                 if (!AsksForSurvivors(ShownPlanOf(_state.Find(job)!)!) || !AskForSurvivors())
                     AnswerAccepted();
@@ -48,32 +52,22 @@ public sealed partial class JobScheduler
             sender.Tell(new Accepted(job, WasNew: false));
     }
 
-    // A job that leaves something open needs a statistics job, which gets an earlier turn. If the job starts from an
-    // earlier job's model, it needs that job's inputs instead.
+    // A job that starts from an earlier job's model takes that job's inputs.
     private Decision<SchedulerEvent> DecideSubmit(JobPlan plan, Submit submit)
     {
         var now = _hub.Clock.GetUtcNow();
         var decision = _state.DecideSubmit(plan.Name, submit.Text, submit.IsAtStart, now);
-        // If the model is trained, only the statistics that complete it can be tried again.
-        if (_state.Find(plan.Name) is { Stage: JobStage.Done } && _state.Jobs.Find(other =>
-            other.Text == submit.Text && other.Stage is JobStage.Failed or JobStage.Aborted) is { } after)
-            return _state.DecideSubmit(after.Name, submit.Text, submit.IsAtStart, now);
-        if (decision is not Decision<SchedulerEvent>.Accepted { Events: { IsEmpty: false } events }
-            || _hub.Trainers?.Needed(plan) is not { } statistics)
-            return decision;
-        if (plan.StartFrom is { } earlier)
+        if (decision is Decision<SchedulerEvent>.Accepted { Events: { IsEmpty: false } events }
+            && plan is { StartFrom: { } earlier, Model.IsDecided: false })
             return Decision<SchedulerEvent>.Accept(
                 [.. events, _state.Find(earlier)!.Prepared! with { At = now, Job = plan.Name }]);
-        var first = _state.DecideSubmit(statistics.Name, submit.Text, submit.IsAtStart, now);
-        return first is Decision<SchedulerEvent>.Accepted accepted
-            ? Decision<SchedulerEvent>.Accept([.. accepted.Events, .. events])
-            : first;
+        return decision;
     }
 
     // Compares the two job files. If the new job needs statistics, the earlier job must already be prepared.
     private bool CanStartFrom(string earlier, JobPlan plan) =>
         _state.Find(earlier) is { } known && ViewOf(known).Plan?.Model.Kind == plan.Model.Kind
-        && (known.Prepared is not null || _hub.Trainers?.Needed(plan) is null)
+        && (known.Prepared is not null || plan.Model.IsDecided)
         && FederationJob.Parse(known.Text, earlier).Model.HasWeightsOf(plan.Model);
 
     // Tells the operator at once if the job cannot begin yet, while there is time to change the job.
@@ -128,23 +122,10 @@ public sealed partial class JobScheduler
                 : "{Hospital} is suspended until it is resumed: {Reason}", hospital, asked.Reason));
     }
 
-    // Applies an operator's command to a job and to its statistics job.
+    // Applies an operator's command to a job.
     private void OfJob(
         string job, Func<string, DateTimeOffset, Decision<SchedulerEvent>> decide, string fix, Action<string> then) =>
-        IfKnown(job, () =>
-        {
-            var (now, statistics) = (_hub.Clock.GetUtcNow(), OpenStatisticsOf(job));
-            var decision = decide(job, now);
-            if (statistics is not null && decision is Decision<SchedulerEvent>.Accepted { Events: var events }
-                && decide(statistics, now) is Decision<SchedulerEvent>.Accepted { Events: var more })
-                decision = Decision<SchedulerEvent>.Accept([.. events, .. more]);
-            Decide(decision, job, FaultNumber.JobIsOver, fix, () =>
-            {
-                then(job);
-                if (statistics is not null)
-                    then(statistics);
-            });
-        });
+        IfKnown(job, () => Decide(decide(job, _hub.Clock.GetUtcNow()), job, FaultNumber.JobIsOver, fix, () => then(job)));
 
     private void IfKnown(string job, Action then)
     {

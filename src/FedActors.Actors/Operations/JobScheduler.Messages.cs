@@ -78,12 +78,6 @@ public sealed partial class JobScheduler
     {
         /// <summary>Null if the job has neither ended nor trained since the hub's start.</summary>
         public JobProgress? Progress { get; init; }
-
-        /// <summary>The round of the job's final model, or its newest committed round. 0 if there is none.</summary>
-        public int ResultIn(ImmutableArray<RoundRecord> committed) =>
-            Stage == JobStage.Done && Plan is not null && !committed.IsEmpty
-                ? ModelSelection.Kept(committed, Plan.Evaluation)
-                : committed.Length;
     }
 
     /// <param name="Committed">Number of committed rounds.</param>
@@ -113,6 +107,9 @@ public sealed partial class JobScheduler
     /// <see cref="Refused"/> if there is no such job.
     /// </summary>
     public sealed record Ask(string Job, JobProtocol.IJobMessage Question) : INoSerializationVerificationNeeded;
+
+    /// <summary>Operator → scheduler. Asks for the result of a job that is done. The blob store answers.</summary>
+    public sealed record ResultWanted(string Job) : INoSerializationVerificationNeeded;
 
     /// <summary>
     /// Operator → scheduler. Reads the job's journal again from its first event, and checks that it is consistent.

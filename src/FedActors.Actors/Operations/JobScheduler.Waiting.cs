@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
@@ -27,17 +28,6 @@ public sealed partial class JobScheduler
             if (job.IsPaused || FitOf(job) is not { } plan)
                 return;
             var now = _hub.Clock.GetUtcNow();
-            if (_hub.Trainers?.Needed(plan) is { } needed)
-            {
-                // The statistics had their turn just before. If they still wait, the hub's patience with them is over.
-                var statistics = _state.Find(needed.Name);
-                if (statistics is { Stage: JobStage.Waiting })
-                    continue;
-                EndJob(job, JobStage.Failed, statistics is { Stage: JobStage.Aborted }
-                    ? $"Its statistics, job {statistics.Name}, were aborted. {statistics.Reason}"
-                    : statistics?.Reason ?? "");
-                return;
-            }
             if (plan.StartFrom is { } earlier && _state.Find(earlier) is { Stage: JobStage.Waiting })
             {
                 Wait(job.Name, $"It starts from the model of job {earlier}, which has not ended yet.");
@@ -46,6 +36,12 @@ public sealed partial class JobScheduler
             if (ObstacleTo(plan) is { } obstacle)
             {
                 Wait(job.Name, obstacle.Reason);
+                if (now - _waits[job.Name].Since > plan.Cohort.Patience && IsExact(plan))
+                {
+                    var late = new Fault(obstacle.Number, obstacle.Reason, "job.cohort.patience", JobEnd.Again);
+                    EndJob(job, JobStage.Failed, $"{late}");
+                    return;
+                }
                 if (obstacle.Number == FaultNumber.SameHospitalsOnly && now - _survivorsAskedAt > AskAgainAfter)
                     AskForSurvivors();
             }
@@ -86,11 +82,23 @@ public sealed partial class JobScheduler
 
     private Invitation.Blocked? ObstacleTo(JobPlan plan) => InvitationTo(plan) as Invitation.Blocked;
 
-    private Invitation InvitationTo(JobPlan plan) => Invitation.Of(
-        plan, round: 1, _hospitals.Members,
-        hospital => _hospitals.AbsenceOf(hospital)
-            ?? (plan.SecureAggregation.Enabled ? _hospitals.OtherKitOf(hospital) : null),
-        AsksForSurvivors(plan) ? _remembered : None);
+    private Invitation InvitationTo(JobPlan plan)
+    {
+        var remembered = AsksForSurvivors(plan) ? _remembered : None;
+        if (!IsExact(plan))
+            return Invitation.Of(plan, round: 1, _hospitals.Members, AbsenceOf, remembered);
+        // Only the coordinator knows the hospitals of a job that has begun. It names them when it has to wait.
+        if (!_required.TryGetValue(plan.Name, out var required))
+            return new Invitation.Ready([], NeedsAll: true);
+        if (required.IsEmpty)
+            required = _hospitals.Members.RemoveAll(_hospitals.Suspended.Contains);
+        return Invitation.OfAll(plan, required, AbsenceOf, remembered);
+
+        string? AbsenceOf(HospitalId hospital) => _hospitals.AbsenceOf(hospital)
+            ?? (plan.SecureAggregation.Enabled ? _hospitals.OtherKitOf(hospital) : null);
+    }
+
+    private bool IsExact(JobPlan plan) => _hub.Analyses(plan).Limits.IsExact;
 
     // The log reports only the first reason. The list of jobs shows the current reason.
     private void Wait(string job, string reason)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Site;
@@ -16,14 +15,11 @@ namespace FedActors.Actors.Operations;
 
 /// <summary>
 /// Keeps a hub's jobs and runs one job at a time. A job begins when enough hospitals are attached. If the journal
-/// fails, the scheduler tries again later. The result of a job is written to a file. If a job waits for longer than the
+/// fails, the scheduler tries again later. If a job waits for longer than the
 /// hub's patience, the next job may begin.
 /// Before a job with noise, the scheduler collects the last known states of the hospitals' privacy ledgers, from the
 /// journals of all other jobs and from the hospitals. Before a job with secure sums and no noise, it asks the hospitals
 /// which sums they take part in.
-/// A job that leaves the preparation of its inputs open gets a statistics job, which has the same text and runs first.
-/// An operator's command to the job also applies to its statistics job. Another statistics job can follow the training,
-/// for example for the baseline of a survival model.
 /// Parent: the hub. Children: a Coordinator for each job, created when it is first needed. Persistence id:
 /// <c>scheduler</c>.
 /// </summary>
@@ -52,8 +48,6 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
-    private static readonly JsonSerializerOptions Json =
-        new(JsonSerializerOptions.Default) { WriteIndented = true };
 
     private static readonly ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> None =
         ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered>.Empty;
@@ -61,7 +55,6 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HubServices _hub;
     private readonly RemoteHospitals _hospitals;
-    private readonly string _results;
     private readonly Submit? _own;
     private readonly Dictionary<string, IActorRef> _coordinators = [];
     private readonly List<IActorRef> _waiting = [];
@@ -76,6 +69,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private readonly Dictionary<string, string> _leftOut = [];                  // hospitals that a job leaves out
     private readonly Dictionary<string, DateTimeOffset> _rests = [];            // when the job may be tried again
     private readonly Dictionary<string, ImmutableArray<HospitalId>> _fits = []; // members with whom a job can train
+    private readonly Dictionary<string, ImmutableArray<HospitalId>> _required = []; // see JobWaits.Required
     private ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> _remembered = None;
     private DateTimeOffset _survivorsAskedAt;
     private LedgerWitness _witness = LedgerWitness.Empty;
@@ -89,9 +83,9 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private Ended? _ended;
 
     /// <param name="own">The hub's own job, which the scheduler submits at every start. Null if there is none.</param>
-    public JobScheduler(HubServices hub, RemoteHospitals hospitals, string results, Submit? own)
+    public JobScheduler(HubServices hub, RemoteHospitals hospitals, Submit? own)
     {
-        (_hub, _hospitals, _results, _own, JournalPluginId) = (hub, hospitals, results, own, hub.Journal);
+        (_hub, _hospitals, _own, JournalPluginId) = (hub, hospitals, own, hub.Journal);
         Command<Submit>(TakeIn);
         Command<KeepStart>(keep => _hub.Blobs.Forward(new BlobStore.Put(keep.Name, keep.Weights)
         {
@@ -126,6 +120,9 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
             Patience = _hospitals.Patience,
         }));
         Command<Ask>(ask => IfKnown(ask.Job, () => CoordinatorOf(ask.Job).Forward(ask.Question)));
+        Command<ResultWanted>(wanted => IfKnown(wanted.Job, () =>
+            _hub.Blobs.Forward(new BlobStore.Get(_state.Find(wanted.Job)!.Result.GetValueOrDefault()))));
+        Command<JobProtocol.ModelDecided>(OnModelDecided);
         Command<AuditWanted>(wanted => IfKnown(wanted.Job, () =>
             Context.ActorOf(JournalAudit.Props(_hub.Journal, JournalOf(wanted.Job), Sender))));
         Command<WhenEnded>(_ =>
@@ -166,6 +163,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         {
             _rounds = [.. started.Committed];
             _waits.Remove(started.Job);
+            _required.Remove(started.Job);
             _leftOut.Remove(started.Job);
             _progress[started.Job] = ProgressOf(started.Committed);
         });
@@ -201,6 +199,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         Command<JobProtocol.JobWaits>(waits => IsCurrent(waits.Job), waits =>
         {
             _remembered = None;
+            _required[waits.Job] = waits.Required;
             Wait(waits.Job, waits.Reason);
             LookFromNowOn(TimeSpan.Zero);
         });
@@ -217,8 +216,8 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(HubServices hub, RemoteHospitals hospitals, string results, Submit? own) =>
-        Akka.Actor.Props.Create<JobScheduler>(hub, hospitals, results, own);
+    public static Props Props(HubServices hub, RemoteHospitals hospitals, Submit? own) =>
+        Akka.Actor.Props.Create<JobScheduler>(hub, hospitals, own);
 
     protected override void Apply(SchedulerEvent @event)
     {
@@ -284,7 +283,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         else if (_plan.Start is { } given)
             _hub.Blobs.Tell(new BlobStore.Get((_start = given).Value));
         else
-            Begin(_plan.Model.Layout.Start(_plan.Seed));
+            Begin([]);
     }
 
     // While the scheduler waited for answers, an operator may have aborted or paused the job. The Coordinator cannot
@@ -332,16 +331,11 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         if (!_isRunning || _isBeginning || _plan?.StartFrom is not { } earlier
             || !Sender.Equals(CoordinatorOf(earlier)))
             return;
-        var job = ViewOf(_state.Find(earlier)!);
-        if (job.ResultIn(records.Committed) is > 0 and var round)
-            _hub.Blobs.Tell(new BlobStore.Get((_start = records.Committed[round - 1].Model).Value));
+        if (records.Committed.Any(record => record.Iteration > 0))
+            _hub.Blobs.Tell(new BlobStore.Get((_start = records.Committed[^1].Model).Value));
         else
             End(JobStage.Failed, $"{FaultNumber.NoModelToStartFrom.Code()}: job {earlier} has no model yet.");
     }
-
-    /// <summary>Advice for a job whose statistics have run.</summary>
-    internal const string KeepsStatistics = "The job keeps its statistics. If a hospital's data have changed since, "
-        + "give the job another name, so that the hospitals count again.";
 
     private void OnFailed(JobProtocol.JobFailed failed)
     {
@@ -354,9 +348,6 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         else if (failed.Fault.Number == FaultNumber.JournalFailed)
             TryAgain($"{failed.Fault.Number.Code()}: {failed.Fault.What} "
                 + "The job continues automatically when the database accepts writes again.");
-        else if (Turn is { Prepared: not null } && _plan?.Model.Kind != ModelKind.Statistics
-            && failed.Fault.Number is FaultNumber.HospitalUnfit or FaultNumber.NotFinite)
-            End(JobStage.Failed, $"{reason} {KeepsStatistics}");
         else
             End(JobStage.Failed, reason);
     }
@@ -382,7 +373,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         job.Reason.Length > 0 ? job
             : IsCurrent(job.Name) ? job with { Reason = _leftOut.GetValueOrDefault(job.Name, "") }
             : _waits.TryGetValue(job.Name, out var wait) ? job with { Reason = wait.Reason }
-            : OpenStatisticsOf(job.Name) is { } first ? job with { Reason = $"Job {first} comes first." } : job,
+            : job,
         job.IsPaused ? JobStage.Paused : IsCurrent(job.Name) ? JobStage.Running : job.Stage, ShownPlanOf(job))
     {
         Progress = _progress.GetValueOrDefault(job.Name),

@@ -5,19 +5,29 @@ using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors.Site;
 
 /// <summary>A hospital's own patients, key and rules. They never leave the hospital.</summary>
 /// <param name="Hospital">The hospital's name.</param>
-/// <param name="Trainer">Trains on the patients. Nothing else reads them.</param>
+/// <param name="Data">The patients. Nothing else reads them.</param>
 /// <param name="Security">The signing key and the rules for secure sums. Null if the hospital only takes part in plain
 /// sums.</param>
 /// <param name="Own">The hospital's own state for each job, by the plan's hash. Null if the hospital takes part in no
 /// job with such state.</param>
 public sealed record HospitalSite(
-    HospitalId Hospital, ITrainer Trainer, SiteSecurity? Security = null, ISpool? Own = null)
+    HospitalId Hospital, IHospitalData Data, SiteSecurity? Security = null, ISpool? Own = null)
 {
+    /// <summary>A hospital that only trains.</summary>
+    public HospitalSite(HospitalId hospital, ITrainer trainer, SiteSecurity? security = null, ISpool? own = null)
+        : this(hospital, new TrainerData(trainer), security, own)
+    {
+    }
+
+    /// <summary>Builds the analysis of a job. The hospital answers only the questions that follow from it.</summary>
+    public AnalysisFactory Analyses { get; init; } = TrainingRounds.Alone;
+
     /// <summary>
     /// The data officer's rules and the privacy ledger. Null if the hospital takes part in no job with noise.
     /// </summary>

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors.Site;
 
@@ -15,8 +16,8 @@ public sealed record HubServices(
     IHospitalDirectory Hospitals, IActorRef Blobs, ModelCache Models, TimeProvider Clock, IActorRef Evaluator,
     HubIdentity? Identity)
 {
-    /// <summary>Completes jobs. Null if every job decides everything itself.</summary>
-    public TrainerKind? Trainers { get; init; }
+    /// <summary>Builds the analysis of a job. The hospitals must have the same.</summary>
+    public AnalysisFactory Analyses { get; init; } = TrainingRounds.Alone;
 
     /// <summary>Plugin id of the journal that the hub's actors write to; empty for the configured one.</summary>
     public string Journal { get; init; } = "";

@@ -31,6 +31,9 @@ public interface IHospitalDirectory
     /// </summary>
     bool IsGone(HospitalId hospital) => false;
 
+    /// <summary>The hospitals that an operator has left out of the rounds.</summary>
+    ImmutableHashSet<HospitalId> Suspended => [];
+
     /// <summary>
     /// How much memory the training and updates of hospitals in this process may use at once, in bytes. Not limited if
     /// each hospital has its own process.

@@ -1,76 +1,92 @@
+using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors.Site;
 
 /// <summary>
-/// The newest models of this process, by hash. All hospitals of the process share one copy. The cache keeps the current
-/// model and the one before it, because a hospital may still be training on that one when the next round opens.
+/// The newest weights and findings of this process, by hash. All hospitals of the process share one copy. The cache
+/// also keeps those before, because a hospital may still work with them when the next round opens.
 /// </summary>
 public sealed class ModelCache
 {
-    private volatile GlobalModel? _current;
-    private volatile GlobalModel? _previous;
-    private volatile Tuple<ModelStep, GlobalModelName>? _next;
+    private volatile GlobalModel[] _models = [];
+    private volatile Findings[] _findings = [];
+    private volatile RoundTask? _round;
+    private volatile Tuple<FoldInputs, StateName>? _next;
     private volatile ModelClaim? _trusted;
 
-    /// <summary>Only one thread may call this at a time: the coordinator, or the fetch of a hospital.</summary>
-    public void Add(GlobalModel model)
-    {
-        if (_current?.Hash == model.Hash)
-            return;
-        _previous = _current;
-        _current = model;
-    }
+    /// <summary>Only one thread may add at a time: the coordinator, or the fetch of a hospital.</summary>
+    public void Add(GlobalModel model) => _models = [model, .. _models.Where(one => one.Hash != model.Hash).Take(1)];
+
+    /// <inheritdoc cref="Add(GlobalModel)"/>
+    public void Add(Findings findings) =>
+        _findings = [findings, .. _findings.Where(one => one.Hash != findings.Hash).Take(1)];
 
     public bool TryGet(Digest hash, [NotNullWhen(true)] out GlobalModel? model)
     {
-        var (current, previous) = (_current, _previous);
-        model = current?.Hash == hash ? current : previous?.Hash == hash ? previous : null;
+        model = hash == default ? GlobalModel.None : Array.Find(_models, one => one.Hash == hash);
         return model is not null;
     }
 
-    /// <summary>The offered model, read as the offer's plan says. Null if the bytes are not here, or if they do not
-    /// fit the plan.</summary>
-    public GlobalModel? ModelOf(RoundProtocol.RoundOffered offer)
+    /// <summary>The findings with this hash; null if they are not here.</summary>
+    public Findings? FindFindings(Digest hash) =>
+        hash == default ? Findings.None : Array.Find(_findings, one => one.Hash == hash);
+
+    /// <summary>The bytes of weights or findings; null if they are not here.</summary>
+    public ImmutableArray<byte>? FindBytes(Digest hash) =>
+        TryGet(hash, out var model) ? model.ToBytes() : FindFindings(hash)?.Bytes;
+
+    /// <summary>Derives the question of an offer. Null if the offered state is not here.</summary>
+    /// <exception cref="FaultException">The job allows no such round.</exception>
+    public RoundTask? Derive(RoundProtocol.RoundOffered offer, AnalysisFactory analyses)
     {
-        try
-        {
-            return TryGet(offer.Model, out var model) ? model.As(offer.Plan.Model.Layout) : null;
-        }
-        catch (Exception e) when (e is ArgumentException or OverflowException or FormatException)
-        {
+        var known = _round;
+        if (known is not null && PlanHash.Of(known.Run.Job) != PlanHash.Of(offer.Plan))
+            known = null;
+        if (known is not null && IsOffered(known, offer))
+            return known;
+        if (!TryGet(offer.Model, out var weights) || FindFindings(offer.Findings) is not { } findings)
             return null;
-        }
+        var run = known?.Run ?? new AnalysisRun(offer.Plan, analyses(offer.Plan));
+        return _round = run.PlanRound(new State(findings, weights) { Sums = offer.Id.Round - 1 }, offer.Cohort);
     }
 
-    /// <summary>The next model, if this process has already computed it.</summary>
-    public GlobalModelName? NextOf(ModelStep step) => _next is { } next && next.Item1 == step ? next.Item2 : null;
+    /// <summary>The next state, if this process has already computed it.</summary>
+    public StateName? NextOf(FoldInputs fold) => _next is { } next && next.Item1 == fold ? next.Item2 : null;
 
     /// <summary>Keeps the newest result. Safe to call from any thread: all callers compute the same result.</summary>
-    public void Remember(ModelStep step, GlobalModelName next) => _next = Tuple.Create(step, next);
+    public void Remember(FoldInputs fold, StateName next) => _next = Tuple.Create(fold, next);
 
     /// <summary>
-    /// Whether a hospital of this process has already checked the newest model, or the hub of this process has
+    /// Whether a hospital of this process has already checked the newest state, or the hub of this process has
     /// committed it. Only a simulation has several hospitals, or a hub and a hospital, in one process.
     /// </summary>
     public bool Trusts(ModelClaim claim) => _trusted == claim;
 
-    /// <summary>Records that hospitals of this process may train on the model. Safe to call from any thread.</summary>
+    /// <summary>Records that hospitals of this process may work on the state. Safe to call from any thread.</summary>
     public void Trust(ModelClaim claim) => _trusted = claim;
+
+    private static bool IsOffered(RoundTask round, RoundProtocol.RoundOffered offer) =>
+        round.State.Sums == offer.Id.Round - 1
+        && round.State.Weights.Hash == offer.Model
+        && round.State.Findings.Hash == offer.Findings
+        && round.Cohort.SequenceEqual(offer.Cohort);
 }
 
-/// <summary>The hashes of a model with and without the strategy's state.</summary>
-/// <param name="Model">SHA-256 of the parameters and the state.</param>
-/// <param name="Parameters">SHA-256 of the parameters alone.</param>
-public readonly record struct GlobalModelName(Digest Model, Digest Parameters);
+/// <param name="State">The hash of a state.</param>
+/// <param name="Parameters">SHA-256 of its model's parameters, without the strategy's state.</param>
+public readonly record struct StateName(Digest State, Digest Parameters);
 
-/// <summary>The inputs that determine the next model.</summary>
-/// <param name="Plan">Hash of the plan.</param>
-/// <param name="Model">Hash of the model.</param>
+/// <summary>The inputs that determine the next state.</summary>
+/// <param name="Before">Plan, round and state.</param>
+/// <param name="Cohort">The invited hospitals. Only the same array counts as equal.</param>
 /// <param name="Sum">Hash of the sum.</param>
-/// <param name="Parties">Number of updates in the sum.</param>
-public readonly record struct ModelStep(Digest Plan, Digest Model, Digest Sum, int Parties);
+/// <param name="Parties">Number of vectors in the sum.</param>
+public readonly record struct FoldInputs(ModelClaim Before, ImmutableArray<HospitalId> Cohort, Digest Sum, int Parties);

@@ -17,7 +17,7 @@ internal static class CoreRecords
     public static ImmutableArray<Line> Lines { get; } =
     [
         Message<RoundOffered>("round-offered/1",
-            "Id", "Plan", "PlanHash", "Model", "Cohort", "LastIncluded", "Ledgers", "Roster"),
+            "Id", "Plan", "PlanHash", "Model", "Cohort", "LastIncluded", "Ledgers", "Roster", "Findings"),
         Message<UpdateReady>("update-ready/1", "Id", "Hospital"),
         Message<Declined>("declined/1", "Id", "Hospital", "Reason", "Detail"),
         Message<UploadRequested>("upload-requested/1", "Id", "FromOffset", "Credit", "Session", "Total", "File"),

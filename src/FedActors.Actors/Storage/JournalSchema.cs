@@ -26,8 +26,8 @@ internal static class JournalSchema
         Message<SchedulerEvent.HospitalResumed>("hospital-resumed/1", "At", "Hospital"),
         Message<SchedulerEvent.StartChosen>("start-chosen/1", "At", "Job", "Start"),
         Message<SchedulerEvent.JobPrepared>(
-            "job-prepared/1", "At", "Job", "Meaning", "Sums", "Patients", "DistinctPatients"),
-        Message<SchedulerEvent.JobEnded>("job-ended/1", "At", "Job", "Stage", "Reason", "Committed"),
+            "job-prepared/1", "At", "Job", "Meaning", "Patients", "DistinctPatients"),
+        Message<SchedulerEvent.JobEnded>("job-ended/1", "At", "Job", "Stage", "Reason", "Committed", "Result"),
 
         Message<RoundEvent.Opened>("round-opened/1", "At", "Id", "PlanHash", "Model", "Cohort", "Deadline"),
         Message<RoundEvent.KeysFixed>("keys-fixed/1", "At", "Keys"),
@@ -47,7 +47,7 @@ internal static class JournalSchema
 
         Part<RoundRecord>(
             "Id", "Included", "Dropped", "Model", "Loss", "Metrics", "TotalWeight", "BytesUp", "BytesDown", "Duration",
-            "Sum", "ByHospitals", "Shortened", "Failed"),
+            "Sum", "ByHospitals", "Shortened", "Failed", "Findings", "Step", "Iteration"),
         Part<Core.Rounds.Dropout>("Hospital", "Phase", "Reason", "Detail"),
         Part<Metrics>(
             "Auroc", "MacroAuroc", "AurocError", "Accuracy", "LogLoss", "Sensitivity", "Specificity",

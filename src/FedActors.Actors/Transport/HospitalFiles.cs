@@ -15,7 +15,7 @@ namespace FedActors.Actors.Transport;
 /// </summary>
 public sealed class HospitalFiles
 {
-    private readonly ConcurrentDictionary<HospitalId, (Digest Newest, Digest Before)> _offered = new();
+    private readonly ConcurrentDictionary<HospitalId, (Digest[] Newest, Digest[] Before)> _offered = new();
     private readonly ConcurrentDictionary<HospitalId, RequestedFile> _requested = new();
     private volatile ModelCache? _models;
     private volatile OpenSum? _sum;
@@ -35,9 +35,9 @@ public sealed class HospitalFiles
             Forget(hospital);
     }
 
-    /// <summary>Lets a hospital read this model, and the one that it was offered before.</summary>
-    public void Offer(HospitalId hospital, Digest model) =>
-        _offered.AddOrUpdate(hospital, (model, model), (_, last) => last.Newest == model ? last : (model, last.Newest));
+    /// <summary>Lets a hospital read the files of a state, and those that it was offered before.</summary>
+    public void Offer(HospitalId hospital, params Digest[] files) => _offered.AddOrUpdate(
+        hospital, (files, files), (_, last) => last.Newest.SequenceEqual(files) ? last : (files, last.Newest));
 
     /// <summary>
     /// Offers an open sum to a hospital. It replaces the sum of any other round. Only for the gateway.
@@ -58,8 +58,8 @@ public sealed class HospitalFiles
     {
         if (_sum is { } sum && sum.Hash == name && sum.Hospitals.Contains(hospital))
             return sum.Residues;
-        var isOffered = _offered.TryGetValue(hospital, out var last) && (last.Newest == name || last.Before == name);
-        return isOffered && _models is { } models && models.TryGet(name, out var model) ? model.ToBytes() : null;
+        var isOffered = _offered.TryGetValue(hospital, out var last) && last.Newest.Concat(last.Before).Contains(name);
+        return isOffered ? _models?.FindBytes(name) : null;
     }
 
     /// <summary>An aggregator requests the next bytes of a hospital's update.</summary>

@@ -284,7 +284,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         switch (message)
         {
             case RoundProtocol.RoundOffered offer:
-                _files.Offer(hospital, offer.Model);
+                _files.Offer(hospital, offer.Model, offer.Findings);
                 break;
             case RoundProtocol.SumPublished { Residues.Length: > RoundProtocol.ChunkBytes } sum:
                 message = _files.Publish(hospital, sum);

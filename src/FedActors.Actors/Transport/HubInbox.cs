@@ -7,6 +7,7 @@ using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
 namespace FedActors.Actors.Transport;
@@ -26,7 +27,7 @@ internal sealed class HubInbox : ReceiveActor
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    /// <param name="Result">A model, or a message with its sum. Null if the file did not arrive.</param>
+    /// <param name="Result">A model, findings, or a message with its sum. Null if the file did not arrive.</param>
     private sealed record Fetched(CancellationTokenSource Fetch, object? Result, Exception? Failure)
         : INoSerializationVerificationNeeded;
 
@@ -71,8 +72,12 @@ internal sealed class HubInbox : ReceiveActor
                 case RoundProtocol.RoundOffered offer when !_models.TryGet(offer.Model, out _):
                     if (IsOver(offer))
                         break;
-                    BeginFetch(offer.Model, bytes =>
-                        GlobalModel.Own(bytes, offer.Model, offer.Plan.Model.Layout.Length, offer.Plan.Model.Element));
+                    BeginFetch(offer.Model, bytes => GlobalModel.Unread(bytes, offer.Model));
+                    return;
+                case RoundProtocol.RoundOffered offer when _models.FindFindings(offer.Findings) is null:
+                    if (IsOver(offer))
+                        break;
+                    BeginFetch(offer.Findings, bytes => Findings.Parse(bytes));
                     return;
                 case RoundProtocol.SumPublished { Fetched: { } name } sum:
                     BeginFetch(name, bytes =>
@@ -127,9 +132,16 @@ internal sealed class HubInbox : ReceiveActor
         var isOver = fetched.Failure is not null && fetched.Fetch.IsCancellationRequested;
         if (fetched.Failure is not null && !isOver)
             _log.Error("A file of the hub cannot be fetched: {Reason}", fetched.Failure.Message);
-        var (conversation, waiting) = _waiting.Dequeue();
         if (fetched.Result is GlobalModel model)
+        {
+            // The offer still waits, because its findings may be missing too.
             _models.Add(model);
+            PassOn();
+            return;
+        }
+        if (fetched.Result is Findings findings)
+            _models.Add(findings);
+        var (conversation, waiting) = _waiting.Dequeue();
         if (!isOver && (waiting is RoundProtocol.RoundOffered ? waiting : fetched.Result) is { } message)
             _agent.Tell(message, RelayOf(conversation));
         PassOn();

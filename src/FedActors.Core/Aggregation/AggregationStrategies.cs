@@ -11,8 +11,6 @@ public static class AggregationStrategies
     /// </summary>
     public static IAggregationStrategy Create(JobPlan plan, ModelLayout layout)
     {
-        if (plan is { Training.Algorithm: Algorithm.Sum, Privacy.Mode: not PrivacyMode.Off })
-            return new NoisySum(plan.Privacy);
         var strategy = Create(plan.Training, layout, plan.Patients, plan.Model.Features);
         return plan.Privacy.IsDistributed ? new NoisyGradientStep(plan, layout, strategy) : strategy;
     }
@@ -48,7 +46,6 @@ public static class AggregationStrategies
             Algorithm.FedAdagrad => new FederatedAdaptive(SecondMoment.Adagrad, server.Rate, 0, 0, server.Tau),
             Algorithm.Scaffold => new Scaffold(server.Rate, plan.LocalSteps, plan.LearningRate, patients),
             Algorithm.Newton => new FederatedNewton(layout.Tensors, plan.L2) { Inputs = inputs },
-            Algorithm.Sum => new ExactSum(),
             // The robust rule has already combined all updates into one. The strategy only adds it to the model.
             _ when algorithm.IsRobust() => new FedAvg(),
             _ => throw new ArgumentOutOfRangeException(nameof(plan), algorithm, "Unknown algorithm."),

@@ -21,6 +21,19 @@ public sealed class GlobalModel
     internal GlobalModel(Digest hash, byte[] content, int length, ElementType element) =>
         (Hash, _content, _length, Element) = (hash, content, length, element);
 
+    /// <summary>No model. Its hash is the default digest, and nobody stores or sends it.</summary>
+    public static GlobalModel None { get; } = Unread([], default);
+
+    /// <summary>Whether this is <see cref="None"/>.</summary>
+    public bool IsEmpty => _content.Length == 0;
+
+    /// <summary>A model whose layout is not known yet. <see cref="As"/> reads it.</summary>
+    /// <inheritdoc cref="Own" path="/param"/>
+    public static GlobalModel Unread(byte[] bytes, Digest hash) => new(hash, bytes, 0, ElementType.Float32);
+
+    /// <summary>The parameters alone.</summary>
+    public GlobalModel WithoutState() => StateLength == 0 ? this : FromBytes(ParameterBytes().Span, _length, Element);
+
     /// <summary>Creates a model from its parameters and state, and calculates its hashes.</summary>
     /// <param name="parameters">All finite.</param>
     /// <param name="state">The strategy's state: momentum, second moments or a control variate. Empty for most

@@ -17,21 +17,6 @@ public static class NextGlobalModel
         IAggregationStrategy strategy, ReadOnlySpan<double> parameters, ElementType element = ElementType.Float64) =>
         GlobalModel.Of(parameters, strategy.FirstState(parameters.Length), element);
 
-    /// <summary>Whether a job may start from <paramref name="model"/>. Its parameters must be the ones that the plan
-    /// names, or must follow from the plan's seed. The strategy's state must be the first state.</summary>
-    public static bool IsStartOf(JobPlan plan, GlobalModel model)
-    {
-        var (layout, parameters) = (plan.Model.Layout, model.ParametersHash);
-        return parameters == (plan.Start
-                ?? GlobalModel.Of(layout.Start(plan.Seed).AsSpan(), default, layout.Element).Hash)
-            && model.Length == layout.Length && HasFirstState(AggregationStrategies.Create(plan, layout), model);
-    }
-
-    private static bool HasFirstState(IAggregationStrategy strategy, GlobalModel model) =>
-        strategy.FirstState(model.Length) is { Length: > 0 }
-            ? First(strategy, model.Parameters, model.Element).Hash == model.Hash
-            : model.StateLength == 0;
-
     /// <param name="isOfPrograms">Whether programs of the hospitals train the model.</param>
     /// <exception cref="FaultException">FA-4004: the model is not finite, or is too large for any hospital to train on.
     /// FA-4005: the equations have no single solution.</exception>

@@ -73,6 +73,7 @@ public enum FaultNumber
     UpdatesShortened = 4031,
     WeightCapped = 4032,
     NotConverged = 4033,
+    InputsChanged = 4034,
     SameHospitalsOnly = 4020,
     MembersChanged = 4021,
     TrainerMissing = 4050,
@@ -219,6 +220,9 @@ public enum FaultNumber
 
 public static class FaultNumbers
 {
+    /// <summary>Whether the job file or the data cause the fault: FA-1nnn and FA-2nnn.</summary>
+    public static bool IsAboutInput(this FaultNumber number) => (int)number < 3000;
+
     /// <summary>The printed form, <c>FA-1001</c>.</summary>
     public static string Code(this FaultNumber number) => $"FA-{(int)number:0000}";
 

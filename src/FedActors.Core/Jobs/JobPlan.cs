@@ -27,6 +27,12 @@ public sealed record JobPlan(
     PrivacyPlan Privacy,
     EvaluationPlan Evaluation)
 {
+    /// <summary>The name of the default analysis, which is the only one with a model.</summary>
+    public const string Train = "train";
+
+    // The limit of a hospital's public number in a sum with noise. A larger one needs more noise, because of rounding.
+    private const int MostNominalPatients = 1 << 18;
+
     [Setting("Earlier job whose model is the starting point. Left out: training starts from weights that follow from "
         + "the seed. A hub uses the model of an earlier job at the same hub. A simulation uses the model in the "
         + "result folder next to its own. Both jobs need the same model and features.", Example = "\"breast-tumour\"")]
@@ -39,8 +45,14 @@ public sealed record JobPlan(
     public Digest? Start { get; init; }
 
     /// <summary>The number of training patients, if <see cref="Patients"/> counts records and some patients have
-    /// several; else 0. Only a hospital's policy reads this number, so the plan's hash leaves it out.</summary>
+    /// several; else 0. Only a hospital's policy reads this number.</summary>
     public long DistinctPatients { get; init; }
+
+    [Setting("What the job computes. train: a model. describe: a table of the patients.")]
+    public string Analysis { get; init; } = Train;
+
+    /// <summary>See <see cref="ForSum"/>. The step sets it, so the value in a job has no meaning.</summary>
+    public int AnswerLength { get; init; }
 
     /// <summary>The plan with the inputs and the target that this preparation makes. Chooses the metric if the job
     /// leaves it open.</summary>
@@ -57,17 +69,37 @@ public sealed record JobPlan(
         };
     }
 
-    /// <summary>The plan with what statistics decided.</summary>
-    /// <param name="name">The job's own name, or the name of the statistics job that completes its model.</param>
-    /// <param name="meaning">As <see cref="ModelPlan.Meaning"/>.</param>
-    /// <param name="sums">As <see cref="ModelPlan.Sums"/>.</param>
-    public JobPlan Decided(string name, ImmutableArray<string> meaning, int sums) =>
-        Model.Kind == ModelKind.Statistics || name != Name
-            ? StatisticsJob.Of(this, name, meaning, sums)
-            : With(Preparation.Of(Model with { Meaning = meaning }));
+    /// <summary>The rules of a round that adds one answer of each hospital. No setting of training applies.</summary>
+    /// <param name="length">The count of numbers in an answer.</param>
+    public JobPlan ForSum(int length) => this with
+    {
+        AnswerLength = length,
+        Training = TrainingPlan.OneSum,
+        Cohort = Cohort with { Fraction = 1, MinimumSampleShare = 0 },
+        SecureAggregation = SecureAggregation with
+        {
+            RingBits = 64,
+            WeightCap = Math.Max(SecureAggregation.WeightCap, MostNominalPatients),
+        },
+        Evaluation = Evaluation with { ByHospitals = false, Keep = KeptModel.Last, Patience = 0 },
+    };
 
-    /// <summary>Count of numbers in one hospital's update.</summary>
-    public int UpdateLength => Training.UpdateLength(Model.Layout);
+    /// <summary>The rules of a round that needs every one of these hospitals.</summary>
+    public JobPlan NeedingAll(ImmutableArray<HospitalId> hospitals) => this with
+    {
+        Cohort = Cohort with
+        {
+            Minimum = Math.Max(Cohort.Minimum, hospitals.Length),
+            Fraction = 1,
+            Require = [.. Cohort.Require.Union(hospitals).Order()],
+        },
+    };
+
+    /// <summary>Whether these are the rules <see cref="ForSum"/>.</summary>
+    public bool IsSum => Training.Algorithm == Algorithm.Sum;
+
+    /// <summary>Count of numbers in one hospital's update or answer.</summary>
+    public int UpdateLength => IsSum ? Math.Max(1, AnswerLength) : Training.UpdateLength(Model.Layout);
 
     /// <summary>
     /// Whether hospitals evaluate models in this job. All code uses this property to decide. Hospitals do not evaluate
@@ -120,7 +152,12 @@ public sealed record CohortPlan(
     double MinimumSampleShare,
     [Setting("Attempts at one round before the job fails. They are counted since the job was last submitted. Waiting "
         + "for absent hospitals does not count as an attempt.", Default = "3", Minimum = 1, Maximum = 1000)]
-    int Attempts);
+    int Attempts)
+{
+    [Setting("How long an exact job waits for an absent hospital. Then it fails and names the hospital.",
+        Default = "30m", Minimum = 0.1, Maximum = 30 * SettingAttribute.Day)]
+    public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(30);
+}
 
 public sealed record SecureAggregationPlan(
     [Setting("Hospitals mask their updates, so that the hub can read only the sum. off: the hub can read every "

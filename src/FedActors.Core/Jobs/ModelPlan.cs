@@ -14,8 +14,8 @@ public enum ModelKind
     /// <summary>A program of the hospitals trains the model. Only the program knows what the parameters mean.</summary>
     External = 7,
 
-    /// <summary>No model: the job adds whole numbers that describe patients.</summary>
-    Statistics = 6,
+    /// <summary>The job trains no model.</summary>
+    None = 6,
 }
 
 /// <summary>The abilities of a kind of model.</summary>
@@ -34,7 +34,7 @@ public sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasH
         ModelKind.Mlp =>
             new([OutcomeKind.Binary, OutcomeKind.Class, OutcomeKind.Real], HasHessian: false, IsAdditive: true),
         ModelKind.External => new([OutcomeKind.Binary, OutcomeKind.Real], HasHessian: false, IsAdditive: true),
-        ModelKind.Statistics => new([OutcomeKind.Nothing], HasHessian: false, IsAdditive: true),
+        ModelKind.None => new([OutcomeKind.Nothing], HasHessian: false, IsAdditive: true),
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "Unknown kind of model."),
     };
 }
@@ -66,14 +66,11 @@ public sealed record ModelPlan(
     public double Unit { get; init; } = 1;
 
     /// <summary>How the columns of the patients' table become inputs and target, as lines of
-    /// <see cref="Preparation"/>. For statistics, the questions. Only the trainer reads them.</summary>
+    /// <see cref="Preparation"/>. Only analyses and trainers read them.</summary>
     public ImmutableArray<string> Meaning { get; init; } = [];
 
     [Setting("How the model's numbers are stored and sent: float64, or float32 for half the size.", Key = "numbers")]
     public ElementType Element { get; init; } = ElementType.Float64;
-
-    /// <summary>Statistics: how many numbers a hospital sends.</summary>
-    public int Sums { get; init; }
 
     [Setting("external only: the name of the hospitals' program that trains the model. Each hospital decides what it "
         + "runs under this name: node.hospital.trainers.", Example = "chest", Of = ModelKind.External)]
@@ -117,7 +114,7 @@ public sealed record ModelPlan(
         ModelKind.Cox => ModelLayout.Linear([Features.Length], "bias", 0, OutcomeKind.Survival),
         ModelKind.External when Network.Length > 0 => NetworkPlan.Started(ModelLayout.Of(Tensors, Outcome, outputs: 1)),
         ModelKind.External => ModelLayout.Of(Tensors, Outcome, Math.Max(1, Classes.Length)),
-        ModelKind.Statistics => ModelLayout.Linear([Sums], "", 0, OutcomeKind.Nothing),
+        ModelKind.None => ModelLayout.Linear([0], "", 0, OutcomeKind.Nothing),
         _ => throw new ArgumentOutOfRangeException(nameof(Kind), Kind, "Unknown kind of model."),
     };
 

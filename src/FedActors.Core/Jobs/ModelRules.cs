@@ -40,7 +40,7 @@ public static class ModelRules
                 $"A model with a {EnumText.Of(plan.Model.Outcome)} target has no metric "
                     + $"{EnumText.Of(plan.Evaluation.Metric)}.",
                 $"{file}: job.evaluation.metric", $"Choose one of: {Listed(metrics)}.");
-        if (plan.Evaluation.Horizon is not null && plan.Model.Kind is not (ModelKind.Cox or ModelKind.Statistics))
+        if (plan.Evaluation.Horizon is not null && plan.Model.Kind is not (ModelKind.Cox or ModelKind.None))
             yield return new Fault(FaultNumber.NotAllowedTogether,
                 $"Only cox predicts a risk until a time. The model is {EnumText.Of(plan.Model.Kind)}.",
                 $"{file}: job.evaluation.horizon", "Remove the key, or set model.kind = cox.");

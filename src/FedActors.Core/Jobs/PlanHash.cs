@@ -16,17 +16,6 @@ public static class PlanHash
     public static Digest Of(JobPlan plan) =>
         Known.GetValue(plan, unknown => new StrongBox<Digest>(Compute(unknown))).Value;
 
-    /// <summary>
-    /// Names all settings that shape an update. This is the plan's hash, except for a network whose learning rate
-    /// falls until the last round: the rounds then count too. If hospitals in one sum had different rounds, a hub
-    /// could give all but one of them the rate 0.
-    /// </summary>
-    public static Digest OfUpdates(JobPlan plan, Digest planHash) =>
-        plan is { Privacy.Mode: PrivacyMode.Off, Model.Network: [_, ..] network }
-        && NetworkPlan.Parse(network).Schedule != RateSchedule.Constant
-            ? new CanonicalWriter("FA/plan-rounds/v1").Digest(planHash).Int32(plan.Training.Rounds).Seal()
-            : planHash;
-
     private static Digest Compute(JobPlan plan)
     {
         using var writer = new CanonicalWriter("FA/plan/v2");
@@ -34,27 +23,11 @@ public static class PlanHash
         return writer.Hash();
     }
 
-    /// <summary>
-    /// Clears the settings that may change during a run. So a run can continue with more rounds, wait longer for
-    /// hospitals, or choose its result in another way.
-    /// </summary>
-    private static JobPlan ClearUnhashed(JobPlan plan)
+    /// <summary>Clears the settings that only say how long the hub waits. No question depends on them.</summary>
+    private static JobPlan ClearUnhashed(JobPlan plan) => plan with
     {
-        var training = plan.Training;
-        // With noise, the rounds stay in the hash, because the noise depends on them.
-        if (plan.Privacy.Mode == PrivacyMode.Off)
-            training = training with { Rounds = 0 };
-        var evaluation = plan.Evaluation with { Metric = default, Keep = default, Patience = 0, Horizon = null };
-        if (!plan.HospitalsEvaluate)
-            evaluation = evaluation with { ByHospitals = false, Every = 0, MinimumPatients = 0 };
-        return plan with
-        {
-            DistinctPatients = 0,
-            Training = training,
-            Cohort = plan.Cohort with { Deadline = TimeSpan.Zero, Attempts = 0 },
-            Evaluation = evaluation,
-        };
-    }
+        Cohort = plan.Cohort with { Deadline = TimeSpan.Zero, Attempts = 0, Patience = TimeSpan.Zero },
+    };
 
     // Each value is a list of no, one or several items. The length comes first, so two plans never give equal bytes.
     private static void Write(CanonicalWriter writer, object record)

@@ -55,7 +55,7 @@ public static class PlanRules
 
     // A policy allows algorithms by their names. But the model's kind and the robust rule decide what a hospital sends.
     private static string? OtherAlgorithm(JobPlan plan) => plan.Training is { Algorithm: var named, Robust: var robust }
-        && (plan.Model.Kind == ModelKind.Statistics != (named == Algorithm.Sum)
+        && (plan.Model.Kind == ModelKind.None != plan.IsSum || plan.IsSum == (plan.Analysis == JobPlan.Train)
             || robust?.Rule != (named.IsRobust() ? named : null))
         ? $"it says {EnumText.Of(named)}, but its other settings belong to another algorithm"
         : null;
@@ -64,8 +64,7 @@ public static class PlanRules
     {
         if (!ModelTraits.Of(model.Kind).Outcomes.Contains(model.Outcome))
             return "the model cannot learn its kind of target";
-        // The lines of a statistics job are questions.
-        if (model.Kind == ModelKind.Statistics || model.Meaning.IsEmpty)
+        if (model.Kind == ModelKind.None || model.Meaning.IsEmpty)
             return null;
         var preparation = Preparation.Of(model);
         if (!preparation.Inputs.All(input =>
@@ -131,7 +130,7 @@ public static class PlanRules
                 "privacy.mode",
                 "Use an algorithm without local state (fedavg, fedprox, ...) and no local layers, or set "
                     + "privacy.mode = off.");
-        if (plan.Model.Kind != ModelKind.Statistics)
+        if (plan.Model.Kind != ModelKind.None)
             yield break;
         if (plan.Privacy.Mode is PrivacyMode.PatientLocal or PrivacyMode.Hospital)
             yield return new Fault(FaultNumber.NotAllowedTogether,
@@ -142,7 +141,7 @@ public static class PlanRules
     // A hospital reads each column in one way. With two ways, one patient's word could change how others are read.
     private static IEnumerable<Fault> OfColumns(ModelPlan model)
     {
-        if (model.Kind == ModelKind.Statistics)
+        if (model.Kind == ModelKind.None)
             return [];
         var (inputs, target) = Preparation.Of(model);
         return inputs.Select(input => input.Column).Concat(target.Columns).Where(column => column.Length > 0)

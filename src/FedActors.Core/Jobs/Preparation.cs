@@ -31,6 +31,9 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
     public IEnumerable<string> Needed =>
         Target.Columns.Concat(Inputs.Where(input => input.Missing == MissingRule.Drop).Select(input => input.Column));
 
+    /// <summary>The columns of the inputs and of the target.</summary>
+    public IEnumerable<string> ListColumns() => Inputs.Select(input => input.Column).Concat(Target.Columns).Distinct();
+
     /// <summary>Reads the lines of a plan.</summary>
     /// <exception cref="JsonException">A line is not JSON of this form.</exception>
     public static Preparation Of(ModelPlan plan) => plan.Meaning.IsEmpty
@@ -39,7 +42,7 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
             [.. plan.Meaning[..^1].Select(line => JsonSerializer.Deserialize<InputPlan>(line, Json)!)
                 // Readers of statistics want the measurement, not its logarithm.
                 .Select(input =>
-                    plan.Kind == ModelKind.Statistics ? input with { Transform = Transform.None } : input)],
+                    plan.Kind == ModelKind.None ? input with { Transform = Transform.None } : input)],
             JsonSerializer.Deserialize<TargetPlan>(plan.Meaning[^1], Json)!);
 
     /// <summary>The model with this preparation.</summary>

@@ -48,6 +48,10 @@ public sealed record TrainingPlan(
         + "biases.", Default = "1.0", Maximum = 1e12)]
     double L2)
 {
+    /// <summary>No training: a single sum. The privacy ledger counts it as one round of one step.</summary>
+    public static TrainingPlan OneSum { get; } =
+        new(Algorithm.Sum, Rounds: 1, LocalSteps: 1, LearningRate: 1, BatchSize: null, L2: 0);
+
     /// <summary>How the hub turns a sum into the next model.</summary>
     public ServerPlan Server { get; init; } = ServerPlan.Plain;
 

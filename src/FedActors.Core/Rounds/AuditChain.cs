@@ -33,6 +33,7 @@ public static class AuditChain
         var record = round.Record;
         var writer = new CanonicalWriter("FA/audit-round/v1").Digest(previous).Int64(round.At.UtcTicks)
             .Int32(record.Id.Round).Int32(record.Id.Attempt).Digest(record.Model).Digest(record.Sum)
+            .Digest(record.Findings).Text(record.Step)
             .Int64(record.TotalWeight).Hospitals(record.Included).Int32(record.Dropped.Length);
         foreach (var drop in record.Dropped)
             writer.Hospital(drop.Hospital).Int32((int)drop.Phase).Int32((int)drop.Reason).Text(drop.Detail);

@@ -21,9 +21,6 @@ public sealed record FederationState
     /// <summary>The model the next round starts from.</summary>
     public Digest Model { get; private init; }
 
-    /// <summary>The model the job started from.</summary>
-    public Digest InitialModel { get; private init; }
-
     /// <summary>Committed rounds in order. The record of round r has index r - 1.</summary>
     public ImmutableList<RoundRecord> Rounds { get; private init; } = [];
 
@@ -110,14 +107,6 @@ public sealed record FederationState
                 })
             : Decision<FederationEvent>.Accept();
 
-    /// <summary>Whether training is over: all rounds are committed, or the hospitals found no better model for long
-    /// enough.</summary>
-    public bool IsOver(JobPlan plan) =>
-        Rounds.Count >= plan.LastRound || ModelSelection.IsExhausted(Rounds, plan.Evaluation);
-
-    /// <summary>The model of a committed round. Round 0 is the initial model.</summary>
-    public Digest ModelOf(int round) => round == 0 ? InitialModel : Rounds[round - 1].Model;
-
     /// <summary>For each of these hospitals, the last committed round with its update. Leaves out hospitals without
     /// such a round.</summary>
     public ImmutableDictionary<HospitalId, int> LastIncluded(ImmutableArray<HospitalId> hospitals)
@@ -126,6 +115,8 @@ public sealed record FederationState
         var last = ImmutableDictionary.CreateBuilder<HospitalId, int>();
         for (var i = Rounds.Count - 1; i >= 0 && open.Count > 0; i--)
         {
+            if (Rounds[i].Iteration == 0)
+                continue;
             foreach (var hospital in Rounds[i].Included.Where(open.Remove))
                 last.Add(hospital, i + 1);
         }
@@ -148,7 +139,6 @@ public sealed record FederationState
             PlanHash = e.PlanHash,
             Roster = e.Roster,
             Model = e.InitialModel,
-            InitialModel = e.InitialModel,
             Link = AuditChain.Begin(e),
         },
         FederationEvent.RosterChanged e when Job is not null => this with

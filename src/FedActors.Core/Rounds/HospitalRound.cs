@@ -35,6 +35,7 @@ public sealed record RoundPrivacy(
 public readonly record struct RoundOutcome(bool HasFailed, Exception? Cause, PrivacyRefusal? Refusal = null);
 
 /// <summary>Makes a hospital's update for one round.</summary>
+/// <param name="Offer">With the plan of the step. In training, its round counts only the rounds of training.</param>
 /// <param name="Model">The round's model.</param>
 /// <param name="Code">The code that encodes the round's updates.</param>
 /// <param name="Patients">The weight of an update if training fails.</param>
@@ -85,7 +86,7 @@ public sealed record HospitalRound(
     }
 
     // Each new attempt at a round is charged again.
-    private PrivacyRefusal? Charge(RoundPrivacy privacy)
+    internal PrivacyRefusal? Charge(RoundPrivacy privacy)
     {
         var (id, now) = (Offer.Id, privacy.Clock.GetUtcNow());
         // The hub holds heads of this ledger. If the records do not lead to one of them, every charge stops.

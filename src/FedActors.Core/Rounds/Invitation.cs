@@ -113,6 +113,21 @@ public abstract record Invitation
                 + "'fedactors policy clear-hospitals --config FILE'.";
     }
 
+    /// <summary>Decides about a round of an exact job, which needs all of its hospitals.</summary>
+    /// <inheritdoc cref="Of" path="/param"/>
+    public static Invitation OfAll(
+        JobPlan plan, ImmutableArray<HospitalId> hospitals, Func<HospitalId, string?> absence,
+        ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> remembered)
+    {
+        var absent = hospitals.Where(hospital => absence(hospital) is not null)
+            .Select(hospital => Named(hospital, hospitals, absence)).ToList();
+        if (absent.Count == 0)
+            return Of(plan.NeedingAll(hospitals), round: 1, hospitals, absence, remembered);
+        return new Blocked(FaultNumber.HospitalRequired,
+            $"An exact job needs all of its hospitals. Not there: {string.Join(", ", absent)}. "
+                + "To leave a hospital out, suspend it before the job's first round.");
+    }
+
     /// <summary>
     /// Chooses a share of the members: at least the minimum, and all required hospitals. Prefers hospitals that are
     /// present.

@@ -142,7 +142,7 @@ public static class JobPrivacy
     {
         if (plan.Privacy.Mode == PrivacyMode.Off)
             return [];
-        Fault[] faults = [.. OfPrivacy(plan.Privacy), .. OfRest(plan, cohort), .. OfTraining(plan)];
+        Fault[] faults = [.. OfPrivacy(plan.Privacy), .. OfRest(plan, cohort), .. plan.IsSum ? OfSum(plan) : OfTraining(plan)];
         // Noise and grid can be computed only if there are no other faults.
         return [.. (faults.Length > 0 ? faults : OfGrid(plan, cohort))
             .Select(fault => fault with { Where = $"{file}: job.privacy.{fault.Where}" })];
@@ -197,6 +197,14 @@ public static class JobPrivacy
                 $"The noise is shared by at least {privacy.MinimumSurvivors} survivors, "
                     + $"but a round invites only {cohort} hospitals.",
                 "minimum-survivors", $"Set it to {cohort} or fewer, or job.cohort.fraction higher.");
+    }
+
+    private static IEnumerable<Fault> OfSum(JobPlan plan)
+    {
+        if (plan.Privacy is { Mode: PrivacyMode.Hospital } or { Groups: not null } or { Declared: true })
+            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+                "The node itself must clip each patient in a sum of counts.", "mode",
+                "Set mode = patient-distributed, without groups and declared.");
     }
 
     // Settings for which there is no proof of privacy.
@@ -339,12 +347,13 @@ public static class JobPrivacy
     private static NoisyGrid MakeGrid(JobPlan plan, int cohort)
     {
         var (privacy, noise) = (plan.Privacy, NoiseMultiplier(plan));
-        var dimension = plan.Model.Layout.Length;
-        if (!privacy.IsDistributed)
+        var dimension = plan.IsSum ? plan.UpdateLength : plan.Model.Layout.Length;
+        if (!privacy.IsDistributed && !plan.IsSum)
             return new NoisyGrid(dimension, privacy.Sensitivity, noise, 1, NoisyGrid.BitsFor(noise), MostUnits(plan));
         var bits = RoundCode.Of(plan, round: 1, cohort, dimension).ScaleBits;
         var units = privacy.Mode == PrivacyMode.Hospital ? 1 : MostUnits(plan);
-        return new NoisyGrid(dimension, privacy.Sensitivity, noise, privacy.HonestSharesOf(cohort), bits, units);
+        var shares = privacy.IsDistributed ? privacy.HonestSharesOf(cohort) : 1;
+        return new NoisyGrid(dimension, privacy.Sensitivity, noise, shares, bits, units);
     }
 
     // The true number of patients may be above the public one, but not above this limit.

@@ -4,6 +4,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Rounds;
 
@@ -27,6 +28,7 @@ public static class JobProtocol
     /// <summary>Submitter → coordinator. Train <paramref name="Plan"/>, or continue from the end of the
     /// journal.</summary>
     /// <param name="Identity">The plan's hash, with everything else that must be the same to continue a run.</param>
+    /// <param name="InitialParameters">The weights that <see cref="JobPlan.Start"/> names; else empty.</param>
     public sealed record StartJob(
         JobPlan Plan, Digest Identity, ImmutableArray<HospitalId> Roster, ImmutableArray<double> InitialParameters)
             : IJobMessage
@@ -65,11 +67,9 @@ public static class JobProtocol
     /// that hospitals sent after the job had begun.</summary>
     public sealed record LedgersSeen(ImmutableArray<SignedLedgerHead> Heads) : IJobMessage;
 
-    /// <summary>Anyone → coordinator. Asks for the bytes of a model. The blob store answers, or the
+    /// <summary>Anyone → coordinator. Asks for the bytes of the newest model. The blob store answers, or the
     /// coordinator answers with <see cref="NoRound"/>.</summary>
-    /// <param name="Round">The round that the job ended with. Null means the newest model, which changes while the job
-    /// runs. Other models are not kept.</param>
-    public sealed record ModelWanted(int? Round) : IJobMessage;
+    public sealed record ModelWanted : IJobMessage;
 
     /// <summary>Anyone → coordinator. Asks for the state of the open round.</summary>
     public sealed record RoundStatusWanted : IJobMessage;
@@ -99,24 +99,35 @@ public static class JobProtocol
     public sealed record AttemptReported(RoundId Id, FaultNumber Number, string Reason, ImmutableArray<Dropout> Dropped)
         : IJobMessage;
 
-    /// <summary>Coordinator → submitter. The job is finished.</summary>
-    /// <param name="Round">The round that produced the model.</param>
-    public sealed record JobFinished(string Job, ImmutableArray<double> Parameters, Digest Model, int Round)
-        : IJobMessage;
+    /// <summary>Coordinator → submitter, before the first round that improves the model, also after a restart.</summary>
+    /// <param name="Plan">The job with its inputs decided.</param>
+    public sealed record ModelDecided(JobPlan Plan) : IJobMessage;
+
+    /// <summary>Coordinator → submitter, which runs in the same process. The job is finished.</summary>
+    /// <param name="Stored">The name of the result in the blob store.</param>
+    public sealed record JobFinished(string Job, State State, JobResult Result, Digest Stored) : IJobMessage
+    {
+        /// <summary>The hash of the final weights.</summary>
+        public Digest Model => State.Weights.Hash;
+    }
 
     /// <summary>Coordinator → submitter. The job cannot continue. Its committed rounds stay.</summary>
     public sealed record JobFailed(string Job, Fault Fault) : IJobMessage;
 
     /// <summary>Coordinator → submitter, only at a hub. No round can begin now, or an attempt failed and another one
     /// may follow: start the job again.</summary>
-    public sealed record JobWaits(string Job, string Reason) : IJobMessage;
+    public sealed record JobWaits(string Job, string Reason) : IJobMessage
+    {
+        /// <summary>The hospitals of an exact job that has a sum. Else empty.</summary>
+        public ImmutableArray<HospitalId> Required { get; init; } = [];
+    }
 
     /// <summary>Coordinator → submitter, at every change. Which connected hospitals are not invited.</summary>
     /// <param name="Reason">Whole sentences for an operator, with what to do; empty if all of them are invited.</param>
     public sealed record HospitalsLeftOut(string Job, string Reason) : IJobMessage;
 
     /// <summary>Coordinator → evaluator.</summary>
-    public sealed record EvaluateModel(RoundId Id, ImmutableArray<double> Parameters) : IJobMessage;
+    public sealed record EvaluateModel(RoundId Id, JobPlan Plan, ImmutableArray<double> Parameters) : IJobMessage;
 
     /// <summary>Evaluator → coordinator.</summary>
     /// <param name="Metrics">Null if an answer of the model is not finite. Such a model is not committed.</param>

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
-using System.Text.Json.Nodes;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Rounds;
 
 /// <summary>A trainer with a hospital's patients.</summary>
 /// <param name="Trained">Patients to train on.</param>
 /// <param name="HeldOut">Patients to evaluate on.</param>
-public sealed record LoadedTrainer(ITrainer Trainer, int Trained, int HeldOut)
+public sealed record LoadedTrainer(IHospitalData Data, int Trained, int HeldOut)
 {
     /// <summary>What the hospital should know of its data, one sentence each. No sentence contains a patient's
     /// value.</summary>
@@ -21,24 +21,11 @@ public sealed record LoadedTrainer(ITrainer Trainer, int Trained, int HeldOut)
     public string? PatientId { get; init; }
 }
 
-/// <summary>
-/// What a node's program knows of its kind of trainer. A hospital opens trainers. A hub completes jobs that leave the
-/// preparation of their inputs open.
-/// </summary>
-/// <param name="Open">Opens a hospital's trainer.</param>
-/// <param name="Needed">The statistics job that must run before a job; null if the job leaves nothing open.</param>
-/// <param name="Complete">The job with everything decided, from the result of its statistics job, or from nothing if it
-/// needs none. Adds a sentence to the list for each column that it leaves out. Throws a
-/// <see cref="Faults.FaultException"/> if the patients cannot be used.</param>
-/// <param name="After">The statistics job that follows a job, for example to complete its model; null if none
-/// follows.</param>
-/// <param name="AddTo">Adds the result of that job to the model's result file.</param>
+/// <summary>What the program of a node adds to the federation, which itself only adds vectors.</summary>
+/// <param name="Open">Opens a hospital's patients.</param>
+/// <param name="Analyses">Builds the analysis of a job.</param>
 /// <param name="VersionOf">The SHA-256 that identifies the files of a hospital's own program.</param>
-public sealed record TrainerKind(
-    TrainerFactory Open, Func<JobPlan, JobPlan?> Needed,
-    Func<JobPlan, ImmutableArray<double>, List<string>, JobPlan> Complete,
-    Func<JobPlan, ImmutableArray<double>, JobPlan?> After, Action<JsonNode, ImmutableArray<double>> AddTo,
-    Func<TrainerProgram, Digest> VersionOf);
+public sealed record TrainerKind(TrainerFactory Open, AnalysisFactory Analyses, Func<TrainerProgram, Digest> VersionOf);
 
 /// <summary>Opens a hospital's trainer. The program that hosts the node chooses the trainer.</summary>
 /// <param name="programs">The hospital's own programs, which train what the job asks them for.</param>

@@ -1,51 +1,36 @@
+using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Rounds;
 
 /// <summary>
-/// Decides which of a job's models is the result, and when the job stops early. Depends only on the committed rounds,
-/// so a restarted job ends like an undisturbed one. The record of round r holds the hospitals' evaluation of the model
-/// of round r - 1. Round 0 is the initial model.
+/// The best model that the hospitals have evaluated; the earliest of equals. It is a finding of the job. So the
+/// hospitals themselves know when the training stops, and which model is its result.
 /// </summary>
-public static class ModelSelection
+/// <param name="Round">The round of training that gave the model; 0 for the initial model.</param>
+/// <param name="Value">The job's metric for this model; NaN if no model was evaluated.</param>
+/// <param name="Worse">How many later evaluations found no better model.</param>
+/// <param name="Weights">The model's bytes; empty unless the job keeps the best model.</param>
+public sealed record ModelSelection(int Round, double Value, int Worse, byte[] Weights)
 {
-    /// <summary>The round with the best evaluated model; the earliest of equals. Null if no model was
-    /// evaluated.</summary>
-    /// <param name="rounds">Committed rounds, in order.</param>
-    public static int? Best(IReadOnlyList<RoundRecord> rounds, Metric metric) => Evaluated(rounds, metric)
-        .OrderBy(model => MetricInfo.Of(metric).IsHigherBetter ? -model.Value : model.Value)
-        .Select(model => (int?)model.Round).FirstOrDefault();
+    public static ModelSelection None { get; } = new(0, double.NaN, 0, []);
+
+    /// <summary>Whether this model is the result. The initial model must have beaten a trained one.</summary>
+    public bool KeepsBest => Weights.Length > 0 && (Round > 0 || Worse > 0);
 
     /// <summary>Whether the job stops because too many evaluations in a row found no better model.</summary>
-    public static bool IsExhausted(IReadOnlyList<RoundRecord> rounds, EvaluationPlan plan) =>
-        plan.Patience > 0 && Best(rounds, plan.Metric) is { } best
-        && Evaluated(rounds, plan.Metric).Count(evaluated => evaluated.Round > best) >= plan.Patience;
+    public bool IsExhausted(EvaluationPlan plan) => plan.Patience > 0 && Worse >= plan.Patience;
 
-    /// <summary>The round whose model is the job's result, after <paramref name="rounds"/>. The initial model is the
-    /// result only if it was better than a trained model.</summary>
-    public static int Kept(IReadOnlyList<RoundRecord> rounds, EvaluationPlan plan) =>
-        plan.Keep == KeptModel.Best && Evaluated(rounds, plan.Metric).Any(evaluated => evaluated.Round > 0)
-            ? Best(rounds, plan.Metric)!.Value
-            : rounds.Count;
-
-    /// <summary>
-    /// The rounds whose models must be kept after one more commit: the newest model and, if hospitals evaluate, the
-    /// best model by each metric. A finished job may be continued with another metric.
-    /// </summary>
-    public static IEnumerable<int> Needed(IReadOnlyList<RoundRecord> rounds, JobPlan plan)
+    /// <summary>The selection after one more evaluation.</summary>
+    /// <param name="value">NaN if the metric is undefined, for example without cases. Nothing changes then.</param>
+    public ModelSelection After(int round, double value, GlobalModel model, EvaluationPlan plan)
     {
-        if (!plan.HospitalsEvaluate)
-            return [rounds.Count];
-        var evaluated = rounds.Where(record => record.ByHospitals is not null).ToArray();
-        return Enum.GetValues<Metric>().Select(metric => Best(evaluated, metric)).OfType<int>().Append(rounds.Count)
-            .Distinct();
+        if (double.IsNaN(value))
+            return this;
+        var isBetter = MetricInfo.Of(plan.Metric).IsHigherBetter ? value > Value : value < Value;
+        if (!isBetter && !double.IsNaN(Value))
+            return this with { Worse = Worse + 1 };
+        return new ModelSelection(round, value, Worse: 0, plan.Keep == KeptModel.Best ? [.. model.ToBytes()] : []);
     }
-
-    // Skips evaluations without this metric, for example if one class is absent.
-    private static IEnumerable<(int Round, double Value)> Evaluated(IReadOnlyList<RoundRecord> rounds, Metric metric) =>
-        from record in rounds
-        let value = record.ByHospitals?.Of(metric) ?? double.NaN
-        where !double.IsNaN(value)
-        select (record.Id.Round - 1, value);
 }

@@ -25,18 +25,18 @@ public enum ParticipationPhase
 /// What a hospital knows about itself when an offer comes. It includes no number of patients and no patient's values,
 /// because a refusal must not reveal them.
 /// </summary>
-/// <param name="Model">The offered model; null if the hospital could not get it.</param>
+/// <param name="Round">The round that the hospital has derived from the offer; null if it could not.</param>
 /// <param name="CanMask">Whether the hospital has a key and a roster.</param>
 /// <param name="RequiresSecureSums">The hospital's own rule: it sends no plain updates.</param>
 /// <param name="Policy">The data officer's rules. Null if there are none; the hospital then takes part in no job with
 /// noise.</param>
 /// <param name="CanKeep">Whether the hospital can store a state between rounds.</param>
-/// <param name="Misfit">Why its patients do not fit the model; null if they do.</param>
+/// <param name="Misfit">Why no round follows from the offer; null if one does, or if the state did not arrive.</param>
 /// <param name="Masked">The last round and attempt of the job for which the hospital masked an update, from its
 /// journal.</param>
 /// <param name="PatientId">The column that says which patient a row belongs to; null if each row is a patient.</param>
 public readonly record struct HospitalFacts(
-    GlobalModel? Model, bool CanMask, bool RequiresSecureSums, HospitalPolicy? Policy = null,
+    RoundTask? Round, bool CanMask, bool RequiresSecureSums, HospitalPolicy? Policy = null,
     bool CanKeep = true, Fault? Misfit = null, string? PatientId = null,
     (long Round, int Attempt) Masked = default)
 {
@@ -91,17 +91,17 @@ public readonly record struct ParticipationState
             return new OfferAnswer.NotInvited($"{offer.Id} does not invite {Hospital}.");
         if (offer.PlanHash != PlanHash.Of(offer.Plan))
             return Refuse(FaultNumber.SecaggPlanMismatch, "The plan does not match its hash.");
-        // The policy checks only the number of rounds in the plan. In a job without noise, no ledger counts the rounds.
-        // So this check stops a hub that offers more rounds than it planned.
-        if (offer.Id.Round > offer.Plan.LastRound)
-            return Refuse(FaultNumber.SecaggPlanMismatch,
-                $"This is round {offer.Id.Round}, but the plan ends with round {offer.Plan.LastRound}.");
         var most = Math.Min((long)Submissions * offer.Plan.Cohort.Attempts, MostAttempts);
         if (offer.Id.Attempt > most)
             return Refuse(FaultNumber.TooManyAttempts,
                 $"This is attempt {offer.Id.Attempt} at the round. With cohort.attempts = "
                     + $"{offer.Plan.Cohort.Attempts}, this hospital takes part in at most {most}.");
-        if (PrivacyRefusalOf(offer, facts) is { } refusal)
+        if (facts.Misfit is { } misfit)
+            return new OfferAnswer.Decline(DropReason.Refused, misfit.ToString());
+        if (facts.Round is not { } round)
+            return new OfferAnswer.Decline(DropReason.ModelUnavailable, $"The model {offer.Model} did not arrive.");
+        var plan = round.Step.Plan;
+        if ((RefuseJob(offer, plan, facts) ?? RefusePlan(offer, plan, facts)) is { } refusal)
             return new OfferAnswer.Decline(DropReason.PrivacyRefused, refusal.ToString());
         if (facts.RequiresSecureSums && !offer.Plan.SecureAggregation.Enabled)
             return Refuse(FaultNumber.SecureSumsRequired,
@@ -111,29 +111,25 @@ public readonly record struct ParticipationState
             return Refuse(FaultNumber.HospitalUnfit,
                 "The job asks for secure sums, and this hospital has no key for them "
                     + "(job.secure-aggregation.enabled).");
-        var (invited, least) = (offer.Cohort.Length, RoundCode.LeastCohort(offer.Plan, offer.Cohort.Length));
+        var (invited, least) = (offer.Cohort.Length, RoundCode.LeastCohort(plan, offer.Cohort.Length));
         if (offer.Plan.SecureAggregation.Enabled && invited < least)
             return Refuse(FaultNumber.SecaggWeakParameters,
                 $"{invited} hospitals are invited, and a secure sum of this job needs {least}.");
-        if (facts.Misfit is { } misfit)
-            return new OfferAnswer.Decline(DropReason.Refused, misfit.ToString());
         if (offer.Plan.Training.KeepsOwnState && !facts.CanKeep)
             return Refuse(FaultNumber.HospitalUnfit,
                 "The job asks this hospital to keep a state, and it has no place for one "
                     + "(job.training.algorithm, job.training.local-layers).");
-        if (facts.Policy is { } policy && PolicyRules.CheckWeight(policy, offer.Plan).Refusal is not null)
+        if (facts.Policy is { } policy && PolicyRules.CheckWeight(policy, plan).Refusal is not null)
             return Refuse(FaultNumber.ValueOutOfRange,
                 "Its nominal-patients are more than "
-                    + $"job.secure-aggregation.weight-cap = {offer.Plan.SecureAggregation.WeightCap} allows.",
+                    + $"job.secure-aggregation.weight-cap = {plan.SecureAggregation.WeightCap} allows.",
                 DropReason.WeightAboveCap);
         if (offer.Plan is { Privacy.Mode: PrivacyMode.Off, SecureAggregation.Enabled: true }
             && facts.Masking?.MissingFrom(offer.Cohort, facts.LastSurvivors) is { IsEmpty: false } missing)
             return Refuse(FaultNumber.SecaggLedgerConflict,
                 "Without noise, this hospital takes part only with the hospitals of its last sum. Missing: "
                     + $"{string.Join(", ", missing)}.");
-        if (facts.Model is not { } model)
-            return new OfferAnswer.Decline(DropReason.ModelUnavailable, $"The model {offer.Model} did not arrive.");
-        return model.IsBounded
+        return round.Model.IsBounded
             ? OfferAnswer.Train.Instance
             : Refuse(FaultNumber.ModelOutOfBounds,
                 $"The offered model has weights beyond {ModelBound.Weight:0}, or weights that are not finite.");
@@ -143,11 +139,23 @@ public readonly record struct ParticipationState
         FaultNumber number, string what, DropReason reason = DropReason.Refused) =>
         new(reason, $"{number.Code()}: {what}");
 
+    // The rules about the whole job. Its steps share one budget, and each serves the algorithm that the job names.
+    private static PrivacyRefusal? RefuseJob(RoundProtocol.RoundOffered offer, JobPlan step, HospitalFacts facts)
+    {
+        var job = offer.Plan;
+        if (ReferenceEquals(job, step))
+            return null;
+        if (job.Privacy.Mode != PrivacyMode.Off)
+            return RefusePlan(offer, job, facts);
+        var limits = facts.Policy is null ? facts.Updates : facts.Policy.Updates;
+        return limits is null ? null : PolicyRules.CheckAlgorithm(limits, job).Refusal;
+    }
+
     // The first rule that the plan breaks. Without a policy, nobody has agreed to the cost of a job with noise. Limits
     // on the plan's size come first, because the other rules compute with them.
-    private static PrivacyRefusal? PrivacyRefusalOf(RoundProtocol.RoundOffered offer, HospitalFacts facts)
+    private static PrivacyRefusal? RefusePlan(RoundProtocol.RoundOffered offer, JobPlan plan, HospitalFacts facts)
     {
-        var (plan, cohort) = (offer.Plan, offer.Cohort.Length);
+        var cohort = offer.Cohort.Length;
         var isPrivate = plan.Privacy.Mode != PrivacyMode.Off;
         if ((facts.Policy is null ? facts.Updates : facts.Policy.Updates) is { } limits
             && PolicyRules.Check(limits, plan).FirstOrDefault(verdict => verdict.Refusal is not null) is { } broken)

@@ -73,7 +73,8 @@ public static class PlanCheck
                 "Set secure-aggregation.ring-bits = 64, a smaller weight-cap, or evaluation.by-hospitals = off.");
     }
 
-    private static IEnumerable<Fault> LayerFaults(JobPlan plan, string file)
+    /// <summary>The faults of the layers that stay at the hospitals.</summary>
+    public static IEnumerable<Fault> LayerFaults(JobPlan plan, string file)
     {
         var layers = plan.Model.Layout.Tensors.Select(view => view.Name).ToArray();
         var (local, where) = (plan.Training.LocalLayers, $"{file}: job.training.local-layers");
@@ -83,7 +84,7 @@ public static class PlanCheck
             yield return new Fault(FaultNumber.UnknownName, $"The model has no layer '{name}'.", where,
                 (nearest is null ? "" : $"Did you mean '{nearest}'? ") + $"Its layers: {string.Join(", ", layers)}.");
         }
-        if (layers.All(layer => local.Contains(layer)))
+        if (!local.IsEmpty && layers.All(layer => local.Contains(layer)))
             yield return new Fault(FaultNumber.NotAllowedTogether,
                 "Every layer stays at the hospitals: nothing is left to train together.",
                 where, "Take at least one layer out of the list.");

@@ -99,7 +99,7 @@ public static class PolicyRules
     /// uses the true number, because the hub could find that number by trying different caps. Statistics without noise
     /// have no weights and always pass.</summary>
     public static RuleVerdict CheckWeight(HospitalPolicy policy, JobPlan plan) => Verdict("nominal-patients",
-        plan is { Model.Kind: ModelKind.Statistics, Privacy.Mode: PrivacyMode.Off }
+        plan is { IsSum: true, Privacy.Mode: PrivacyMode.Off }
             || policy.NominalPatients <= plan.SecureAggregation.WeightCap,
         FaultNumber.ValueOutOfRange, $"weight-cap {plan.SecureAggregation.WeightCap}",
         $"a weight-cap of at least {policy.NominalPatients}");
@@ -131,11 +131,9 @@ public static class PolicyRules
             (plan.Training, plan.SecureAggregation.Range, plan.SecureAggregation.WeightCap);
         var (path, weights) = (training.LocalSteps * training.LearningRate, UpdateLimits.WeightsOf(plan.Model));
         var mu = training.Algorithm == Algorithm.FedProx ? training.ProximalMu : 0;
-        var algorithms =
-            Rule("algorithms", limits.Algorithms.Contains(training.Algorithm), EnumText.Of(training.Algorithm),
-                string.Join(" or ", limits.Algorithms.Select(algorithm => EnumText.Of(algorithm))));
+        var algorithms = CheckAlgorithm(limits, plan);
         // Statistics have no steps, and each hospital's numbers count once.
-        if (training.Algorithm == Algorithm.Sum && plan.Model.Kind == ModelKind.Statistics)
+        if (plan.IsSum)
             return [algorithms];
         var enough = Rule("minimum-range", range >= limits.MinimumRange,
             $"range {Text(range)}", $"at least {Text(limits.MinimumRange)}");
@@ -172,6 +170,11 @@ public static class PolicyRules
         static RuleVerdict Rule(string key, bool holds, string asked, string allowed) =>
             Verdict(key, holds, FaultNumber.UpdateAgainstPolicy, asked, allowed);
     }
+
+    /// <summary>Whether the hospital allows the plan's algorithm.</summary>
+    public static RuleVerdict CheckAlgorithm(UpdateLimits limits, JobPlan plan) => Verdict("algorithms",
+        limits.Algorithms.Contains(plan.Training.Algorithm), FaultNumber.UpdateAgainstPolicy,
+        EnumText.Of(plan.Training.Algorithm), string.Join(" or ", limits.Algorithms.Select(one => EnumText.Of(one))));
 
     private static RuleVerdict Verdict(string key, bool holds, FaultNumber number, string asked, string allowed) => new(
         key, asked, allowed, holds ? null : new PrivacyRefusal.AgainstPolicy(number, key, asked, allowed));

@@ -14,7 +14,7 @@ public static class RoundCode
 {
     /// <summary>The code that encodes updates.</summary>
     /// <param name="plan">Sets the ring, the range, the weight cap, and the rounds in which hospitals evaluate.</param>
-    /// <param name="round">From 1.</param>
+    /// <param name="round">The round of training, from 1.</param>
     /// <param name="parties">Hospitals in the cohort.</param>
     /// <param name="updateLength">The number of values in an update. The mean training loss follows as one more
     /// value.</param>
@@ -22,7 +22,9 @@ public static class RoundCode
     public static FixedPointCode Of(JobPlan plan, int round, int parties, int updateLength)
     {
         var (rules, values) = (plan.SecureAggregation, updateLength + 1);
-        if (!plan.Privacy.IsDistributed)
+        if (plan is { IsSum: true, Privacy.Mode: PrivacyMode.Off })
+            return new FixedPointCode(64, parties, weightCap: 1, range: 1, values: 1, updateLength, mostScaleBits: 8);
+        if (!plan.Privacy.IsDistributed && !plan.IsSum)
             return new FixedPointCode(rules.RingBits, parties, rules.WeightCap, rules.Range, values,
                 plan.HospitalsEvaluateIn(round) ? FederatedEvaluation.Counts(plan) : 0,
                 mostScaleBits: RingSpec.MostFractionBits);
@@ -39,10 +41,6 @@ public static class RoundCode
         // The chance that a draw lies beyond 12 standard deviations is 10^-32.
         plan.Privacy.IsDistributed ? Math.Ceiling(12 * JobPrivacy.GridOf(plan, parties).ShareSigma) : 0);
 
-    /// <summary>The code that encodes the updates for an offer.</summary>
-    public static FixedPointCode Of(RoundProtocol.RoundOffered offer) =>
-        Of(offer.Plan, offer.Id.Round, offer.Cohort.Length, offer.Plan.UpdateLength);
-
     /// <summary>The code that encodes the updates of a session, derived from its ring.</summary>
     public static FixedPointCode Of(RoundSpec spec)
     {
@@ -56,6 +54,9 @@ public static class RoundCode
 
     /// <summary>The secure session of an attempt. It depends only on journaled values, so a restarted hub gets the same
     /// session.</summary>
+    /// <param name="plan">The plan of the step. Its hash enters the session, so two steps never share a sum.</param>
+    /// <param name="planHash">The hash of the job.</param>
+    /// <param name="model">The hash of the round's state.</param>
     /// <param name="previousSum">SHA-256 of the sum that led to the model; of no bytes in the first round.</param>
     /// <exception cref="ArgumentException">Fewer than three hospitals.</exception>
     public static RoundSpec SpecOf(
@@ -65,7 +66,7 @@ public static class RoundCode
         var thresholds = ThresholdsOf(plan, cohort.Length);
         var phase = plan.SecureAggregation.PhaseDeadline;
         return new RoundSpec(
-            TrainingOf(planHash), id.Round, id.Attempt, roster, model, PlanHash.OfUpdates(plan, planHash), previousSum,
+            TrainingOf(planHash), id.Round, id.Attempt, roster, model, PlanHash.Of(plan), previousSum,
             cohort, RingOf(plan, code, cohort.Length), thresholds, GraphSpec.For(thresholds),
             NoiseOf(plan, cohort.Length), new PhaseDeadlines(phase, phase, phase, phase));
     }

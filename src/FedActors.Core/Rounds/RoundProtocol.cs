@@ -39,7 +39,7 @@ public static class RoundProtocol
     }
 
     /// <summary>
-    /// Supervisor → hospital. Train from <paramref name="Model"/>, or decline. With plain sums, the aggregator sends
+    /// Supervisor → hospital. Answer the job's next step, or decline. With plain sums, the aggregator sends
     /// this message, and the hospital may send the first piece of its update at once.
     /// </summary>
     /// <param name="Cohort">The invited hospitals, sorted.</param>
@@ -56,6 +56,10 @@ public static class RoundProtocol
         /// <summary>For a secure sum: the hash of the list of members when the round was opened. Null for a plain
         /// sum.</summary>
         public Digest? Roster { get; init; }
+
+        /// <summary>SHA-256 of the job's findings; default if there are none. They and the model are the state, from
+        /// which the hospital derives the question.</summary>
+        public Digest Findings { get; init; }
 
         /// <summary>The offer for one hospital.</summary>
         public RoundOffered To(HospitalId hospital, ImmutableDictionary<HospitalId, int> lastIncluded)

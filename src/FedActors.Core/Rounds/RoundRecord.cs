@@ -35,4 +35,20 @@ public sealed record RoundRecord(
 
     /// <summary>How many survivors failed to train: weights or loss were not finite. Not counted with noise.</summary>
     public int Failed { get; init; }
+
+    /// <summary>SHA-256 of the job's findings after the round; default if there are none.</summary>
+    public Digest Findings { get; init; }
+
+    /// <inheritdoc cref="Studies.Step.Name"/>
+    public string Step { get; init; } = "";
+
+    /// <inheritdoc cref="Studies.Step.Iteration"/>
+    public int Iteration { get; init; }
+
+    /// <summary>The rounds that improved the model, numbered from 1.</summary>
+    public static ImmutableArray<RoundRecord> ListIterations(IEnumerable<RoundRecord> rounds) =>
+    [
+        .. rounds.Where(record => record.Iteration > 0)
+            .Select(record => record with { Id = record.Id with { Round = record.Iteration } }),
+    ];
 }

@@ -25,13 +25,13 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// <param name="Start">As <see cref="JobPlan.Start"/> says.</param>
     public sealed record StartChosen(DateTimeOffset At, string Job, Digest Start) : SchedulerEvent(At);
 
-    /// <summary>Statistics over all hospitals decided what the job had left open.</summary>
+    /// <summary>The inputs of the job's model are decided: by its own first sums, or by the job that it starts from.
+    /// </summary>
     /// <param name="Meaning">The lines of <see cref="ModelPlan.Meaning"/>, one a line.</param>
-    /// <param name="Sums">As <see cref="ModelPlan.Sums"/>.</param>
     /// <param name="Patients">As <see cref="JobPlan.Patients"/>.</param>
     /// <param name="DistinctPatients">As <see cref="JobPlan.DistinctPatients"/>.</param>
     public sealed record JobPrepared(
-        DateTimeOffset At, string Job, string Meaning, int Sums, long Patients, long DistinctPatients = 0)
+        DateTimeOffset At, string Job, string Meaning, long Patients, long DistinctPatients = 0)
         : SchedulerEvent(At);
 
     /// <summary>Rounds do not invite this hospital until an operator resumes it.</summary>
@@ -43,7 +43,11 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// <summary>The job is done, failed or aborted. Its committed rounds stay.</summary>
     /// <param name="Committed">The number of committed rounds. 0 if the scheduler does not know it.</param>
     public sealed record JobEnded(DateTimeOffset At, string Job, JobStage Stage, string Reason, int Committed = 0)
-        : SchedulerEvent(At);
+        : SchedulerEvent(At)
+    {
+        /// <summary>The name of the result in the blob store; null unless the job is done.</summary>
+        public Digest? Result { get; init; }
+    }
 }
 
 public static class JobStages

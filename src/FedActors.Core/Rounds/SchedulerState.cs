@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Rounds;
 
@@ -21,6 +22,18 @@ public sealed record ScheduledJob(
     /// What statistics decided; null if the job's text decides everything, or nothing is decided yet.
     /// </summary>
     public SchedulerEvent.JobPrepared? Prepared { get; init; }
+
+    /// <inheritdoc cref="SchedulerEvent.JobEnded.Result"/>
+    public Digest? Result { get; init; }
+
+    /// <summary>The job's plan with the decided inputs; the same plan if none are recorded.</summary>
+    public JobPlan Prepare(JobPlan plan)
+    {
+        if (Prepared is not { } decided)
+            return plan;
+        var inputs = Preparation.Of(plan.Model with { Meaning = [.. decided.Meaning.Split('\n')] });
+        return plan.With(inputs) with { Patients = decided.Patients, DistinctPatients = decided.DistinctPatients };
+    }
 }
 
 /// <summary>The jobs of a hub, in the order in which their files were first submitted. One trains at a time.</summary>
@@ -41,12 +54,6 @@ public sealed record SchedulerState
     public ScheduledJob? Current => Jobs.Find(job => job.Stage == JobStage.Waiting);
 
     public ScheduledJob? Find(string name) => Jobs.Find(job => job.Name == name);
-
-    /// <summary>The name of a job that follows the job with this text. If an operator's job has the wanted name, the
-    /// name ends with a number.</summary>
-    public string NameFor(string wanted, string text) => Enumerable.Range(1, Jobs.Count + 1)
-        .Select(number => number == 1 ? wanted : $"{wanted}-{number}")
-        .First(name => Find(name) is not { } known || known.Text == text);
 
     /// <summary>
     /// Accepts a new job. If the same text is submitted again, a failed or aborted job continues. A job that waits,
@@ -114,9 +121,10 @@ public sealed record SchedulerState
     /// Records that the current job has ended. If it had already ended, this agrees and writes nothing.
     /// </summary>
     public Decision<SchedulerEvent> DecideEnd(
-        string job, JobStage stage, string reason, DateTimeOffset now, int committed = 0) =>
+        string job, JobStage stage, string reason, DateTimeOffset now, int committed = 0, Digest? result = null) =>
         Find(job) is { Stage: JobStage.Waiting }
-            ? Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobEnded(now, job, stage, reason, committed))
+            ? Decision<SchedulerEvent>.Accept(
+                new SchedulerEvent.JobEnded(now, job, stage, reason, committed) { Result = result })
             : Decision<SchedulerEvent>.Accept();
 
     /// <exception cref="InvalidOperationException">The journal holds an event this state cannot follow.</exception>
@@ -133,7 +141,7 @@ public sealed record SchedulerState
             }),
         SchedulerEvent.JobSubmitted e when Find(e.Job) is null => this with
         {
-            Jobs = Jobs.Insert(PlaceOf(e.Text), new ScheduledJob(e.Job, e.Text, e.At, JobStage.Waiting, "", false)),
+            Jobs = Jobs.Add(new ScheduledJob(e.Job, e.Text, e.At, JobStage.Waiting, "", false)),
         },
         SchedulerEvent.AbortAsked e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
             Change(known with { Reason = e.Reason, IsToEnd = true }),
@@ -149,14 +157,10 @@ public sealed record SchedulerState
         SchedulerEvent.HospitalResumed e => this with { Suspended = Suspended.Remove(e.Hospital) },
         SchedulerEvent.JobEnded e when Find(e.Job) is { Stage: JobStage.Waiting } known
             && e.Stage is (JobStage.Done or JobStage.Failed or JobStage.Aborted) =>
-            Change(known with { Stage = e.Stage, Reason = e.Reason, IsToEnd = false, IsPaused = false }),
+            Change(known with { Stage = e.Stage, Reason = e.Reason, Result = e.Result, IsToEnd = false, IsPaused = false }),
         _ => throw new InvalidOperationException(
             $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),
     };
-
-    // The statistics that complete a model have its text. They run next, before the hospitals' data can change.
-    private int PlaceOf(string text) =>
-        Jobs.FindLastIndex(job => job.Text == text) is >= 0 and var same ? same + 1 : Jobs.Count;
 
     private SchedulerState Change(ScheduledJob job) =>
         this with { Jobs = Jobs.SetItem(Jobs.FindIndex(known => known.Name == job.Name), job) };

@@ -6,6 +6,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Rounds;
 
@@ -55,6 +56,12 @@ public static class SupervisionProtocol
         RoundId Id, JobPlan Plan, Digest PlanHash, Digest Model, Digest PreviousSum, ImmutableArray<HospitalId> Cohort)
         : ISupervisionMessage
     {
+        /// <inheritdoc cref="RoundProtocol.RoundOffered.Findings"/>
+        public Digest Findings { get; init; }
+
+        /// <summary>The step's rules and number. By default, the round trains the job as it is.</summary>
+        public Step Step { get => field ?? new TrainingStep(Plan, Id.Round); init; }
+
         /// <summary>For each hospital, the last committed round with its update. Empty for a job whose hospitals keep
         /// no state.</summary>
         public ImmutableDictionary<HospitalId, int> LastIncluded { get; init; } =
@@ -97,7 +104,11 @@ public static class SupervisionProtocol
     /// <param name="LastIncluded">The values of <see cref="OpenRound.LastIncluded"/>, for the offers.</param>
     public sealed record BeginCollecting(
         RoundId Id, FixedPointCode Code, RoundProtocol.RoundOffered Offer,
-        ImmutableDictionary<HospitalId, int> LastIncluded) : ISupervisionMessage;
+        ImmutableDictionary<HospitalId, int> LastIncluded) : ISupervisionMessage
+    {
+        /// <summary>The rule that combines single updates; null if they are added.</summary>
+        public RobustPlan? Robust { get; init; }
+    }
 
     /// <summary>Supervisor → aggregator. Open a secure session, or continue the one in
     /// <paramref name="Journal"/>.</summary>

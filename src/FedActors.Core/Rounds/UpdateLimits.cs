@@ -37,8 +37,6 @@ public sealed record UpdateLimits(
     /// huge.</summary>
     public static double WeightsOf(ModelPlan model)
     {
-        if (model.Kind == ModelKind.Statistics)
-            return model.Sums;
         if (model.Network.Length > 0)
             return model.Layout.Length;
         var (weights, inputs) = (0.0, (double)model.Features.Length);

@@ -48,7 +48,7 @@ public sealed record MaskingLedger
 
     /// <summary>Sessions that are over when the hub offers an attempt: all except the session of that
     /// attempt.</summary>
-    /// <param name="task">From <see cref="Jobs.PlanHash.OfUpdates"/>.</param>
+    /// <param name="task">The hash of the step's plan.</param>
     public IEnumerable<Digest> SessionsBefore(RoundId offered, Digest task) => Open
         .Where(pair => pair.Value.Masked.Spec is var spec
             && (spec.Task, spec.Round, spec.Attempt) != (task, offered.Round, offered.Attempt))

@@ -39,7 +39,7 @@ public sealed class RehearsedJob
     /// <summary>What the user should know before the nodes start, one sentence each.</summary>
     public IReadOnlyList<string> Notes => _notes;
 
-    public bool IsStatistics => Plan.Model.Kind == ModelKind.Statistics;
+    public bool IsStatistics => Plan.Model.Kind == ModelKind.None;
 
     /// <summary>Reads the job and its patients. Writes nothing.</summary>
     /// <param name="freeBytes">The memory that the nodes may use.</param>
@@ -54,7 +54,7 @@ public sealed class RehearsedJob
                 $"The job starts from the model of '{earlier}', but a rehearsal's hub is new and has no models.",
                 $"{file.Path}: job.start-from",
                 $"Rehearse '{earlier}' with --keep. Then send this job to that hub with 'fedactors job submit'."));
-        var isStatistics = written.Model.Kind == ModelKind.Statistics;
+        var isStatistics = written.Model.Kind == ModelKind.None;
         var opened = SimulatedJob.Open(options, isStatistics, cancel);
         if (opened.Program is { Command.IsEmpty: true } attached)
             throw new FaultException(new Fault(FaultNumber.NotForRehearsal,

@@ -46,8 +46,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
     public string? Caveat => Model.Outcome == OutcomeKind.Survival && Baseline is null
         ? "This model has no baseline hazard, so it predicts relative hazards instead of risks. "
-            + $"Without noise, a hub adds the baseline when the job {Job}.baseline is done. If that job has failed, "
-            + "submit the job file again."
+            + "A job computes the baseline in its last rounds, unless it has noise."
         : WantedHorizon > Baseline?.Horizon
         ? $"The job asks for the risk until time {NumberText.Of(WantedHorizon.Value)}, but no patient was observed for "
             + $"so long. The model predicts the risk until time {NumberText.Of(Baseline.Horizon)} instead."
@@ -120,7 +119,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         try
         {
             var json = parse();
-            if ((string?)json["schema"] == StatisticsJob.Schema)
+            if ((string?)json["kind"] == "none")
                 throw new FaultException(new Fault(FaultNumber.ResultUnreadable,
                     "This job made statistics. It has no model.", file,
                     "To get its report, run 'fedactors stats JOB.conf --node ADDRESS' again. The hub keeps the sums."));

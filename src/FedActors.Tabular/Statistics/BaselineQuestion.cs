@@ -66,21 +66,6 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
 
     internal override IEnumerable<string> Columns => new PatientsQuestion(Model).Columns;
 
-    /// <summary>The job that must follow a trained model; null if the model has no baseline. A job with noise has
-    /// none, because exact sums would reveal more than its epsilon says.</summary>
-    public static JobPlan? After(JobPlan job, ImmutableArray<double> weights) =>
-        job is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off }
-            ? JobOf(job, $"{job.Name}.baseline", [new BaselineQuestion(Preparation.Of(job.Model), weights)])
-            : null;
-
-    /// <summary>Adds the baseline to the result file of a survival model. Other results stay as they are.</summary>
-    /// <param name="sums">The result of the job that followed.</param>
-    public static void AddTo(JsonNode result, ImmutableArray<double> sums)
-    {
-        if ((string?)result["kind"] == "cox")
-            result["baseline"] = Read(sums.AsSpan(), (double?)result["wantedHorizon"]).ToJson();
-    }
-
     public override void Count(Records records, Span<double> into) =>
         Count(PreparedTable.Of(Model, records.Usable(Model), "the hospital's query"), into);
 

@@ -7,17 +7,15 @@ namespace FedActors.Tabular.Statistics;
 /// <summary>Plans the second sum of <see cref="PatientStatistics"/> from the result of the first.</summary>
 public static class CountingJob
 {
-    /// <summary>The job that counts records in groups.</summary>
+    /// <summary>The questions that count records in groups.</summary>
     /// <param name="job">A statistics job with the columns that it describes.</param>
     /// <param name="sums">The result of <see cref="PreparationStatistics.Before"/>.</param>
-    /// <param name="hasSeveralRecords">Whether a patient has several records, even if the sums do not show it. Only a
-    /// simulation knows the patients of several hospitals.</param>
     /// <exception cref="FaultException">FA-2005: hospitals disagree about the kind of the target, or no time is above
     /// 0. FA-2007: the event is not yes or no.</exception>
-    public static JobPlan Of(JobPlan job, ReadOnlySpan<double> sums, bool hasSeveralRecords = false)
+    public static Questionnaire Of(JobPlan job, ReadOnlySpan<double> sums)
     {
         var (_, patients, records) = PatientsQuestion.Read(sums);
-        hasSeveralRecords |= patients < records;
+        var hasSeveralRecords = patients < records;
         var preparation = Preparation.Of(job.Model);
         var summaries = PreparationStatistics.SummariesOf(preparation, sums);
         if (summaries.GetValueOrDefault(preparation.Target.Column) is { Texts: > 0, Numbers: > 0 } mixed
@@ -64,7 +62,7 @@ public static class CountingJob
                     IsSurvival = hasSeveralRecords,
                 }
                 : throw new FaultException(PreparationStatistics.EventFault(survival.Event)));
-        return Question.JobOf(job, job.Name, questions.ToImmutable());
+        return new Questionnaire(questions.ToImmutable());
     }
 
     private static Preparation PooledOf(

@@ -25,8 +25,8 @@ internal static class NoisyStatistics
     // A survival curve ends where fewer patients are observed than this many deviations of the noise.
     private const int EnoughAtRisk = 20;
 
-    /// <summary>The job that counts patients in the groups that its inputs name.</summary>
-    public static JobPlan Complete(JobPlan job)
+    /// <summary>The questions that count patients in the groups that the inputs name.</summary>
+    public static Questionnaire Plan(JobPlan job)
     {
         var preparation = Preparation.Of(job.Model);
         var survival = preparation.Target;
@@ -44,7 +44,7 @@ internal static class NoisyStatistics
             IsNoisy = true,
             IsSurvival = input.Column == survival.Time,
         })];
-        return Question.JobOf(job, job.Name, questions, job.Privacy with { Clip = Math.Sqrt(questions.Length) });
+        return new Questionnaire(questions);
     }
 
     /// <summary>The sum of some patients' counts. Each patient's are shortened to a length of at most

@@ -7,7 +7,6 @@
 //  Privacy:  docs/data.md, "Statistics". Counts below the job's minimum are not shown.
 
 using System.Collections.Immutable;
-using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Tabular.Tables;
@@ -46,12 +45,11 @@ public sealed partial record PatientStatistics(
     public const int MostClasses = 8;
 
     /// <summary>Reads the result of a completed statistics job.</summary>
-    /// <param name="plan">The plan of that job.</param>
     /// <param name="leastNoise">With noise: a lower limit for the standard deviation of one sum.</param>
     /// <exception cref="FaultException">Patients have several records, but the job counted only records.</exception>
-    public static PatientStatistics Of(ModelPlan plan, ReadOnlySpan<double> sums, double leastNoise = 0)
+    public static PatientStatistics Of(
+        ImmutableArray<Question> questions, ReadOnlySpan<double> sums, double leastNoise = 0)
     {
-        var questions = Question.In(plan);
         if (questions[0] is not PatientsQuestion first)
             return NoisyStatistics.Of([.. questions.Cast<GroupsQuestion>()], sums, leastNoise);
         var (hospitals, patients, records) = PatientsQuestion.Read(sums);
@@ -97,21 +95,6 @@ public sealed partial record PatientStatistics(
             LeftOut = everybody - patients,
             Needed = [.. first.Who.Needed],
         };
-    }
-
-    /// <summary>Reads the result file of a hub.</summary>
-    /// <exception cref="FaultException">The file holds no statistics.</exception>
-    public static PatientStatistics Of(JsonNode result)
-    {
-        if ((string?)result["schema"] != StatisticsJob.Schema)
-            throw new FaultException(new Fault(FaultNumber.ResultUnreadable, "The result holds no statistics.", "",
-                "Run the command again with a hub of this version."));
-        var plan = new ModelPlan(ModelKind.Statistics, [])
-        {
-            Meaning = [.. result["meaning"]!.AsArray().Select(line => line!.ToJsonString())],
-        };
-        return Of(plan, [.. result["parameters"]!.AsArray().Select(sum => sum!.GetValue<double>())],
-            (double?)result["leastNoise"] ?? 0);
     }
 
     /// <summary>What is suspicious in the sums, one sentence each. No sentence names a hospital.</summary>

@@ -36,23 +36,17 @@ public static class PreparationStatistics
     private const string OneRowAdvice = "If the values of a patient are in several rows, let the query make one row of "
         + "them: SELECT id AS patient, max(age) AS age, max(died) AS died FROM ... GROUP BY id.";
 
-    /// <summary>The statistics job that must run before this job; null if the job leaves nothing open.</summary>
-    public static JobPlan? Needed(JobPlan job) => job.Model.Kind == ModelKind.Statistics
-        ? job.Model.Sums == 0 && job.Privacy.Mode == PrivacyMode.Off ? Before(job) : null
-        : job.Model.IsDecided ? null : Before(job, countsLeftOut: true);
-
-    /// <summary>The statistics job that describes the columns of this job.</summary>
+    /// <summary>The questions that describe the columns of this job.</summary>
     /// <param name="job">Leaves something open.</param>
     /// <param name="countsLeftOut">Whether to count all patients too, and those of them that the job can use.</param>
-    public static JobPlan Before(JobPlan job, bool countsLeftOut = false)
+    public static Questionnaire Before(JobPlan job, bool countsLeftOut = false)
     {
         var preparation = Preparation.Of(job.Model);
-        var patients = new PatientsQuestion(preparation, AlsoTests: job.Model.Kind == ModelKind.Statistics);
+        var patients = new PatientsQuestion(preparation, AlsoTests: job.Model.Kind == ModelKind.None);
         Question[] everybody = countsLeftOut ? [PatientsQuestion.Everybody, patients] : [];
         var gaps = patients.AlsoTests ? [] : preparation.Inputs
             .Select(input => new PatientsQuestion(PatientsQuestion.Everybody.Who) { GapsIn = input });
-        return Question.JobOf(
-            job, $"{job.Name}.statistics", [patients, .. ColumnsOf(preparation), .. gaps, .. everybody]);
+        return new Questionnaire([patients, .. ColumnsOf(preparation), .. gaps, .. everybody]);
     }
 
     /// <summary>The summaries of all columns, by name.</summary>
@@ -70,18 +64,11 @@ public static class PreparationStatistics
     }
 
     /// <summary>The job with everything decided.</summary>
-    /// <param name="sums">The result of <see cref="Before"/>; empty if the job needs none.</param>
+    /// <param name="sums">The result of <see cref="Before"/>.</param>
     /// <param name="notes">Receives one sentence for each column that is left out, and one for patients.</param>
     /// <exception cref="FaultException">FA-2005, FA-2012: the target or the inputs cannot be used.</exception>
     public static JobPlan Complete(JobPlan job, ReadOnlySpan<double> sums, ICollection<string>? notes = null)
     {
-        if (job.Model.Kind == ModelKind.Statistics)
-            return job.Model.Sums > 0 ? job
-                : job.Privacy.Mode == PrivacyMode.Off
-                    ? CountingJob.Of(job, sums)
-                    : NoisyStatistics.Complete(job);
-        if (sums.IsEmpty)
-            return job;
         var preparation = Preparation.Of(job.Model);
         var (_, patients, rows) = PatientsQuestion.Read(sums);
         var summaries = SummariesOf(preparation, sums);

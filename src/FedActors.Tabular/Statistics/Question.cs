@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using FedActors.Core.Jobs;
 using FedActors.Tabular.Tables;
@@ -10,8 +9,7 @@ using FedActors.Tabular.Tables;
 namespace FedActors.Tabular.Statistics;
 
 /// <summary>
-/// Something that every hospital counts among its patients. The answers are whole numbers, which a secure sum adds. A
-/// plan carries its questions as lines of JSON.
+/// Something that every hospital counts among its patients. The answers are whole numbers, which a secure sum adds.
 /// </summary>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "ask")]
 [JsonDerivedType(typeof(PatientsQuestion), "patients")]
@@ -21,14 +19,6 @@ namespace FedActors.Tabular.Statistics;
 [JsonDerivedType(typeof(BaselineQuestion), "baseline")]
 public abstract record Question
 {
-    private static readonly JsonSerializerOptions Json = new()
-    {
-        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
-        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,
-        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.KebabCaseLower, allowIntegerValues: false) },
-    };
-
     /// <summary>How many numbers answer the question.</summary>
     [JsonIgnore]
     public abstract int Length { get; }
@@ -40,19 +30,6 @@ public abstract record Question
     /// <param name="records">The patients that count.</param>
     /// <param name="into">Length <see cref="Length"/>, all zeros; overwritten.</param>
     public abstract void Count(Records records, Span<double> into);
-
-    /// <summary>The job that asks these questions.</summary>
-    /// <param name="job">Sets the hospitals and the secure sums.</param>
-    /// <param name="privacy">The noise; null for exact sums.</param>
-    public static JobPlan JobOf(
-        JobPlan job, string name, ImmutableArray<Question> questions, PrivacyPlan? privacy = null) => StatisticsJob.Of(
-            job, name, [.. questions.Select(question => JsonSerializer.Serialize(question, Json))],
-            questions.Sum(question => question.Length), privacy);
-
-    /// <summary>The questions of a statistics job.</summary>
-    /// <exception cref="JsonException">A line is not a question.</exception>
-    public static ImmutableArray<Question> In(ModelPlan plan) =>
-        [.. plan.Meaning.Select(line => JsonSerializer.Deserialize<Question>(line, Json)!)];
 
     /// <summary>Answers all questions of a plan.</summary>
     /// <param name="records">The patients that train.</param>

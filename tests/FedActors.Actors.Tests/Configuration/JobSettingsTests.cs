@@ -35,7 +35,7 @@ public sealed class JobSettingsTests
             select value;
 
         // job.kind = statistics sets these two.
-        Assert.That(unnamed.Except([ModelKind.Statistics, Algorithm.Sum]), Is.Empty);
+        Assert.That(unnamed.Except([ModelKind.None, Algorithm.Sum]), Is.Empty);
     }
 
     private sealed record NewPlan

@@ -32,7 +32,7 @@ public class TrainedModelTests
     [Test]
     public void Every_kind_of_model_has_a_formula_of_its_own()
     {
-        var formulas = Enum.GetValues<ModelKind>().Where(kind => kind != ModelKind.Statistics).Select(kind =>
+        var formulas = Enum.GetValues<ModelKind>().Where(kind => kind != ModelKind.None).Select(kind =>
         {
             var outcome = ModelTraits.Of(kind).Outcomes[0];
             var preparation = new Preparation(

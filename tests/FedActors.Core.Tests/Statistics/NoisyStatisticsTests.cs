@@ -15,7 +15,7 @@ public class NoisyStatisticsTests
         [
             new InputPlan("age") { Kind = ColumnKind.Number, Minimum = 0, Maximum = 100 },
             new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["f", "m"] },
-        ], new TargetPlan()).In(new ModelPlan(ModelKind.Statistics, []) { Outcome = OutcomeKind.Nothing }),
+        ], new TargetPlan()).In(new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing }),
         new TrainingPlan(Algorithm.Sum, 1, 1, 1, null, 0),
         new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),

@@ -146,7 +146,7 @@ public static partial class OperatorPalette
             warning = ($"{warning}\nThis job starts from the model of job {name}, which is not done. "
                 + $"Its stage: {Word(earlier.Stage)}.").TrimStart();
         // The statistics before a job have its text, and stand before it.
-        if (job.Plan?.Model.Kind is null or ModelKind.Statistics || (await hub.ViewAsync(cancel)).Jobs
+        if (job.Plan?.Model.Kind is null or ModelKind.None || (await hub.ViewAsync(cancel)).Jobs
             .TakeWhile(one => one.Job.Name != job.Job.Name).FirstOrDefault(one => one.Job.Text == job.Job.Text)
             is not { Stage: JobStage.Done } statistics)
             return warning;

@@ -1,0 +1,20 @@
+using System.Collections.Immutable;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Identity;
+using FedActors.Core.Studies;
+
+namespace FedActors.Core.Rounds;
+
+/// <summary>One round as a node has derived it from job, state and hospitals. It is never sent.</summary>
+/// <param name="Cohort">The invited hospitals, sorted.</param>
+public sealed record RoundTask(AnalysisRun Run, State State, Step Step, ImmutableArray<HospitalId> Cohort)
+{
+    /// <summary>The code of the hospitals' vectors.</summary>
+    /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
+    public FixedPointCode Code =>
+        field ??= RoundCode.Of(Step.Plan, Step.Iteration, Cohort.Length, Step.Plan.UpdateLength);
+
+    /// <summary>The model that a <see cref="TrainingStep"/> trains; else no model.</summary>
+    public GlobalModel Model { get; } =
+        Step is TrainingStep ? State.Weights.As(Step.Plan.Model.Layout) : GlobalModel.None;
+}

@@ -1,0 +1,50 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Core.Studies;
+
+/// <summary>
+/// Decides which vectors the federation adds. An analysis is a pure function from the sums so far to the next question.
+/// It has no patients, clock or I/O. The hub and every hospital build it from the same job.
+/// </summary>
+/// <remarks><see cref="Start"/>, <see cref="NextStep"/> and <see cref="Fold"/> must give equal bits on every platform.
+/// So they call no <c>Math.Pow</c>, <c>Exp</c> or <c>Log</c>. P-values belong in <see cref="Finish"/>.</remarks>
+public interface IAnalysis
+{
+    /// <summary>The most that this analysis asks, whatever the sums are.</summary>
+    Disclosure Limits { get; }
+
+    /// <summary>The state before the first sum of this analysis.</summary>
+    /// <param name="before">What earlier analyses of the job have found, and the job's start weights.</param>
+    State Start(State before) => before;
+
+    /// <summary>The question of the next round; null if the analysis is finished.</summary>
+    Step? NextStep(State state);
+
+    /// <summary>The state after the hospitals have answered <see cref="NextStep"/>.</summary>
+    /// <exception cref="FaultException">The sum ends the job.</exception>
+    State Fold(State state, OpenSum sum);
+
+    /// <summary>Adds the findings to the job's result, and hides small counts.</summary>
+    /// <param name="state">The job's last state.</param>
+    JobResult Finish(State state, JobResult result);
+}
+
+/// <summary>Builds the analysis that a job names.</summary>
+/// <exception cref="FaultException">The job names no known analysis, or its settings do not fit.</exception>
+public delegate IAnalysis AnalysisFactory(JobPlan job);
+
+/// <summary>The limits of an analysis. A hospital answers no round beyond them.</summary>
+/// <param name="MostRounds">The most sums. Repeated attempts do not count.</param>
+public sealed record Disclosure(int MostRounds)
+{
+    /// <summary>The columns that the questions read.</summary>
+    public ImmutableArray<string> Columns { get; init; } = [];
+
+    /// <summary>
+    /// Whether every sum of the job must hold the same hospitals. The difference of two such sums over other hospitals
+    /// would be one hospital's share, and a fit would move to the optimum of the remaining patients.
+    /// </summary>
+    public bool IsExact { get; init; }
+}
