@@ -5,7 +5,6 @@ using System.Text.Json;
 namespace FedActors.EndToEnd.Tests;
 
 /// <summary>Runs the README's main job normally, and with kills, a full disk and bad input.</summary>
-[Parallelizable(ParallelScope.Self)]
 public sealed class SimulateTests
 {
     private const string Job = "samples/breast-tumour/job.conf";

@@ -12,7 +12,8 @@ public sealed class SavedResultsTests
 
     private const string Scaled = "inputs { AGE { centre = 60, scale = 12 }, CRP { centre = 20, scale = 20 }, SEX { values = [F, M] } }";
 
-    // Only bergen has the sex X. So no other hospital can fit this model alone.
+    // All patients of cork count as old. So cork cannot fit the model alone.
+    private const string WithOld = $"SELECT *, hospital = 'cork' OR AGE > 60 AS old FROM ({Hospitals})";
     private const string Newton = "training { algorithm = newton, rounds = 15, l2 = 0 }\ninputs { SEX { values = [F, M, X] }, \"*\" {} }";
 
     private const string Pima =
@@ -30,23 +31,23 @@ public sealed class SavedResultsTests
     [Test]
     public async Task A_model_whose_comparison_cannot_be_computed_is_saved_and_the_reason_stands_in_its_place()
     {
-        var outcome = await Run(Flaw.OwnCategory, Newton);
+        var outcome = await Run(Flaw.OwnCategory, Newton, WithOld);
 
         Assert.That(outcome.Summary.Alone.ByHospital.Select(one => one.Failed), Has.Some.StartsWith("FA-4005"));
         Assert.That(outcome.Summary.Federated.Auroc, Is.GreaterThan(0.5));
         foreach (var file in (string[])["model.json", "model.safetensors", "summary.json", "report.html"])
             Assert.That(Path.Combine(_folder, "out", file), Does.Exist);
-        Assert.That((await Run(Flaw.OwnCategory, Newton)).AlreadyFinished, Is.True);
+        Assert.That((await Run(Flaw.OwnCategory, Newton, WithOld)).AlreadyFinished, Is.True);
     }
 
     [Test]
     public async Task A_run_whose_report_is_missing_makes_it_and_trains_nothing()
     {
-        await Run(Flaw.OwnCategory, Newton);
+        await Run(Flaw.OwnCategory, Newton, WithOld);
         var report = Path.Combine(_folder, "out", "report.html");
         File.Delete(report);
 
-        Assert.That((await Run(Flaw.OwnCategory, Newton)).AlreadyFinished, Is.True);
+        Assert.That((await Run(Flaw.OwnCategory, Newton, WithOld)).AlreadyFinished, Is.True);
         Assert.That(report, Does.Exist);
     }
 
@@ -69,10 +70,10 @@ public sealed class SavedResultsTests
         Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")), Does.Contain("FA-4030"));
     }
 
-    private Task<RunOutcome> Run(Flaw flaw, string keys)
+    private Task<RunOutcome> Run(Flaw flaw, string keys, string query = Hospitals)
     {
         MadeUpWards.Write(_folder, flaw);
-        return Run(_folder, Hospitals, keys);
+        return Run(_folder, query, keys);
     }
 
     private Task<RunOutcome> Run(string data, string query, string keys)
