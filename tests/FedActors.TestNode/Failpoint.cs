@@ -53,6 +53,13 @@ public sealed record Failpoint(string When, string Event, string Action)
         }
     }
 
+    /// <summary>Whether the next failpoint suspends the process before a write of these events.</summary>
+    public static bool StopsBefore(IEnumerable<string> events)
+    {
+        lock (Gate)
+            return Ahead.TryPeek(out var next) && events.Any(name => next == new Failpoint("before", name, "stop"));
+    }
+
     private void Strike()
     {
         switch (Action)

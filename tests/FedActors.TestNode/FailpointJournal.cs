@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using Akka;
+using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
@@ -12,7 +14,8 @@ public sealed class FailpointFile(Config config) : FileJournal(config)
 {
     protected override Task<IImmutableList<Exception>> WriteMessagesAsync(
         IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
-        FailpointJournal.WriteAsync(messages, writes => base.WriteMessagesAsync(writes, cancellationToken));
+        FailpointJournal.WriteAsync(
+            Context.System, messages, writes => base.WriteMessagesAsync(writes, cancellationToken));
 }
 
 /// <summary>A node's journal on a server, with failpoints.</summary>
@@ -20,7 +23,8 @@ public sealed class FailpointServer(Config config) : SqlWriteJournal(config)
 {
     protected override Task<IImmutableList<Exception>> WriteMessagesAsync(
         IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
-        FailpointJournal.WriteAsync(messages, writes => base.WriteMessagesAsync(writes, cancellationToken));
+        FailpointJournal.WriteAsync(
+            Context.System, messages, writes => base.WriteMessagesAsync(writes, cancellationToken));
 }
 
 /// <summary>
@@ -42,14 +46,26 @@ public static class FailpointJournal
         string.Concat(manifest.Split('/')[0].Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
 
     internal static async Task<IImmutableList<Exception>> WriteAsync(
-        IEnumerable<AtomicWrite> messages, Func<IEnumerable<AtomicWrite>, Task<IImmutableList<Exception>>> write)
+        ActorSystem system, IEnumerable<AtomicWrite> messages,
+        Func<IEnumerable<AtomicWrite>, Task<IImmutableList<Exception>>> write)
     {
         var writes = messages.ToList();
         var items = writes.SelectMany(one => (IEnumerable<IPersistentRepresentation>)one.Payload).ToList();
         var names = items.ConvertAll(item =>
             Names.GetValueOrDefault((item.Payload is Tagged tagged ? tagged.Payload : item.Payload).GetType(), ""));
-        Failpoint.Reach("before", names);
-        var result = await write(writes);
+        var answered = new TaskCompletionSource();
+        if (Failpoint.StopsBefore(names))
+            HoldShutdown(system, answered.Task);
+        IImmutableList<Exception> result;
+        try
+        {
+            Failpoint.Reach("before", names);
+            result = await write(writes);
+        }
+        finally
+        {
+            answered.SetResult();
+        }
         Failpoint.Reach("after", names);
         if (Acknowledged is not null)
         {
@@ -58,4 +74,14 @@ public static class FailpointJournal
         }
         return result;
     }
+
+    // A node that wakes up outside its cluster shuts down within seconds, and cancels its writes. A test must see the
+    // database's answer to the suspended write, however slow the machine is.
+    private static void HoldShutdown(ActorSystem system, Task answered) =>
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "suspended-write", () =>
+        {
+            // Akka would wait only a few seconds for a returned task.
+            answered.Wait();
+            return Task.FromResult(Done.Instance);
+        });
 }

@@ -58,13 +58,13 @@ public sealed class FailoverTests : IAsyncDisposable
         var refused = _server.SaysNextAsync($"this write is of {epoch}.");
         await _federation.SignalAsync("hub1", "CONT", TimeSpan.FromMinutes(1) - stopped.Elapsed);
 
-        // The old leader's pending write reaches the database before that node learns that it was removed.
-        await refused;
+        // The test node does not shut down before the database has answered the suspended write.
         Assert.That(await _federation.EndAsync("hub1"), Is.EqualTo(1),
-            "a removed node exits, so that it can be restarted");
+            $"a removed node exits, so that it can be restarted\n{_federation.HeardOf("hub1")}");
         Assert.That(_federation.HeardOf("hub1"), Does.Contain("FA-7103"));
         Assert.That(_federation.AcknowledgedBy("hub1"), Has.Length.EqualTo(written),
             "the old leader wrote after it was replaced");
+        Assert.That(() => refused, Throws.Nothing, $"the database refused no write\n{_federation.HeardOf("hub1")}");
         await EndsAsUndisturbedAsync("hub2", "hub3");
     }
 
