@@ -46,9 +46,10 @@ Task("Reference").Does(() => DotNetTest("tests/FedActors.Actors.Tests", new DotN
 Task("EndToEnd").IsDependentOn("Build").Does(() => Test("FedActors.EndToEnd.Tests"));
 
 // Samples without their own data run only if --data=DIR names a folder with ist/, heart-disease/ and tcga-brca/.
+// The samples with images need an encoder or PyTorch first. Their READMEs give the commands.
 Task("Samples").IsDependentOn("Build").Does(() =>
 {
-    foreach (var (sample, folder) in new[] { ("breast-tumour", ""), ("chest-x-ray", ""), ("stroke", "ist"), ("heart-disease", "heart-disease"), ("breast-survival", "tcga-brca") })
+    foreach (var (sample, folder) in new[] { ("breast-tumour", ""), ("stroke", "ist"), ("heart-disease", "heart-disease"), ("breast-survival", "tcga-brca") })
         if (folder.Length == 0 || data.Length > 0)
             DotNetRun(
                 "src/FedActors.Cli",

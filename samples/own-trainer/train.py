@@ -1,6 +1,6 @@
-"""Recognises pneumonia on children's chest X-rays.
+"""Recognises pneumonia on chest X-rays.
 
-python3 train.py        trains once on the images in this folder
+FEDACTORS_DATA=DIR python3 train.py        trains once on the images in DIR
 In a federation, the same script trains in each round on the images of its hospital.
 """
 
@@ -14,6 +14,7 @@ from torch import nn
 
 EPOCHS = 4
 BATCH = 16
+SMALL_PGM = b"P5\n48 48\n255\n"
 
 
 def build():
@@ -24,11 +25,24 @@ def build():
     return nn.Sequential(*layers, nn.Flatten(), nn.Linear(32 * 6 * 6, 1), nn.Flatten(0))
 
 
+def read_image(path):
+    """Returns 48 x 48 greys from 0 to 255."""
+    content = path.read_bytes()
+    if content.startswith(SMALL_PGM):
+        return np.frombuffer(content, np.uint8, offset=len(SMALL_PGM)).reshape(48, 48)
+    from PIL import Image  # only other sizes and formats need Pillow
+
+    with Image.open(path) as image:
+        if image.mode.startswith(("I", "F")):
+            raise ValueError("An image has more than 8 bits. Convert it first, or most greys would become white.")
+        return np.asarray(image.convert("L").resize((48, 48)))
+
+
 def load(folder):
     """Returns images (n x 1 x 48 x 48) and labels (n), to train on and to test with."""
     with open(folder / "patients.csv", newline="") as file:
         patients = list(csv.DictReader(file))
-    images = np.stack([np.fromfile(folder / row["file"], np.uint8)[-48 * 48 :] for row in patients])
+    images = np.stack([read_image(folder / row["file"]) for row in patients])
     images = torch.from_numpy(images.astype(np.float32) / 128 - 1).reshape(-1, 1, 48, 48)
     labels = torch.tensor([float(row["pneumonia"]) for row in patients])
     held_out = torch.tensor([row.get("held_out") == "1" for row in patients])

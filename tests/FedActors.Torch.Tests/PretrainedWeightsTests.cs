@@ -9,7 +9,7 @@ namespace FedActors.Torch.Tests;
 
 public sealed class PretrainedWeightsTests
 {
-    /// <summary>FedActors.Images made the numbers of the sample with ONNX Runtime, from the same encoder.</summary>
+    /// <summary>FedActors.Images made the numbers of a synthetic image with ONNX Runtime, from the same encoder.</summary>
     [Test]
     public void The_pretrained_network_sees_an_image_as_the_encoder_does()
     {
@@ -21,7 +21,7 @@ public sealed class PretrainedWeightsTests
         using var scope = NewDisposeScope();
         using var network = new Network(plan, layout, MemoryMarshal.AsBytes<float>(weights), CPU);
         var picture = ImageReader.Read(
-            File.ReadAllBytes(Path.Combine(TestFolder.Samples, "own-trainer", "images", file)), 224, null, out _)!.Single().Resize(224, 224);
+            File.ReadAllBytes(Path.Combine(TestFolder.Files, file)), 224, null, out _)!.Single().Resize(224, 224);
         var image = (tensor(picture.Values).view(1, 1, 224, 224) - tensor(ImageTable.Mean).view(1, 3, 1, 1))
             / tensor(ImageTable.Deviation).view(1, 3, 1, 1);
 
@@ -44,7 +44,7 @@ public sealed class PretrainedWeightsTests
         using var database = new DuckDBConnection("DataSource=:memory:");
         database.Open();
         using var query = database.CreateCommand();
-        query.CommandText = $"SELECT * FROM '{Path.Combine(TestFolder.Samples, "chest-x-ray", "features.parquet")}' LIMIT 1";
+        query.CommandText = $"SELECT * FROM '{Path.Combine(TestFolder.Files, "drawn.parquet")}' LIMIT 1";
         using var row = query.ExecuteReader();
         row.Read();
         return (row.GetString(0), [.. Enumerable.Range(1, row.FieldCount - 1).Select(row.GetFloat)]);

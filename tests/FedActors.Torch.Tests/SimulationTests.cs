@@ -6,6 +6,30 @@ namespace FedActors.Torch.Tests;
 
 public sealed class SimulationTests
 {
+    private static TestFolder _patients = null!;
+
+    /// <summary>Five hospitals with 120 images of noise each. A third is held out.</summary>
+    [OneTimeSetUp]
+    public static void DrawImages()
+    {
+        _patients = new TestFolder();
+        string[] hospitals = ["amsterdam", "berlin", "madrid", "milan", "paris"];
+        List<string> lines = ["file,hospital,pneumonia,held_out"];
+        var random = new Random(1);
+        var pixels = new byte[16 * 16];
+        for (var number = 0; number < 600; number++)
+        {
+            random.NextBytes(pixels);
+            File.WriteAllBytes(_patients.PathOf($"{number}.pgm"), [.. "P5\n16 16\n255\n"u8, .. pixels]);
+            var heldOut = number % 3 == 0 ? 1 : 0;
+            lines.Add($"{number}.pgm,{hospitals[number % 5]},{random.Next(2)},{heldOut}");
+        }
+        File.WriteAllLines(_patients.PathOf("patients.csv"), lines);
+    }
+
+    [OneTimeTearDown]
+    public static void DeleteImages() => _patients.Dispose();
+
     /// <summary>Hospitals, node and program work together, also with noise.</summary>
     [TestCase("off")]
     [TestCase("patient-distributed")]
@@ -23,7 +47,7 @@ public sealed class SimulationTests
             }
             """);
         var options = new SimulationOptions(
-            folder.PathOf("job.conf"), Path.Combine(TestFolder.Samples, "own-trainer"), folder.PathOf("out"),
+            folder.PathOf("job.conf"), _patients.Path, folder.PathOf("out"),
             privacy == "off" ? [] : [new("job.privacy.epsilon", "4")], Fresh: true)
         { Compares = false };
 
@@ -47,18 +71,17 @@ public sealed class SimulationTests
               data { query = "SELECT * FROM 'patients.csv'" }
             }
             """);
-        var samples = Path.Combine(TestFolder.Samples, "own-trainer");
         var run = await SimulationRun.RunAsync(new SimulationOptions(
-            folder.PathOf("job.conf"), samples, folder.PathOf("out"), [], Fresh: true)
+            folder.PathOf("job.conf"), _patients.Path, folder.PathOf("out"), [], Fresh: true)
         { Compares = false }, new Silence(), default);
-        string[] files = [.. File.ReadLines(Path.Combine(samples, "patients.csv")).Where(line => line.EndsWith(",1", StringComparison.Ordinal))
+        string[] files = [.. File.ReadLines(Path.Combine(_patients.Path, "patients.csv")).Where(line => line.EndsWith(",1", StringComparison.Ordinal))
             .Select(line => line.Split(',')[0])];
         folder.Write("damaged.pgm", "P5");
         string[] names = [.. files, "missing.pgm", "damaged.pgm"];
         var (notes, table) = (new List<string>(), new Table([new Column("file", [.. Enumerable.Range(0, names.Length)], [.. names])], names.Length));
 
         var answers = await NetworkPrediction.PredictAsync(
-            TrainedModel.Read(folder.PathOf("out")), table, [samples, folder.Path], notes, default);
+            TrainedModel.Read(folder.PathOf("out")), table, [_patients.Path, folder.Path], notes, default);
 
         Assert.That(answers, Has.Length.EqualTo(run.Summary.Federated.N + 2));
         Assert.That(answers[..^2], Is.All.InRange(0, 1));
@@ -66,7 +89,7 @@ public sealed class SimulationTests
         Assert.That(notes, Has.Some.Contain("missing.pgm").And.Some.Contain("damaged.pgm"));
 
         var labelled = table with { Columns = table.Columns.Add(new Column("pneumonia", [.. names.Select((_, i) => i % 2.0)])) };
-        var page = await ImagePage.OfAsync(TrainedModel.Read(folder.PathOf("out")), labelled, answers, [samples], default);
+        var page = await ImagePage.OfAsync(TrainedModel.Read(folder.PathOf("out")), labelled, answers, [_patients.Path], default);
         Assert.That(page, Does.Contain($"{files.Length} images").And.Contain("The surest wrong answers"));
         Assert.That(page.Split("<img ").Length - 1, Is.EqualTo(2 * 12), "each image, and its parts that matter");
     }
@@ -86,7 +109,7 @@ public sealed class SimulationTests
             """);
 
         var job = SimulatedJob.Load(new SimulationOptions(
-            folder.PathOf("job.conf"), Path.Combine(TestFolder.Samples, "own-trainer"), null, [], Fresh: true), default);
+            folder.PathOf("job.conf"), _patients.Path, null, [], Fresh: true), default);
 
         Assert.That((job.Plan.Patients, job.Data.Test.Rows), Is.EqualTo((400, 200)));
         Assert.That(job.LeftOut, Is.EqualTo("2 patients are left out: no readable image (2 at berlin)."));

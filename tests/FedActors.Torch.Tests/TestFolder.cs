@@ -5,8 +5,8 @@ namespace FedActors.Torch.Tests;
 /// <summary>A temporary folder that is deleted after its test.</summary>
 internal sealed class TestFolder : IDisposable
 {
-    /// <summary>The repository's samples.</summary>
-    public static string Samples { get; } = System.IO.Path.GetFullPath(System.IO.Path.Combine(Here(), "..", "..", "..", "samples"));
+    /// <summary>The files that these tests carry.</summary>
+    public static string Files { get; } = System.IO.Path.GetFullPath(System.IO.Path.Combine(Here(), "..", "Files"));
 
     public string Path { get; } = Directory.CreateTempSubdirectory("fedactors-torch-").FullName;
 

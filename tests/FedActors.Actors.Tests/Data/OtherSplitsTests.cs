@@ -65,10 +65,10 @@ public class OtherSplitsTests
             var isTest = Drawn(patients, seed);
             return With(folder =>
             {
-                File.WriteAllLines(Path.Combine(folder, "split.csv"), patients
+                File.WriteAllLines(Path.Combine(folder, SampleData.HeartSplit), patients
                     .Select((patient, i) =>
                         $"{HeartHospitals[patient.Hospital]},{patient.Line},{(isTest[i] ? "test" : "train")}")
-                    .Prepend("center,line,set"));
+                    .Prepend("center,line0,set"));
                 return SampleData.HeartDisease(folder: folder);
             });
         });

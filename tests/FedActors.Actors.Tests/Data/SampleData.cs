@@ -18,6 +18,9 @@ internal static class SampleData
     /// <summary>A death within six months of a stroke, in SQL.</summary>
     public const string DeadAtSixMonths = "if(OCCODE IN (1, 2, 3, 4), OCCODE = 1, NULL)";
 
+    /// <summary>The file that says which heart patients test. Its columns are center, line0 and set.</summary>
+    public const string HeartSplit = "heart_flamby_split.csv";
+
     private const string DeadAtTwoWeeks = "ID14 = 1";
 
     private static readonly InputPlan[] Heart =
@@ -49,11 +52,17 @@ internal static class SampleData
         Load("breast-tumour", "", new TargetPlan { Column = "malignant", Kind = OutcomeKind.Binary }, ByRange,
             own => query ?? own, folder);
 
+    /// <summary>The sample's patients with FLamby's published split, which the reference numbers use.</summary>
     /// <param name="change">Changes the sample's query.</param>
-    /// <param name="folder">Its files replace those of the sample.</param>
-    public static FederatedData HeartDisease(Func<string, string>? change = null, string? folder = null) =>
-        Load("heart-disease", "heart-disease", new TargetPlan { Column = "disease", Kind = OutcomeKind.Binary },
-            _ => Heart, change, folder);
+    /// <param name="folder">A folder with another <see cref="HeartSplit"/>.</param>
+    public static FederatedData HeartDisease(Func<string, string>? change = null, string? folder = null)
+    {
+        const string Listed = $"center || line IN (SELECT center || line0 FROM '{HeartSplit}' WHERE set = 'test')";
+        return Load("heart-disease", "heart-disease", new TargetPlan { Column = "disease", Kind = OutcomeKind.Binary },
+            _ => Heart,
+            query => (change?.Invoke(query) ?? query).Replace("md5_number_lower(center || line) % 3 = 0", Listed),
+            folder ?? SharedFolder.Path("reference/learning"));
+    }
 
     public static FederatedData BreastSurvival() => Load(
         "breast-survival", "tcga-brca", new TargetPlan { Time = "T", Event = "E", Kind = OutcomeKind.Survival },
