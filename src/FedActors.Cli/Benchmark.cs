@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Core.Evaluation;
 using FedActors.Simulation.Results;
 
 namespace FedActors.Cli;

@@ -23,7 +23,7 @@ internal static class ConfigCommands
             "fedactors doctor --config /etc/fedactors/node.conf") { config };
         command.SetAction(async (parsed, _) =>
         {
-            var findings = await new Doctor(terminal.Clock, TabularTrainer.Load).ExamineAsync(parsed.GetValue(config)!);
+            var findings = await new Doctor(terminal.Clock, HospitalTrainers.Load).ExamineAsync(parsed.GetValue(config)!);
             var isReady = findings.All(finding => finding.Health != Health.Fail);
             var shown = findings.Select(finding =>
                 new { finding.Check, Health = Word(finding.Health), finding.What, finding.Code, finding.Fix });

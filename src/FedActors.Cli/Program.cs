@@ -6,7 +6,7 @@ using FedActors.Simulation;
 using var interrupted = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-return await new CommandLine(Terminal.OfProcess(), SimulationRun.RunAsync, Benchmarks.All)
+return await new AllCommands(Terminal.OfProcess(), SimulationRun.RunAsync, Benchmarks.All)
     .RunAsync(args, interrupted.Token);
 
 // The first signal cancels the command, which then says what it kept. A second signal ends the process at once. After

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;

@@ -1,12 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using FedActors.Actors.Configuration;
-using FedActors.Cli;
+using FedActors.CommandLine;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using FedActors.Simulation.Results;
-using static FedActors.Simulation.ImageFacts;
+using FedActors.Imaging;
+using static FedActors.Core.Jobs.ImageFacts;
 
 namespace FedActors.Images;
 
@@ -51,10 +51,11 @@ internal static class EncodeCommand
             Description = "The encoder. Default: a ResNet-18 that was trained with photographs.",
             HelpName = "ENCODER.onnx",
         };
-        var policy = new Option<string?>("--policy")
+        var allowed = new Option<string?>("--allowed-encoders")
         {
-            Description = "The hospital's policy. Its allowed-encoders lists the SHA-256 of each encoder that may run.",
-            HelpName = "FILE",
+            Description = "Only encoders with these hashes may run. 'fedactors policy encoders' prints the list of "
+                + "the hospital's policy. An empty list allows no encoder.",
+            HelpName = "SHA256,...",
         };
         var window = new Option<string?>("--window")
         {
@@ -83,7 +84,7 @@ internal static class EncodeCommand
             "encode",
             "Turns each image into a row of numbers. An interrupted command continues where it stopped.",
             "fedactors-images encode scans --out scans.parquet")
-        { images, output, labels, model, policy, window, size, mean, deviation };
+        { images, output, labels, model, allowed, window, size, mean, deviation };
         command.SetAction((parsed, stop) =>
         {
             var started = terminal.Clock.GetTimestamp();
@@ -91,7 +92,7 @@ internal static class EncodeCommand
             var labelled = parsed.GetValue(labels) is { } list ? LabelCheck.FilesIn(list, needsLabel: true) : null;
             using var files = new ImageFiles(parsed.GetValue(images)!, except: path);
             using var encoder = new Encoder(
-                parsed.GetValue(model), sha256 => Check(parsed.GetValue(policy), sha256),
+                parsed.GetValue(model), sha256 => Check(parsed.GetValue(allowed), sha256),
                 own => ScaleOf(own, parsed.GetValue(mean), parsed.GetValue(deviation)), parsed.GetValue(size));
             var result = ImageEncoding.Run(
                 files, encoder, WindowOf(parsed.GetValue(window)), path, Progress(terminal, files.Names.Length), stop);
@@ -170,12 +171,17 @@ internal static class EncodeCommand
         };
     }
 
-    private static void Check(string? policy, Digest sha256)
+    private static void Check(string? allowed, Digest sha256)
     {
-        if (policy is null || PolicyFile.Read(policy).AllowedEncoders.Contains(sha256))
+        if (allowed is null)
+            return;
+        var hashes = allowed.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        if (!hashes.All(hash => Digest.TryParse(hash, out _)))
+            throw Wrong("--allowed-encoders", allowed, "hashes of 64 hex digits with commas between them");
+        if (hashes.Contains($"{sha256}", StringComparer.OrdinalIgnoreCase))
             return;
         throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.EncoderNotAllowed,
-            $"The policy does not allow the encoder with the SHA-256 {sha256}.", $"{policy}: policy.allowed-encoders",
+            $"The policy does not allow the encoder with the SHA-256 {sha256}.", "--allowed-encoders",
             "Use an allowed encoder, or ask the data officer to add this SHA-256."));
     }
 

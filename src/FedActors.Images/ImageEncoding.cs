@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using FedActors.Simulation;
+using FedActors.Core.Jobs;
+using FedActors.Imaging;
 using Microsoft.ML.OnnxRuntime;
 
 namespace FedActors.Images;

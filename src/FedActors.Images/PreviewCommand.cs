@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
-using FedActors.Cli;
+using FedActors.CommandLine;
+using FedActors.Imaging;
 using Sdcb.SimdCodecs;
 using Sdcb.SimdCodecs.Abstractions;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using FedActors.Cli;
+using FedActors.CommandLine;
 using FedActors.Images;
 
 using var interrupted = new CancellationTokenSource();

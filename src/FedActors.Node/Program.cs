@@ -33,7 +33,7 @@ root.SetAction(async (parsed, cancel) =>
     try
     {
         var plan = NodeFile.Read(parsed.GetValue(config)!, format => log = format);
-        await using var node = await Node.StartAsync(plan, TimeProvider.System, TabularTrainer.Kind);
+        await using var node = await Node.StartAsync(plan, TimeProvider.System, HospitalTrainers.Kind);
         await using var management = await ManagementEndpoint.StartAsync(node, plan);
         if (management is not null)
             node.Log.Info("The management endpoint listens on port {Port} of this machine", management.Port);

@@ -51,37 +51,11 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     /// <param name="heldOut">The patients that it evaluates on; null to evaluate on the training patients.</param>
     public TabularTrainer(PatientTable table, PatientTable? heldOut = null) => (_table, _heldOut) = (table, heldOut);
 
-    /// <summary>For nodes whose patients are in tables.</summary>
-    public static TrainerKind Kind { get; } = new(
-        Load, PreparationStatistics.Needed,
-        (job, sums, notes) => PreparationStatistics.Complete(job, sums.AsSpan(), notes),
-        BaselineQuestion.After, BaselineQuestion.AddTo, ProgramFiles.DigestOf);
-
-    /// <summary>Reads a hospital's patients. See <see cref="TrainerFactory"/>.</summary>
-    /// <exception cref="FaultException">FA-20nn: the query or its result cannot be used.</exception>
-    public static LoadedTrainer Load(PatientSource patients, HospitalPrograms programs, byte[] holdoutKey)
+    /// <summary>For a hospital's node, which has a log and a query.</summary>
+    internal TabularTrainer(Records records, Records heldOut, Action<string> log, string query) : this(records, heldOut)
     {
-        var table = PatientQuery.Read(patients, PatientRoles.IsName);
-        if (table.Find(PatientRoles.Hospital) is not null)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                "The query has a column 'hospital'. Only a simulation needs it, because all patients of a node "
-                + "belong to one hospital.", patients.Where, "Leave the column out: SELECT * EXCLUDE (hospital)."));
-        var cohort = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout(holdoutKey),
-            !patients.KeepsPatientsApart && !patients.KeepsPlaceholders, patients.Where);
-        var own = cohort.Hospitals[0];
-        var tables = new TabularTrainer(own.Train, own.Test) { _log = programs.Log, _query = patients.Query };
-        var (trainer, notes, starts) = HospitalTrainers.Open(
-            tables, programs, new PatientFolder(own.Train, own.Test, patients));
-        return new LoadedTrainer(trainer, own.Train.Count, own.Test.Count)
-        {
-            Notes =
-            [
-                .. cohort.Notes, .. cohort.HasPatientIds ? [] : HospitalChecks.RepeatedIds(table),
-                .. ColumnChecks.Useless(own.Train), .. notes,
-            ],
-            Starts = starts,
-            PatientId = cohort.HasPatientIds ? PatientRoles.Patient : null,
-        };
+        _log = log;
+        _query = query;
     }
 
     /// <inheritdoc />

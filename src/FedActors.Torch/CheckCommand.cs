@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
-using FedActors.Cli;
+using FedActors.CommandLine;
 
 namespace FedActors.Torch;
 

@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using FedActors.Core.Jobs;
-using FedActors.Images;
-using FedActors.Simulation;
+using FedActors.Imaging;
 using Microsoft.VisualBasic.FileIO;
 using static TorchSharp.torch;
 

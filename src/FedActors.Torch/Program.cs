@@ -1,4 +1,4 @@
-using FedActors.Cli;
+using FedActors.CommandLine;
 using FedActors.Torch;
 using TorchSharp;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using FedActors.Cli;
+using FedActors.CommandLine;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Simulation.Results;
 
 namespace FedActors.Torch;
 

@@ -34,7 +34,7 @@ internal static class DataBench
                 Folders = ["/"],
                 MayQuote = true,
             };
-            var loaded = TabularTrainer.Load(source, new HospitalPrograms([], folder.FullName, Console.WriteLine), [1]);
+            var loaded = HospitalTrainers.Load(source, new HospitalPrograms([], folder.FullName, Console.WriteLine), [1]);
             await using var trainer = loaded.Trainer;
             Tell("read, check, hold out and sort");
             var job = PlanOf(new Preparation(

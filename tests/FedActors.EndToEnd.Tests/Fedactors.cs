@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using FedActors.Cli;
+using FedActors.CommandLine;
 using FedActors.Simulation;
 
 namespace FedActors.EndToEnd.Tests;
@@ -48,7 +49,7 @@ public static class Fedactors
             Terminal.ConsoleOn(output, plain: true, colours: false),
             Terminal.ConsoleOn(TextWriter.Synchronized(error), plain: true, colours: false), IsLive: false,
             Environment.GetEnvironmentVariable, TimeProvider.System);
-        var exit = new CommandLine(terminal, SimulationRun.RunAsync, Benchmarks.All).RunAsync(arguments);
+        var exit = new AllCommands(terminal, SimulationRun.RunAsync, Benchmarks.All).RunAsync(arguments);
         return (exit.GetAwaiter().GetResult(), output.ToString(), error.ToString());
     }
 

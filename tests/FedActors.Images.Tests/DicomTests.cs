@@ -1,3 +1,5 @@
+using FedActors.Imaging;
+
 namespace FedActors.Images.Tests;
 
 public sealed class DicomTests

@@ -1,8 +1,8 @@
 using System.IO.Compression;
 using DuckDB.NET.Data;
-using FedActors.Actors.Configuration;
-using FedActors.Cli;
+using FedActors.CommandLine;
 using FedActors.Core.Identity;
+using FedActors.Imaging;
 using Sdcb.SimdCodecs;
 using Sdcb.SimdCodecs.Abstractions;
 
@@ -213,18 +213,25 @@ public sealed class EncodeCommandTests
     }
 
     [Test]
-    public void The_policy_decides_which_encoder_runs()
+    public void An_encoder_runs_only_if_the_list_of_allowed_encoders_has_its_hash()
     {
         Save("1.png", 1);
-        var policy = Path.Combine(_folder, "policy.conf");
-        File.WriteAllText(policy, "policy { scope = test, nominal-patients = 100 }");
-        var (exit, _, error) = Encode(_images, "--policy", policy);
         var sha256 = Digest.Of(File.ReadAllBytes(_encoder));
+        var (exit, _, error) = Encode(_images, "--allowed-encoders", $"{Encoder.ResNet18}");
         Assert.That(exit, Is.EqualTo(2), error);
         Assert.That(error, Does.Contain("FA-6070").And.Contain($"{sha256}"));
-        File.WriteAllText(policy, $"policy {{ scope = test, nominal-patients = 100, allowed-encoders = [{sha256}] }}");
-        (exit, _, error) = Encode(_images, "--policy", policy);
+        (exit, _, error) = Encode(_images, "--allowed-encoders", $"{Encoder.ResNet18},{sha256}");
         Assert.That(exit, Is.Zero, error);
+    }
+
+    // A script passes an empty list if 'fedactors policy encoders' has failed.
+    [TestCase("", 2)]
+    [TestCase("policy.conf", 4)]
+    public void An_empty_or_malformed_list_allows_no_encoder(string list, int expected)
+    {
+        Save("1.png", 1);
+        var (exit, _, error) = Encode(_images, "--allowed-encoders", list);
+        Assert.That(exit, Is.EqualTo(expected), error);
     }
 
     [Test]
@@ -242,9 +249,8 @@ public sealed class EncodeCommandTests
     {
         using var encoder = new Encoder(null, sha256 => Assert.That(sha256, Is.EqualTo(Encoder.ResNet18)));
         Assert.That((encoder.Width, encoder.Height, encoder.Numbers), Is.EqualTo((224, 224, 512)));
-        var policy = Path.Combine(_folder, "policy.conf");
-        File.WriteAllText(policy, "policy { scope = test, nominal-patients = 100 }");
-        Assert.That(PolicyFile.Read(policy).AllowedEncoders, Is.EqualTo(new[] { Encoder.ResNet18 }));
+        var defaults = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "policy.conf"));
+        Assert.That(defaults, Does.Contain($"allowed-encoders = [{Encoder.ResNet18}]"));
     }
 
     [Test]

@@ -1,3 +1,4 @@
+using FedActors.Imaging;
 using Sdcb.SimdCodecs;
 using Sdcb.SimdCodecs.Abstractions;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using FedActors.Imaging;
 
 namespace FedActors.Images.Tests;
 

@@ -257,7 +257,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     /// <summary>Starts a node as its program does.</summary>
     public static Task<Node> StartNode(NodePlan plan, TimeProvider? clock = null) =>
-        Node.StartAsync(plan, clock ?? TimeProvider.System, TabularTrainer.Kind);
+        Node.StartAsync(plan, clock ?? TimeProvider.System, HospitalTrainers.Kind);
 
     /// <summary>A hospital's patients, in the order of its file.</summary>
     public static (int X, string Y)[] Rows(string hospital) =>

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using DuckDB.NET.Data;
 using FedActors.Core.Jobs;
-using FedActors.Images;
+using FedActors.Imaging;
 using static TorchSharp.torch;
 using F = TorchSharp.torch.nn.functional;
 

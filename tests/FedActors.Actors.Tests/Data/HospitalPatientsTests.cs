@@ -115,7 +115,7 @@ public sealed class HospitalPatientsTests
         Throws.InstanceOf<FaultException>().With.Message.Contains("FA-2041").And.Message.Contains(what)
             .And.Message.Contains(fix);
 
-    private string Start(NodePlan plan) => HospitalPatients.Load(plan, TabularTrainer.Load).Remember(Data);
+    private string Start(NodePlan plan) => HospitalPatients.Load(plan, HospitalTrainers.Load).Remember(Data);
 
     // The rows that the hospital trains on.
     private static HashSet<string> Trained(NodePlan plan)
@@ -125,7 +125,7 @@ public sealed class HospitalPatientsTests
         {
             var table = PatientQuery.Read(patients, PatientRoles.IsName);
             trained = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout(key), cleans: false, "").Hospitals[0].Train;
-            return TabularTrainer.Load(patients, programs, key);
+            return HospitalTrainers.Load(patients, programs, key);
         });
         return [.. trained!.Rows.Select(row =>
             string.Join(' ', trained.Table.Columns.Select(column => column.Text(row))))];

@@ -71,7 +71,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         _federation.WriteJob();
         await StartHub("hospitals = [berlin]");
 
-        var findings = await new Doctor(TimeProvider.System, TabularTrainer.Load)
+        var findings = await new Doctor(TimeProvider.System, HospitalTrainers.Load)
             .ExamineAsync(_federation.WriteHospital("berlin", section: Member()));
 
         Assert.That(findings.Where(finding => finding.Check == "clock against the hub's").Select(clock => clock.What),

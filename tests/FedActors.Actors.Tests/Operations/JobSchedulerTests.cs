@@ -35,7 +35,7 @@ public sealed class JobSchedulerTests : ActorTest
         _blobs = CreateTestProbe();
         var hub = new HubServices(hospitals, _blobs, new ModelCache(), TimeProvider.System, ActorRefs.Nobody, null)
         {
-            Trainers = TabularTrainer.Kind,
+            Trainers = HospitalTrainers.Kind,
         };
         _open = () => Sys.ActorOf(JobScheduler.Props(hub, hospitals, "", null));
         _scheduler = _open();

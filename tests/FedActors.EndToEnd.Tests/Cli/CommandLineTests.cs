@@ -3,6 +3,8 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Cli;
+using FedActors.CommandLine;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.EndToEnd.Tests.Results;
 using FedActors.Simulation;
@@ -385,7 +387,7 @@ public sealed class CommandLineTests
         var terminal = new Terminal(
             Terminal.ConsoleOn(_output, plain: true, colours: false), progress, live, name =>
                 _variables.GetValueOrDefault(name), _clock);
-        return await new CommandLine(
+        return await new AllCommands(
             terminal,
             (options, observer, _) =>
             {

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Site;
 using FedActors.Cli;
+using FedActors.CommandLine;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
@@ -267,7 +268,7 @@ public sealed class LedgerCommandsTests
             Terminal.ConsoleOn(_output, plain: true, colours: false),
             Terminal.ConsoleOn(_progress, plain: true, colours: false), IsLive: false,
             _ => null, TimeProvider.System);
-        return new CommandLine(terminal, (_, _, _) => throw new InvalidOperationException("Nobody trains here."), [])
+        return new AllCommands(terminal, (_, _, _) => throw new InvalidOperationException("Nobody trains here."), [])
             .RunAsync(arguments);
     }
 }

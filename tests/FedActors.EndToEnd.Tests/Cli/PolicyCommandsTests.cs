@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using FedActors.Cli;
+using FedActors.CommandLine;
 using FedActors.Core.Faults;
 
 namespace FedActors.EndToEnd.Tests.Cli;
@@ -19,6 +20,19 @@ public sealed class PolicyCommandsTests
 
     [TearDown]
     public void Clean() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public void The_allowed_encoders_are_printed_as_the_list_that_the_program_for_images_takes()
+    {
+        var hashes = $"{new string('a', 64)},{new string('b', 64)}";
+        var policy = Path.Combine(_folder, "encoders.conf");
+        File.WriteAllText(policy, $"policy {{ scope = ward, nominal-patients = 100, allowed-encoders = [{hashes}] }}");
+
+        var (exit, output, error) = Fedactors.RunHere("policy", "encoders", "--policy", policy);
+
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(output.TrimEnd(), Is.EqualTo(hashes));
+    }
 
     [Test]
     public async Task A_job_that_keeps_every_rule_is_allowed_and_its_hash_is_reported()
@@ -168,7 +182,7 @@ public sealed class PolicyCommandsTests
             Terminal.ConsoleOn(_output, plain: true, colours: false),
             Terminal.ConsoleOn(_progress, plain: true, colours: false), IsLive: false,
             _ => null, TimeProvider.System);
-        return new CommandLine(terminal, (_, _, _) => throw new InvalidOperationException("Nobody trains here."), [])
+        return new AllCommands(terminal, (_, _, _) => throw new InvalidOperationException("Nobody trains here."), [])
             .RunAsync(arguments);
     }
 }

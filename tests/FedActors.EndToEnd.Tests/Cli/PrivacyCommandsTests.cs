@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Cli;
+using FedActors.CommandLine;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 
@@ -167,7 +168,7 @@ public sealed class PrivacyCommandsTests
             Terminal.ConsoleOn(_output, plain: true, colours: false),
             Terminal.ConsoleOn(_progress, plain: true, colours: false), IsLive: false,
             _ => null, TimeProvider.System);
-        return new CommandLine(terminal, (_, _, _) => throw new InvalidOperationException("Nobody trains here."), [])
+        return new AllCommands(terminal, (_, _, _) => throw new InvalidOperationException("Nobody trains here."), [])
             .RunAsync(["privacy", .. arguments]);
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using FedActors.Cli;
+using FedActors.CommandLine;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.EndToEnd.Tests.Cli;
@@ -103,7 +104,7 @@ public sealed class ProvisionCommandsTests : IDisposable
         var terminal = new Terminal(
             Terminal.ConsoleOn(output, plain: true, colours: false),
                 Terminal.ConsoleOn(error, plain: true, colours: false), false, _ => null, _clock);
-        var exit = await new CommandLine(terminal, (_, _, _) => throw new NotSupportedException(), []).RunAsync(words);
+        var exit = await new AllCommands(terminal, (_, _, _) => throw new NotSupportedException(), []).RunAsync(words);
         (_output, _error) = (output.ToString(), error.ToString());
         return exit;
     }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Simulation.Results;
 using FedActors.Tabular.Export;

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace FedActors.Images;
+namespace FedActors.Imaging;
 
 /// <summary>DICOM's transfer syntaxes: how a file stores its pixels (PS3.6, table A-1).</summary>
 internal static partial class DicomSyntax

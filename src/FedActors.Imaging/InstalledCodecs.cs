@@ -6,7 +6,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace FedActors.Images;
+namespace FedActors.Imaging;
 
 /// <summary>
 /// Decompresses DICOM frames with libraries and programs of the operating system. They get only the compressed pixels,

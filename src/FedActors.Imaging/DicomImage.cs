@@ -5,9 +5,9 @@
 //  Not read: lookup tables for greys, overlays, and the windows of single frames (the first frame's is used for all).
 
 using System.Numerics.Tensors;
-using FedActors.Simulation;
+using FedActors.Core.Jobs;
 
-namespace FedActors.Images;
+namespace FedActors.Imaging;
 
 /// <summary>The pictures in a DICOM file.</summary>
 internal sealed class DicomImage

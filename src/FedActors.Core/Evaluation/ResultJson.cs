@@ -2,9 +2,8 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using FedActors.Core.Evaluation;
 
-namespace FedActors.Simulation.Results;
+namespace FedActors.Core.Evaluation;
 
 /// <summary>The JSON format of the results: camelCase names, numbers that round-trip, and null for a number that does
 /// not exist.</summary>

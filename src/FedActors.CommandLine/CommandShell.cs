@@ -6,12 +6,12 @@ using System.CommandLine.Parsing;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 
-namespace FedActors.Cli;
+namespace FedActors.CommandLine;
 
 /// <summary>
 /// Parses a program's command line, runs the command, and turns every failure into a numbered message and an exit code.
 /// </summary>
-internal sealed class CommandShell
+public sealed class CommandShell
 {
     // EPIPE on Linux and macOS.
     private const int BrokenPipe = 32;
@@ -196,7 +196,7 @@ internal sealed class CommandShell
 }
 
 /// <summary>A command whose <c>--help</c> ends with an example.</summary>
-internal sealed class CommandWithExample(string name, string description, string example) : Command(name, description)
+public sealed class CommandWithExample(string name, string description, string example) : Command(name, description)
 {
     public string Example { get; } = example;
 }

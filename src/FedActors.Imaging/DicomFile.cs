@@ -8,7 +8,7 @@ using System.Globalization;
 using System.IO.Compression;
 using System.Text;
 
-namespace FedActors.Images;
+namespace FedActors.Imaging;
 
 /// <summary>Every tag that the program reads, besides the pixels.</summary>
 internal enum DicomTag : uint

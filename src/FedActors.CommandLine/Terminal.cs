@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.Json;
-using FedActors.Simulation.Results;
+using FedActors.Core.Evaluation;
 using Microsoft.Win32.SafeHandles;
 using Spectre.Console;
 
-namespace FedActors.Cli;
+namespace FedActors.CommandLine;
 
 /// <summary>
 /// Standard output for results, standard error for everything else, environment variables and the clock.
@@ -13,7 +13,7 @@ namespace FedActors.Cli;
 /// <param name="Progress">Progress, notes and faults.</param>
 /// <param name="IsLive">Standard error is a terminal, so progress may move the cursor.</param>
 /// <param name="Variable">Reads an environment variable.</param>
-internal sealed record Terminal(
+public sealed record Terminal(
     IAnsiConsole Output, IAnsiConsole Progress, bool IsLive, Func<string, string?> Variable, TimeProvider Clock)
 {
     // Lines in a file or a pipe must not wrap.

@@ -1,13 +1,13 @@
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
-using FedActors.Simulation;
+using FedActors.Core.Jobs;
 using Sdcb.SimdCodecs;
 using Sdcb.SimdCodecs.Abstractions;
 
-namespace FedActors.Images;
+namespace FedActors.Imaging;
 
 /// <summary>Reads the pictures of a file in any of the accepted formats.</summary>
-internal static class ImageReader
+public static class ImageReader
 {
     public const long MostPixels = 1L << 28;
     public const string TooLarge = "an image with more than 256 megapixels";

@@ -4,8 +4,11 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Tabular.Programs;
+using FedActors.Tabular.Statistics;
+using FedActors.Tabular.Tables;
 
-namespace FedActors.Tabular.Programs;
+namespace FedActors.Tabular;
 
 /// <summary>All trainers of a hospital's node. The job says which one trains.</summary>
 /// <param name="tables">For the models that FedActors trains, and for statistics.</param>
@@ -16,6 +19,38 @@ public sealed class HospitalTrainers(
     : ITrainer, IClipsPatients, ITrainsGroups
 {
     private ITrainer _current = tables;
+
+    /// <summary>For nodes whose patients are in tables.</summary>
+    public static TrainerKind Kind { get; } = new(
+        Load, PreparationStatistics.Needed,
+        (job, sums, notes) => PreparationStatistics.Complete(job, sums.AsSpan(), notes),
+        BaselineQuestion.After, BaselineQuestion.AddTo, ProgramFiles.DigestOf);
+
+    /// <summary>Reads a hospital's patients. See <see cref="TrainerFactory"/>.</summary>
+    /// <exception cref="FaultException">FA-20nn: the query or its result cannot be used.</exception>
+    public static LoadedTrainer Load(PatientSource patients, HospitalPrograms programs, byte[] holdoutKey)
+    {
+        var table = PatientQuery.Read(patients, PatientRoles.IsName);
+        if (table.Find(PatientRoles.Hospital) is not null)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                "The query has a column 'hospital'. Only a simulation needs it, because all patients of a node "
+                + "belong to one hospital.", patients.Where, "Leave the column out: SELECT * EXCLUDE (hospital)."));
+        var cohort = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout(holdoutKey),
+            !patients.KeepsPatientsApart && !patients.KeepsPlaceholders, patients.Where);
+        var own = cohort.Hospitals[0];
+        var tables = new TabularTrainer(own.Train, own.Test, programs.Log, patients.Query);
+        var (trainer, notes, starts) = Open(tables, programs, new PatientFolder(own.Train, own.Test, patients));
+        return new LoadedTrainer(trainer, own.Train.Count, own.Test.Count)
+        {
+            Notes =
+            [
+                .. cohort.Notes, .. cohort.HasPatientIds ? [] : HospitalChecks.RepeatedIds(table),
+                .. ColumnChecks.Useless(own.Train), .. notes,
+            ],
+            Starts = starts,
+            PatientId = cohort.HasPatientIds ? PatientRoles.Patient : null,
+        };
+    }
 
     /// <summary>The node's trainer, what its log should say, and the start weights among the programs' files.</summary>
     /// <exception cref="FaultException">A file of a program cannot be read.</exception>

@@ -8,11 +8,11 @@ internal delegate Task<RunOutcome> Simulate(
     SimulationOptions options, IRunObserver observer, CancellationToken cancellation);
 
 /// <summary>The commands of <c>fedactors</c>.</summary>
-internal sealed class CommandLine
+internal sealed class AllCommands
 {
     private readonly CommandShell _shell;
 
-    public CommandLine(Terminal terminal, Simulate simulate, IReadOnlyList<Benchmark> benchmarks)
+    public AllCommands(Terminal terminal, Simulate simulate, IReadOnlyList<Benchmark> benchmarks)
     {
         var json = CommandShell.Json();
         var root = new RootCommand(

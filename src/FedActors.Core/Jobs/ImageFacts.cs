@@ -1,10 +1,10 @@
-namespace FedActors.Simulation;
+namespace FedActors.Core.Jobs;
 
-/// <summary>What a reader found in an image file. Both programs for images also compile this file.</summary>
+/// <summary>What a reader found in an image file. The programs for images report it to a simulation.</summary>
 /// <param name="Size">For example "128 x 128 pixels".</param>
 /// <param name="Bits">Bits of one grey or colour value.</param>
 /// <param name="HasBurntInText">The file says that text is part of its pixels.</param>
-internal sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool HasBurntInText)
+public sealed record ImageFacts(string Size, int Bits, bool HasFrames, bool HasBurntInText)
 {
     public const string FirstFrameOnly = "of which a network sees only the first";
 

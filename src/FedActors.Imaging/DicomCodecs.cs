@@ -5,7 +5,7 @@ using Sdcb.SimdCodecs.Jpeg;
 using Sdcb.SimdCodecs.Jpeg2000;
 using JpegDecoder = Sdcb.SimdCodecs.Jpeg.JpegDecoder;
 
-namespace FedActors.Images;
+namespace FedActors.Imaging;
 
 /// <summary>The numbers of one frame, as the file stores them. The samples of a pixel stand together.</summary>
 internal sealed record StoredFrame(int Width, int Height, int Samples, ushort[] Numbers);

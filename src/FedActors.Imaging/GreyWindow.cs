@@ -1,6 +1,6 @@
 using System.Numerics.Tensors;
 
-namespace FedActors.Images;
+namespace FedActors.Imaging;
 
 /// <summary>
 /// The part of a scale of greys that is shown: DICOM's window (PS3.3, C.11.2.1.2). CT needs one, because its scale
@@ -9,7 +9,7 @@ namespace FedActors.Images;
 /// <param name="Centre">In the image's unit, for example Hounsfield units.</param>
 /// <param name="Width">More than 0.</param>
 /// <param name="Shape">DICOM's VOI LUT function: LINEAR, LINEAR_EXACT or SIGMOID.</param>
-internal sealed record GreyWindow(float Centre, float Width, string Shape = "LINEAR")
+public sealed record GreyWindow(float Centre, float Width, string Shape = "LINEAR")
 {
     /// <summary>Replaces each value by a number from 0, below the window, to 1, above it.</summary>
     public void Apply(Span<float> values)
