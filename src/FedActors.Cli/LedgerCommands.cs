@@ -92,8 +92,7 @@ internal static class LedgerCommands
         {
             if (parsed.GetValue(ledger) is not { } path)
                 return await OperatorCommands.RunAsync(
-                    OperatorPalette.Find("privacy", "status")!, parsed.GetValue(node)!,
-                    new Dictionary<string, string>(), terminal, parsed.GetValue(json), cancel);
+                    new OperatorRequest.ShowPrivacy(), parsed.GetValue(node)!, terminal, parsed.GetValue(json), cancel);
             var reading = LedgerReading.Of(path);
             var rules = parsed.GetValue(policy) is { } file ? PolicyFile.Read(file) : null;
             if (reading.Ledger is not { } read)

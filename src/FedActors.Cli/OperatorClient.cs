@@ -16,13 +16,13 @@ internal static class OperatorClient
     /// <summary>Runs a command at a node and returns its answers one by one.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
     public static async IAsyncEnumerable<OperatorReply> RunAsync(
-        OperatorCommand command, Uri node, IReadOnlyDictionary<string, string> values,
-            [EnumeratorCancellation] CancellationToken cancel)
+        OperatorRequest request, Uri node, [EnumeratorCancellation] CancellationToken cancel)
     {
+        var command = OperatorPalette.Find(request);
         using var http = NewClient();
-        using var request = RequestOf(command, node, values);
+        using var message = WriteMessage(command, node, request);
         using var response = await ReachAsync(node, () => WhileAliveAsync(
-            http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel), node, command.IsChange, cancel));
+            http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancel), node, command.IsChange, cancel));
         await using var stream = await ReachAsync(node, () => response.Content.ReadAsStreamAsync(cancel));
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
         {
@@ -81,15 +81,15 @@ internal static class OperatorClient
         return await answer;
     }
 
-    private static HttpRequestMessage RequestOf(
-        OperatorCommand command, Uri node, IReadOnlyDictionary<string, string> values)
+    private static HttpRequestMessage WriteMessage(OperatorCommand command, Uri node, OperatorRequest request)
     {
-        var path = $"fed/{command.Group}/{command.Name}";
-        return command.IsChange
-            ? new HttpRequestMessage(HttpMethod.Post, new Uri(node, path)) { Content = JsonContent.Create(values) }
-            : new HttpRequestMessage(HttpMethod.Get,
-                new Uri(node, path + (values.Count == 0 ? "" : "?") + string.Join('&',
-                values.Select(pair => $"{Uri.EscapeDataString(pair.Key)}={Uri.EscapeDataString(pair.Value)}"))));
+        var address = new Uri(node, command.Path);
+        var values = JsonSerializer.SerializeToNode(request, command.RequestType, JsonSerializerOptions.Web)!;
+        if (command.IsChange)
+            return new HttpRequestMessage(HttpMethod.Post, address) { Content = JsonContent.Create(values) };
+        var query = values.AsObject().Where(pair => pair.Value is not null)
+            .Select(pair => $"{pair.Key}={Uri.EscapeDataString($"{pair.Value}")}");
+        return new HttpRequestMessage(HttpMethod.Get, new UriBuilder(address) { Query = string.Join('&', query) }.Uri);
     }
 
     private static OperatorReply ReplyOf(Uri node, string text)

@@ -50,13 +50,13 @@ internal static class OperatorCommands
     /// <summary>Runs a command and prints each of its answers as a line or a JSON document.</summary>
     /// <returns>The exit code. It is not 0 if a watched job has failed, so that a script can stop.</returns>
     public static async Task<int> RunAsync(
-        OperatorCommand command, string node, IReadOnlyDictionary<string, string> values, Terminal terminal,
-            bool isJson, CancellationToken cancel)
+        OperatorRequest request, string node, Terminal terminal, bool isJson, CancellationToken cancel)
     {
+        var command = OperatorPalette.Find(request);
         var exit = ExitCode.Done;
         try
         {
-            await foreach (var reply in OperatorClient.RunAsync(command, UriOf(node), values, cancel))
+            await foreach (var reply in OperatorClient.RunAsync(request, UriOf(node), cancel))
             {
                 terminal.OutputText.WriteLine(
                     isJson ? reply.Document.ToJsonString(command.IsStream ? ResultJson.Compact : ResultJson.Indented)
@@ -74,37 +74,25 @@ internal static class OperatorCommands
     }
 
     /// <summary>Runs a command at a hub and returns its only answer.</summary>
-    public static async Task<JsonNode> AnswerAsync(
-        string node, string group, string name, Dictionary<string, string> values, CancellationToken cancel)
-    {
-        await foreach (var reply in OperatorClient.RunAsync(
-            OperatorPalette.Find(group, name)!, UriOf(node), values, cancel))
-            return reply.Document;
-        throw new InvalidOperationException($"The hub did not answer '{group} {name}'.");
-    }
+    public static async Task<JsonNode> AnswerAsync(string node, OperatorRequest request, CancellationToken cancel) =>
+        (await OperatorClient.RunAsync(request, UriOf(node), cancel).SingleAsync(cancel)).Document;
 
     /// <summary>Submits a job file, as <c>job submit</c> does.</summary>
     public static async Task SubmitAsync(string node, string file, Terminal terminal, CancellationToken cancel)
     {
-        var values = new Dictionary<string, string>
-        {
-            ["file"] = OperatorRequest.TextOf(file),
-            [OperatorRequest.PathOf("file")] = file,
-        };
-        await SendStartAsync(node, values, terminal, cancel);
-        await AnswerAsync(node, "job", "submit", values, cancel);
+        var request = await PrepareAsync(node, OperatorRequest.SubmitJob.Read(file), terminal, cancel);
+        await AnswerAsync(node, request, cancel);
     }
 
     /// <summary>The answers of <c>job watch</c>.</summary>
     public static IAsyncEnumerable<OperatorReply> WatchAsync(string node, string job, CancellationToken cancel) =>
-        OperatorClient.RunAsync(OperatorPalette.Find("job", "watch")!, UriOf(node),
-            new Dictionary<string, string> { ["name"] = job }, cancel);
+        OperatorClient.RunAsync(new OperatorRequest.WatchJob(job), UriOf(node), cancel);
 
     /// <summary>Fetches a job's model from the hub, and writes its files into a folder.</summary>
     public static async Task<TrainedModel> ExportModelAsync(
         string node, string job, string folder, CancellationToken cancel)
     {
-        var model = TrainedModel.Of(await AnswerAsync(node, "job", "export", new() { ["name"] = job }, cancel));
+        var model = TrainedModel.Of(await AnswerAsync(node, new OperatorRequest.ExportJob(job), cancel));
         new ResultFolder(folder).WriteModel(model);
         return model;
     }
@@ -112,7 +100,7 @@ internal static class OperatorCommands
     private static CommandWithExample Create(OperatorCommand command, Terminal terminal, Option<bool> json)
     {
         var made = new CommandWithExample(command.Name, command.Description, $"fedactors {command.Example}");
-        var readers = command.Arguments.Select(argument => (argument, Declare(made, argument))).ToArray();
+        var readers = command.Arguments.ToDictionary(argument => argument, argument => Declare(made, argument));
         var node = Node;
         made.Add(node);
         var output = Optional<string?>("--out", "DIR",
@@ -121,15 +109,13 @@ internal static class OperatorCommands
             made.Add(output);
         made.SetAction(async (parsed, cancel) =>
         {
-            var values = new Dictionary<string, string>();
-            foreach (var (argument, read) in readers)
-                Add(values, argument, read(parsed));
-            if (command is { Group: "job", Name: "submit" })
-                await SendStartAsync(parsed.GetValue(node)!, values, terminal, cancel);
-            if (parsed.GetValue(output) is { } folder)
-                return await ExportAsync(
-                    parsed.GetValue(node)!, values, folder, terminal, parsed.GetValue(json), cancel);
-            return await RunAsync(command, parsed.GetValue(node)!, values, terminal, parsed.GetValue(json), cancel);
+            var endpoint = parsed.GetValue(node)!;
+            var request = command.Parse(argument => readers[argument](parsed));
+            if (request is OperatorRequest.SubmitJob job)
+                request = await PrepareAsync(endpoint, job, terminal, cancel);
+            if (request is OperatorRequest.ExportJob export && parsed.GetValue(output) is { } folder)
+                return await ExportAsync(endpoint, export.Name, folder, terminal, parsed.GetValue(json), cancel);
+            return await RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
         });
         return made;
     }
@@ -138,7 +124,7 @@ internal static class OperatorCommands
     private static Func<ParseResult, string?> Declare(Command command, OperatorArgument argument)
     {
         var (name, value, description, kind, isRequired) = argument;
-        if (kind is ArgumentKind.Word or ArgumentKind.File)
+        if (kind is ArgumentKind.Word or ArgumentKind.Number or ArgumentKind.File)
         {
             var arity = isRequired ? ArgumentArity.ExactlyOne : ArgumentArity.ZeroOrOne;
             var word = new Argument<string?>(value) { Description = description, Arity = arity };
@@ -158,13 +144,12 @@ internal static class OperatorCommands
     }
 
     private static async Task<int> ExportAsync(
-        string node, Dictionary<string, string> values, string folder, Terminal terminal, bool isJson,
-        CancellationToken cancel)
+        string node, string job, string folder, Terminal terminal, bool isJson, CancellationToken cancel)
     {
         if (File.Exists(Path.Combine(folder, "summary.json")))
             throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
                 "The folder holds the results of a simulation.", folder, "Give another folder with --out."));
-        var model = await ExportModelAsync(node, values["name"], folder, cancel);
+        var model = await ExportModelAsync(node, job, folder, cancel);
         terminal.Notes(model.Notes);
         terminal.OutputText.WriteLine(isJson
             ? new JsonObject { ["job"] = model.Job, ["modelSha256"] = model.Sha256, ["folder"] = folder }.ToJsonString()
@@ -198,24 +183,14 @@ internal static class OperatorCommands
     }
 
     // A job of the hospitals' own program starts from weights that only this machine has.
-    private static async Task SendStartAsync(
-        string node, Dictionary<string, string> values, Terminal terminal, CancellationToken cancel)
+    private static async Task<OperatorRequest.SubmitJob> PrepareAsync(
+        string node, OperatorRequest.SubmitJob job, Terminal terminal, CancellationToken cancel)
     {
-        values["file"] = WithInputs(values["file"], values[OperatorRequest.PathOf("file")], terminal, cancel);
-        var submission =
-            JobSubmission.Of(values["file"], values[OperatorRequest.PathOf("file")], ProgramFiles.DigestOf);
+        var text = WithInputs(job.File, job.FilePath, terminal, cancel);
+        var submission = JobSubmission.Of(text, job.FilePath, ProgramFiles.DigestOf);
         if (submission.Start is { } start)
             await OperatorClient.SendWeightsAsync(UriOf(node), start, cancel);
-        values["file"] = submission.Text;
-    }
-
-    private static void Add(Dictionary<string, string> values, OperatorArgument argument, string? value)
-    {
-        if (value is null)
-            return;
-        values[argument.Name] = argument.Kind == ArgumentKind.File ? OperatorRequest.TextOf(value) : value;
-        if (argument.Kind == ArgumentKind.File)
-            values[OperatorRequest.PathOf(argument.Name)] = value;
+        return job with { File = submission.Text };
     }
 
     private static Uri UriOf(string node) =>

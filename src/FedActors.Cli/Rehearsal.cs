@@ -159,7 +159,7 @@ internal sealed class Rehearsal : IAsyncDisposable
     {
         try
         {
-            var answer = await OperatorCommands.AnswerAsync(Endpoint, "hospitals", "list", [], cancel);
+            var answer = await OperatorCommands.AnswerAsync(Endpoint, new OperatorRequest.ListHospitals(), cancel);
             return answer["hospitals"]!.AsArray()
                 .Where(hospital => (bool)hospital!["attached"]!)
                 .Select(hospital => $"{hospital!["hospital"]}");
@@ -172,7 +172,7 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private async Task<IEnumerable<string>> ListJobsAsync(CancellationToken cancel)
     {
-        var answer = await OperatorCommands.AnswerAsync(Endpoint, "job", "list", [], cancel);
+        var answer = await OperatorCommands.AnswerAsync(Endpoint, new OperatorRequest.ListJobs(), cancel);
         return answer["jobs"]!.AsArray().Select(job => $"{job!["job"]}");
     }
 

@@ -50,17 +50,13 @@ internal static class StatsCommand
     private static async Task<DescribedPatients> AskAsync(
         Terminal terminal, string node, string file, CancellationToken cancel)
     {
-        var text = OperatorCommands.WithInputs(OperatorRequest.TextOf(file), file, terminal, cancel);
+        var text = OperatorCommands.WithInputs(OperatorRequest.SubmitJob.Read(file).File, file, terminal, cancel);
         var read = Actors.Configuration.JobFile.Open(file, []);
         var plan = read.ReadOrThrow();
         var name = StatisticsJob.NameFor(plan);
         // A later value of a key wins in HOCON.
         text += $"\njob {{ kind = statistics, name = \"{name}\" }}\n";
-        var submitted = await OperatorCommands.AnswerAsync(node, "job", "submit", new()
-        {
-            ["file"] = text,
-            [OperatorRequest.PathOf("file")] = file,
-        }, cancel);
+        var submitted = await OperatorCommands.AnswerAsync(node, new OperatorRequest.SubmitJob(text, file), cancel);
         terminal.ProgressText.WriteLine((bool?)submitted["new"] == false
             ? $"Job {name} was submitted earlier, and the hospitals count only once. If their data have changed, give "
                 + "the job another name."
@@ -68,7 +64,7 @@ internal static class StatsCommand
         var last = "";
         while (true)
         {
-            var shown = await OperatorCommands.AnswerAsync(node, "job", "show", new() { ["name"] = name }, cancel);
+            var shown = await OperatorCommands.AnswerAsync(node, new OperatorRequest.ShowJob(name), cancel);
             var stage = (string?)shown["stage"];
             if (stage is "failed" or "aborted")
                 throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JobFailed,
@@ -90,7 +86,7 @@ internal static class StatsCommand
     public static async Task<DescribedPatients> ExportAsync(
         string node, JobPlan plan, DataStory story, CancellationToken cancel)
     {
-        var result = await OperatorCommands.AnswerAsync(node, "job", "export", new() { ["name"] = plan.Name }, cancel);
+        var result = await OperatorCommands.AnswerAsync(node, new OperatorRequest.ExportJob(plan.Name), cancel);
         var patients = new DescribedPatients(PatientStatistics.Of(result), plan, story, IsSimulation: false);
         return patients with { Notes = [.. patients.Shown.Doubts()] };
     }

@@ -41,8 +41,8 @@ public sealed class FedCommandActor : CommandHandlerActor
     {
         try
         {
-            var request = new OperatorRequest(_hub, ValuesOf(command, typed));
-            await foreach (var reply in command.Run(request, _end.Token))
+            var request = command.Parse(argument => ReadValue(command, argument, typed));
+            await foreach (var reply in command.RunAsync(_hub, request, _end.Token))
                 foreach (var line in reply.Text.Split('\n'))
                     sender.Tell(new CommandResponse(line, false));
             sender.Tell(CommandResponse.Empty);
@@ -57,22 +57,13 @@ public sealed class FedCommandActor : CommandHandlerActor
         }
     }
 
-    private static Dictionary<string, string> ValuesOf(OperatorCommand command, Command typed)
+    private static string? ReadValue(OperatorCommand command, OperatorArgument argument, Command typed)
     {
-        var values = new Dictionary<string, string>();
-        foreach (var argument in command.Arguments)
-        {
-            if (typed.Arguments.FirstOrDefault(pair =>
-                pair.Item1 == FedCommands.SwitchOf(argument))?.Item2 is not { } value)
-                continue;
-            values[argument.Name] = argument.Kind == ArgumentKind.File ? OperatorRequest.TextOf(value) : value;
-            if (argument.Kind == ArgumentKind.File)
-                values[OperatorRequest.PathOf(argument.Name)] = value;
-        }
-        foreach (var missing in command.Arguments.Where(argument => argument.IsRequired
-            && !values.ContainsKey(argument.Name)))
-            throw new FaultException(new Fault(FaultNumber.CommandNotUnderstood,
-                $"'{FedCommands.SwitchOf(missing)}' is missing.", command.Example, missing.Description));
-        return values;
+        var name = FedCommands.SwitchOf(argument);
+        var value = typed.Arguments.FirstOrDefault(pair => pair.Item1 == name)?.Item2;
+        if (value is null && argument.IsRequired)
+            throw new FaultException(new Fault(
+                FaultNumber.CommandNotUnderstood, $"'{name}' is missing.", command.Example, argument.Description));
+        return value;
     }
 }

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Hosting.Logging;
 using FedActors.Actors;
 using FedActors.Actors.Configuration;
+using FedActors.Actors.Logs;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
@@ -11,6 +13,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Tabular;
 using FedActors.Tabular.Tables;
+using Microsoft.Extensions.Logging;
 
 namespace FedActors.Simulation;
 
@@ -62,9 +65,13 @@ public sealed class InProcessFederation : IAsyncDisposable
         JobPlan plan, IReadOnlyCollection<KeyValuePair<HospitalId, ITrainer>> trainers, SimulationStorage storage,
         PatientTable? judged, SimulatedPrivacy? privacy = null)
     {
-        var config = ConfigurationFactory.ParseString(Dispatchers)
+        var config = ConfigurationFactory.ParseString(Dispatchers).WithFallback(AkkaLogger.Config)
             .WithFallback(storage.PersistenceConfig()).WithFallback(Reference.Config);
-        var system = ActorSystem.Create("fedactors", config);
+        var logs = LoggerFactory.Create(logging => LogFormatter.AddTo(logging, LogFormat.Text));
+        var setup = BootstrapSetup.Create().WithConfig(config).And(new LoggerFactorySetup(logs));
+        var system = ActorSystem.Create("fedactors", setup);
+        // This writes the last lines of the log.
+        system.RegisterOnTermination(logs.Dispose);
         var (hospitals, models) = (new LocalHospitals(), new ModelCache());
         var agents = ImmutableArray.CreateBuilder<IActorRef>(trainers.Count);
         var consortium = plan.SecureAggregation.Enabled

@@ -3,6 +3,7 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Tabular.Programs;
 using FedActors.Tabular.Statistics;

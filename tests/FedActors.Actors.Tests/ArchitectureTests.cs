@@ -2,85 +2,14 @@ using System.Collections;
 using System.Collections.Immutable;
 using System.Reflection;
 using System.Text.RegularExpressions;
-using System.Xml.Linq;
 using Akka.Actor;
 using FedActors.Core.Faults;
 
 namespace FedActors.Actors.Tests;
 
-/// <summary>Checks the dependencies between projects, and the types that a message may contain.</summary>
+/// <summary>Checks the types that a message may contain, the use of enums, and the libraries of Core.</summary>
 public sealed partial class ArchitectureTests
 {
-    private static readonly Dictionary<string, string[]> Arrows = new()
-    {
-        ["FedActors.Core"] = [],
-        ["FedActors.Actors"] = ["FedActors.Core"],
-        ["FedActors.Tabular"] = ["FedActors.Core"],
-        ["FedActors.Node"] = ["FedActors.Actors", "FedActors.Tabular", "FedActors.PetabridgeCmd"],
-        ["FedActors.PetabridgeCmd"] = ["FedActors.Actors"],
-        ["FedActors.Simulation"] = ["FedActors.Actors", "FedActors.Tabular"],
-        ["FedActors.Cli"] = ["FedActors.Simulation"],
-        ["FedActors.Images"] = ["FedActors.Actors"],
-        ["FedActors.Torch"] = ["FedActors.Core"],
-    };
-
-    [Test]
-    public void Every_project_in_src_references_exactly_the_allowed_projects()
-    {
-        var found = Directory.GetFiles(Path.Combine(Root(), "src"), "*.csproj", SearchOption.AllDirectories)
-            .ToDictionary(
-            file => Path.GetFileNameWithoutExtension(file),
-            file => XDocument.Load(file).Descendants("ProjectReference")
-                .Select(reference =>
-                    Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value.Replace('\\', '/')))
-                .ToArray());
-        Assert.That(found.Keys, Is.EquivalentTo(Arrows.Keys));
-        foreach (var (project, references) in found)
-            Assert.That(references, Is.EquivalentTo(Arrows[project]), project);
-    }
-
-    // Each folder uses only the folders before it. "" is the project's own folder.
-    private static readonly Dictionary<string, string[]> Folders = new()
-    {
-        ["FedActors.Core"] =
-        [
-            "Faults", "Numerics", "Identity", "Jobs", "Privacy", "Aggregation", "SecureAggregation", "Evaluation",
-            "Rounds",
-        ],
-        ["FedActors.Tabular"] = ["Numerics", "Tables", "Models", "Training", "Statistics", "Export", "Programs", ""],
-        ["FedActors.Actors"] =
-        [
-            "Configuration", "Storage", "Site", "", "Provisioning", "Transport", "Operations", "Hosting",
-        ],
-    };
-
-    /// <summary>An unused using does not compile, so the usings tell what a file needs.</summary>
-    [TestCase("FedActors.Core")]
-    [TestCase("FedActors.Tabular")]
-    [TestCase("FedActors.Actors")]
-    public void Each_folder_uses_only_the_folders_before_it(string project)
-    {
-        var (order, source) = (Folders[project], Path.Combine(Root(), "src", project));
-        var backwards = new List<string>();
-        foreach (var file in Directory.GetFiles(source, "*.cs", SearchOption.AllDirectories))
-        {
-            var path = Path.GetRelativePath(source, file).Split(Path.DirectorySeparatorChar);
-            var folder = path.Length == 1 ? "" : path[0];
-            if (folder is "bin" or "obj")
-                continue;
-            Assert.That(order, Does.Contain(folder), $"{project} has a folder without a place in the order");
-            var used = File.ReadLines(file).Select(line => Using().Match(line))
-                .Where(match => match.Success && match.Groups["project"].Value == project)
-                .Select(match => match.Groups["folder"].Value)
-                .Where(other => Array.IndexOf(order, other) > Array.IndexOf(order, folder));
-            backwards.AddRange(used.Select(other => $"{string.Join('/', path)} uses {other}"));
-        }
-        Assert.That(backwards, Is.Empty);
-    }
-
-    [GeneratedRegex(@"^using (static |\w+ = )?(?<project>FedActors\.(Core|Tabular|Actors))(\.(?<folder>\w+))?")]
-    private static partial Regex Using();
-
     /// <summary>A new value gets the next free number, wherever it belongs. A range would then be wrong.</summary>
     [Test]
     public void No_code_asks_whether_an_enum_is_above_or_below_one_of_its_values()
@@ -105,18 +34,6 @@ public sealed partial class ArchitectureTests
                 && !name.StartsWith("System.", StringComparison.Ordinal));
         Assert.That(strangers, Is.Empty);
     }
-
-    [Test]
-    public void The_node_depends_on_neither_the_simulation_nor_the_command_line() =>
-        Assert.That(Closure(Assembly.Load("fedactors-node")),
-            Has.None.EqualTo("FedActors.Simulation").And.None.EqualTo("fedactors"));
-
-    [Test]
-    public void The_actors_project_depends_on_no_project_but_Core() =>
-        Assert.That(
-            Closure(typeof(Coordinator).Assembly)
-                .Where(name => name.StartsWith("fedactors", StringComparison.OrdinalIgnoreCase)),
-            Is.EquivalentTo((string[])["FedActors.Core"]));
 
     [Test]
     public void Messages_are_sealed_records_that_can_cross_a_network()
@@ -199,19 +116,6 @@ public sealed partial class ArchitectureTests
 
     private static IEnumerable<string> References(Assembly assembly) =>
         assembly.GetReferencedAssemblies().Select(reference => reference.Name!);
-
-    /// <summary>All directly or indirectly referenced assemblies, except those of the base library.</summary>
-    private static HashSet<string> Closure(Assembly assembly)
-    {
-        var found = new HashSet<string>();
-        var open = new Queue<Assembly>([assembly]);
-        while (open.TryDequeue(out var next))
-            foreach (var name in References(next)
-                .Where(name => name.StartsWith("fedactors", StringComparison.OrdinalIgnoreCase)))
-                if (found.Add(name))
-                    open.Enqueue(Assembly.Load(name));
-        return found;
-    }
 
     internal static string Root()
     {

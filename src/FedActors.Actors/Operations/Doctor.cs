@@ -36,7 +36,7 @@ public enum Health
 /// <param name="trainers">Opens a hospital's trainer.</param>
 public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
 {
-    internal const long LeastFreeBytes = 200L << 20;
+    public const long LeastFreeBytes = 200L << 20;
     private const long FewFreeBytes = 2L << 30;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);

@@ -4,7 +4,7 @@ using FedActors.Core.Faults;
 namespace FedActors.Actors.Site;
 
 /// <summary>Describes unexpected exceptions without revealing data.</summary>
-internal static class Unforeseen
+public static class Unforeseen
 {
     /// <summary>
     /// The fault for a round that an exception ended. Only messages about files are repeated, because any other message

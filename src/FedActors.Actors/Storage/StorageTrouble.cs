@@ -41,7 +41,7 @@ public sealed class StorageTrouble : IExtension
     }
 
     /// <summary>The fault that operators see for a failed database.</summary>
-    internal static Fault FaultOf(Exception cause) => cause switch
+    public static Fault FaultOf(Exception cause) => cause switch
     {
         SqliteException { SqliteErrorCode: SqliteFull }
             or PostgresException { SqlState: PostgresErrorCodes.DiskFull } => Full,

@@ -19,6 +19,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Actors.Transport;
 
@@ -98,6 +99,7 @@ public sealed class HospitalPort : IAsyncDisposable
             sockets.CreateBoundListenSocket = Bind;
         });
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>, LargeBlocks>();
+        builder.Services.AddSingleton<IHostLifetime, WithoutSignals>();
         _web = builder.Build();
         _web.Run(AnswerAsync);
 
@@ -346,4 +348,12 @@ public sealed class HospitalPort : IAsyncDisposable
     }
 
     private sealed record Member(HospitalId Hospital, SitePublicKey Key, DateTimeOffset ValidUntil);
+
+    // Signals belong to the node's host. The port must stay open until the hub has handed over its work.
+    private sealed class WithoutSignals : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
 }

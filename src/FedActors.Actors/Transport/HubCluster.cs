@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
-using Akka.Actor.Setup;
 using Akka.Cluster;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
 using Akka.Event;
+using Akka.Hosting;
 using Akka.Remote.Transport.DotNetty;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
@@ -84,9 +84,8 @@ public static class HubCluster
     /// Joins the cluster. Nodes with the hub's key can join, and the hospitals that <paramref name="plan"/> names.
     /// </summary>
     /// <param name="hospitalsAt">Where this node accepts hospitals; null if it does not.</param>
-    /// <param name="more">Further settings of the actor system.</param>
-    public static ActorSystem Join(
-        ClusterPlan plan, Kit kit, ECDsa key, HostPort? hospitalsAt, TimeProvider clock, Config more)
+    public static void Join(
+        AkkaConfigurationBuilder akka, ClusterPlan plan, Kit kit, ECDsa key, HostPort? hospitalsAt, TimeProvider clock)
     {
         var seeds = string.Join(", ", plan.Nodes.Select(node => $"\"akka.ssl.tcp://{Name}@{node}\""));
         var roles = string.Join(", ", plan.Roles
@@ -125,14 +124,12 @@ public static class HubCluster
                     stable-after = {{plan.StableAfter.TotalMilliseconds}}ms }
               }
             }
-            """).WithFallback(Refusing).WithFallback(Lively).WithFallback(more)
-                .WithFallback(ClusterSingleton.DefaultConfig())
-                .WithFallback(Reference.Config);
+            """).WithFallback(Refusing).WithFallback(Lively).WithFallback(ClusterSingleton.DefaultConfig());
+        akka.AddHocon(config, HoconAddMode.Prepend);
         // A hospital does not know which hospitals the hub admits. So it accepts all members of the federation.
-        return ActorSystem.Create(Name, ActorSystemSetup.Create(
-            BootstrapSetup.Create().WithConfig(config),
-            Tls(key, new Admission(
-                kit, IsHubWelcome: true, () => kit.IsHub ? plan.Hospitals : kit.Roster.Hospitals, clock))));
+        var admission = new Admission(
+            kit, IsHubWelcome: true, () => kit.IsHub ? plan.Hospitals : kit.Roster.Hospitals, clock);
+        akka.AddSetup(Tls(key, admission));
     }
 
     private static DotNettySslSetup Tls(ECDsa key, Admission admission) => new(

@@ -22,7 +22,7 @@ internal static class Leftovers
             else if (Path.Exists(folder))
             {
                 using var remove =
-                    Process.Start(new ProcessStartInfo("sh", ["-c", $"{{ {Script}; }} 2> /dev/null", folder]))!;
+                    ChildProcess.Start(new ProcessStartInfo("sh", ["-c", $"{{ {Script}; }} 2> /dev/null", folder]));
                 await remove.WaitForExitAsync();
             }
         }

@@ -90,7 +90,7 @@ internal sealed class ProgramProcess
         variables["FEDACTORS_STARTED"] = "1";
         variables["CUDA_DEVICE_ORDER"] = "PCI_BUS_ID";
         variables["CUDA_VISIBLE_DEVICES"] = gpus?.Visible ?? "";
-        var process = gpus is null ? Process.Start(start)! : gpus.Start(() => Process.Start(start)!);
+        var process = gpus is null ? ChildProcess.Start(start) : gpus.Start(() => ChildProcess.Start(start));
         return new ProgramProcess(process, folder, gpus);
     }
 

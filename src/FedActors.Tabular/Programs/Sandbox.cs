@@ -92,7 +92,7 @@ internal static class Sandbox
         {
             var start =
                 new ProcessStartInfo("bwrap", [.. System().Skip(1), "--", "true"]) { RedirectStandardError = true };
-            using var test = Process.Start(start)!;
+            using var test = ChildProcess.Start(start);
             test.StandardError.ReadToEnd();
             test.WaitForExit();
             return test.ExitCode == 0;

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Provisioning;
@@ -13,6 +12,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Hosting;
 using FedActors.Tabular;
 
 namespace FedActors.Actors.Tests.Hosting;
@@ -49,7 +49,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         await EndsWithTheModelOf(job, hub);
         foreach (var member in members)
             await ClusterMember.IsUp(member);
-        var nodes = await Ask(hub, "cluster", "show");
+        var nodes = await Ask(hub, new OperatorRequest.ShowCluster());
         Assert.That(nodes["nodes"]!.AsArray().Select(node => $"{node!["roles"]![0]} {node["status"]} {node["leads"]}"),
             Is.EquivalentTo((string[])["coordinator up true", "hospital up false", "hospital up false"]));
     }
@@ -82,14 +82,14 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     public async Task A_hospital_among_the_hubs_nodes_that_is_revoked_leaves_them()
     {
         _federation.WriteJob();
-        var attached = LogLine.Of((await StartHub("hospitals = [berlin]")).Systems[^1], "berlin is attached");
+        var attached = LogLine.Of((await StartHub("hospitals = [berlin]")).System, "berlin is attached");
         var berlin = await _federation.StartHospital("berlin", Member());
         await attached;
 
         _federation.Office.Federation.Revoke("berlin");
         _federation.Office.Federation.Package("hub", _federation.Office.KitOf("hub"));
 
-        await berlin.WhenEnded.WaitAsync(Patience);
+        await berlin.System.WhenTerminated.WaitAsync(Patience);
     }
 
     [Test]
@@ -100,7 +100,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var members = new List<Node>();
         foreach (var hospital in (string[])["berlin", "madrid"])
         {
-            var attached = LogLine.Of(hub.Systems[^1], $"{hospital} is attached");
+            var attached = LogLine.Of(hub.System, $"{hospital} is attached");
             members.Add(await _federation.StartHospital(hospital, Member()));
             await attached;
             await ClusterMember.IsUp(members[^1]);
@@ -109,8 +109,8 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         _federation.Office.Federation.Revoke("berlin");
         _federation.Office.Federation.Package("hub", _federation.Office.KitOf("hub"));
 
-        await members[0].WhenEnded.WaitAsync(Patience);
-        Assert.That((await Ask(hub, "cluster", "show"))["nodes"]!.AsArray()
+        await members[0].System.WhenTerminated.WaitAsync(Patience);
+        Assert.That((await Ask(hub, new OperatorRequest.ShowCluster()))["nodes"]!.AsArray()
             .Count(node => $"{node!["roles"]![0]} {node["status"]}" == "hospital up"), Is.EqualTo(1));
     }
 
@@ -126,7 +126,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
             isRotation: true, TimeSpan.FromDays(30));
         office.Federation.Package("berlin", office.KitOf("berlin"));
 
-        await berlin.WhenEnded.WaitAsync(Patience);
+        await berlin.System.WhenTerminated.WaitAsync(Patience);
     }
 
     [Test]
@@ -139,7 +139,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
 
         await hub.DisposeAsync();
 
-        await berlin.WhenEnded.WaitAsync(Patience);
+        await berlin.System.WhenTerminated.WaitAsync(Patience);
     }
 
     [Test]
@@ -150,15 +150,15 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         using var stranger = new TcpListener(IPAddress.Loopback, 0);
         stranger.Start();
         var address = new HostPort("127.0.0.1", ((IPEndPoint)stranger.LocalEndpoint).Port);
-        var failed = LogLine.Of(hub.Systems[^1], $"{address}");
+        var failed = LogLine.Of(hub.System, $"{address}");
 
-        HubCluster.GatewayOf(address, hub.Systems[^1]).Tell(new SessionProtocol.Broken(default));
+        HubCluster.GatewayOf(address, hub.System).Tell(new SessionProtocol.Broken(default));
         using (var call = await stranger.AcceptSocketAsync().WaitAsync(Patience))
             await call.ReceiveAsync(new byte[4096]);
         await failed;
 
         await ClusterMember.IsUp(await _federation.StartHospital("berlin", Member()));
-        Assert.That(CoordinatedShutdown.Get(hub.Systems[^1]).ShutdownReason, Is.Null);
+        Assert.That(CoordinatedShutdown.Get(hub.System).ShutdownReason, Is.Null);
     }
 
     /// <summary>
@@ -198,7 +198,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         }
 
         await EndsWithTheModelOf(job, hub);
-        var rounds = await Ask(hub, "rounds", "list");
+        var rounds = await Ask(hub, new OperatorRequest.ListRounds());
         Assert.That(rounds["failedAttempts"]!.AsArray(), Is.Empty);
         Assert.That(rounds["rounds"]!.AsArray().Select(one => one!["dropped"]!.AsArray().Count), Is.All.Zero);
     }
@@ -209,19 +209,19 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var job = _federation.WriteJob();
         var hub = await StartHub();
         var aggregator = await StartAggregator(hub);
-        var opened = LogLine.Of(aggregator.Systems[0], "Round small#3: its sum is opened here");
+        var opened = LogLine.Of(aggregator.System, "Round small#3: its sum is opened here");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
 
         await EndsWithTheModelOf(job, hub);
         await opened;
-        var nodes = (await Ask(aggregator, "cluster", "show"))["nodes"]!.AsArray();
+        var nodes = (await Ask(aggregator, new OperatorRequest.ShowCluster()))["nodes"]!.AsArray();
         Assert.That(nodes.Select(node => $"{node!["roles"]![0]} {node["status"]} {node["leads"]}"),
             Is.EquivalentTo((string[])["coordinator up true", "aggregator up false"]));
-        Assert.That(() => Ask(aggregator, "job", "list"), Throws.TypeOf<FaultException>()
+        Assert.That(() => Ask(aggregator, new OperatorRequest.ListJobs()), Throws.TypeOf<FaultException>()
             .With.Message.StartsWith($"FA-7102: This node does not lead the hub. The leader is {_hub}."));
         Assert.That(((Node[])[hub, aggregator]).Select(node =>
-            node.Operators!.Value.System.Settings.Config.GetString("petabridge.cmd.host")), Is.All.EqualTo("127.0.0.1"));
+            node.System.Settings.Config.GetString("petabridge.cmd.host")), Is.All.EqualTo("127.0.0.1"));
     }
 
     [Test]
@@ -230,17 +230,17 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var job = _federation.WriteJob(keys: "training { rounds = 12 }");
         var hub = await StartHub();
         var aggregator = await StartAggregator(hub);
-        var opened = LogLine.Of(aggregator.Systems[0], "Round small#4: its sum is opened here");
-        var lost = LogLine.Of(hub.Systems[0], "is lost, the session goes on here");
+        var opened = LogLine.Of(aggregator.System, "Round small#4: its sum is opened here");
+        var lost = LogLine.Of(hub.System, "is lost, the session goes on here");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
 
         await opened;
-        ((ExtendedActorSystem)aggregator.Systems[0]).Abort();
+        ((ExtendedActorSystem)aggregator.System).Abort();
 
         await lost;
         await EndsWithTheModelOf(job, hub);
-        Assert.That((await Ask(hub, "rounds", "list"))["failedAttempts"]!.AsArray(), Is.Empty);
+        Assert.That((await Ask(hub, new OperatorRequest.ListRounds()))["failedAttempts"]!.AsArray(), Is.Empty);
     }
 
     private Task<Node> StartHub(string cluster = "") => _federation.StartHub(
@@ -253,7 +253,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var file = _federation.Office.PathOf("hub", "aggregator.conf");
         File.WriteAllText(file, $$"""
             node {
-              role = hub, data = aggregator
+              role = hub, data = aggregator, hub.management.port = off
               identity { kit = "kit", key = "hub.key" }
               hub.cluster {
                 nodes = ["{{_hub}}"], self = "127.0.0.1:{{SmallFederation.FreePort()}}", roles = [aggregator]
@@ -262,9 +262,9 @@ public sealed class ClusterMembersTests : IAsyncDisposable
             """);
         var node = await SmallFederation.StartNode(NodeFile.Read(file));
         _nodes.Add(node);
-        var cluster = Akka.Cluster.Cluster.Get(hub.Systems[0]);
+        var cluster = Akka.Cluster.Cluster.Get(hub.System);
         var isUp = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        hub.Systems[0].ActorOf(Props.Create<Watcher>(isUp));
+        hub.System.ActorOf(Props.Create<Watcher>(isUp));
         await isUp.Task.WaitAsync(Patience);
         Assert.That(cluster.State.Members.Count, Is.EqualTo(2));
         return node;
@@ -281,13 +281,8 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));
     }
 
-    private static async Task<JsonNode> Ask(Node hub, string group, string name)
-    {
-        var request = new OperatorRequest(hub.Operators!.Value.Palette, new Dictionary<string, string>());
-        await foreach (var reply in OperatorPalette.Find(group, name)!.Run(request, CancellationToken.None))
-            return reply.Document;
-        throw new InvalidOperationException($"'{group} {name}' gave no answer.");
-    }
+    private static async Task<JsonNode> Ask(Node hub, OperatorRequest request) =>
+        (await OperatorPalette.RunAsync(hub.Operators!, request, CancellationToken.None).SingleAsync()).Document;
 
     /// <summary>Waits until an aggregator is up.</summary>
     private sealed class Watcher : ReceiveActor

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Akka.Actor;
-using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Site;
@@ -9,6 +8,7 @@ using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
+using FedActors.Hosting;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
 using FedActors.Tabular.Export;
@@ -59,7 +59,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     {
         var job = WriteSurvivalJob();
         var hub = await _federation.StartHub("job = small.conf");
-        var said = LogLine.Of(hub.Operators!.Value.System, moment);
+        var said = LogLine.Of(hub.System, moment);
         await StartHospitalsWithDays();
         await said;
         await _federation.StopAsync("hub");
@@ -100,8 +100,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     private Task StartHospitalsWithDays() =>
         StartHospitals((_, text) => text.Replace("SELECT x,", "SELECT 30 * nr + 10 AS days, x,", StringComparison.Ordinal));
 
-    private static TrainedModel ExportOf(Node hub) => TrainedModel.Of(OperatorPalette.Find("job", "export")!
-        .Run(new OperatorRequest(hub.Operators!.Value.Palette, new Dictionary<string, string> { ["name"] = "small" }), default)
+    private static TrainedModel ExportOf(Node hub) => TrainedModel.Of(OperatorPalette
+        .RunAsync(hub.Operators!, new OperatorRequest.ExportJob("small"), default)
         .ToBlockingEnumerable().Single().Document);
 
     [TestCase("Job small.statistics begins")]
@@ -111,7 +111,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     {
         var job = WriteJob(Open);
         var hub = await _federation.StartHub("job = small.conf");
-        var said = LogLine.Of(hub.Operators!.Value.System, moment);
+        var said = LogLine.Of(hub.System, moment);
         await StartHospitals();
         await said;
         await _federation.StopAsync("hub");
@@ -168,7 +168,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var hub = await _federation.StartHub("job = small.conf");
         var said = new List<Task>
         {
-            LogLine.Of(hub.Operators!.Value.System, "3 of 24 patients are left out, because they have no usable value in 'y'."),
+            LogLine.Of(hub.System, "3 of 24 patients are left out, because they have no usable value in 'y'."),
         };
         foreach (var hospital in SmallFederation.Hospitals)
         {
@@ -178,7 +178,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             var node = await _federation.StartAsync(file);
             // The job begins when the last hospital is there.
             if (said.Count == 1)
-                said.Add(LogLine.Of(node.Systems[0], "Patients who are left out: 1. The reason: no value in the target 'y'."));
+                said.Add(LogLine.Of(node.System, "Patients who are left out: 1. The reason: no value in the target 'y'."));
         }
 
         var ended = await EndOf(hub);

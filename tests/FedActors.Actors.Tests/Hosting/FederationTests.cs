@@ -2,13 +2,13 @@ using System.Runtime.Versioning;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
+using FedActors.Hosting;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Time.Testing;
 
@@ -302,7 +302,7 @@ public sealed class FederationTests : IAsyncDisposable
             await _federation.StartHospital(hospital);
         server.Kill();
         await _federation.StartHospital(SmallFederation.Hospitals[2]);
-        Assert.That(() => StorageTrouble.Of(hub.Systems[0]).Now, Is.Not.Null.After(60_000, 50));
+        Assert.That(() => StorageTrouble.Of(hub.System).Now, Is.Not.Null.After(60_000, 50));
         server.Restart();
 
         // The job scheduler stops while its database is away, and a question in that time gets no answer.
@@ -317,7 +317,7 @@ public sealed class FederationTests : IAsyncDisposable
         await using var berlin = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHospital("berlin")),
             clock);
 
-        var told = LogLine.Of(berlin.Systems[0], FaultNumber.CertificateExpiresSoon.Code());
+        var told = LogLine.Of(berlin.System, FaultNumber.CertificateExpiresSoon.Code());
         clock.Advance(TimeSpan.FromDays(1));
 
         await told;
@@ -326,7 +326,7 @@ public sealed class FederationTests : IAsyncDisposable
     [Test]
     public async Task A_hospital_notices_at_once_that_its_hub_went_and_calls_until_it_is_back()
     {
-        var berlin = (await _federation.StartHospital("berlin")).Systems[0];
+        var berlin = (await _federation.StartHospital("berlin")).System;
         var attached = LogLine.Of(berlin, "is attached to its hub");
         await _federation.StartHub("");
         await attached;
@@ -343,7 +343,7 @@ public sealed class FederationTests : IAsyncDisposable
     [Test]
     public async Task A_hospital_leaves_a_hub_whose_key_was_replaced_and_does_not_return_to_it()
     {
-        var (office, berlin) = (_federation.Office, (await _federation.StartHospital("berlin")).Systems[0]);
+        var (office, berlin) = (_federation.Office, (await _federation.StartHospital("berlin")).System);
         var attached = LogLine.Of(berlin, "is attached to its hub");
         await _federation.StartHub("");
         await attached;
@@ -358,7 +358,7 @@ public sealed class FederationTests : IAsyncDisposable
     [Test]
     public async Task A_slowly_copied_kit_takes_effect_when_its_last_file_arrives()
     {
-        var (office, berlin) = (_federation.Office, (await _federation.StartHospital("berlin")).Systems[0]);
+        var (office, berlin) = (_federation.Office, (await _federation.StartHospital("berlin")).System);
         office.Federation.Sign(office.PathOf("berlin", "berlin.csr"), isRotation: true, TimeSpan.FromDays(30));
         office.Federation.Revoke("paris");
         office.Federation.Package("berlin", office.PathOf("new-kit"));
@@ -381,8 +381,8 @@ public sealed class FederationTests : IAsyncDisposable
         Directory.CreateDirectory(Path.GetDirectoryName(results)!);
         await File.WriteAllTextAsync(results, "");
         var hub = await _federation.StartHub("job = small.conf");
-        var inbox = Inbox.Create(hub.Operators!.Value.System);
-        hub.Operators.Value.System.EventStream.Subscribe(inbox.Receiver, typeof(Warning));
+        var inbox = Inbox.Create(hub.System);
+        hub.System.EventStream.Subscribe(inbox.Receiver, typeof(Warning));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
 

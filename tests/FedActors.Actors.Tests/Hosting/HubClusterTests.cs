@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Rounds;
+using FedActors.Hosting;
 using NUnit.Framework.Interfaces;
 
 namespace FedActors.Actors.Tests.Hosting;
@@ -83,8 +83,7 @@ public sealed class HubClusterTests : IAsyncDisposable
 
         var committed = CommittedByAnother(hub);
         hub.Links[0].Refuse();
-        foreach (var system in hub.Nodes[0].Systems)
-            ((ExtendedActorSystem)system).Abort();
+        ((ExtendedActorSystem)hub.Nodes[0].System).Abort();
         hub.Links[0].Cut();
 
         await committed;
@@ -110,10 +109,10 @@ public sealed class HubClusterTests : IAsyncDisposable
         hub.Links[0].Cut();
 
         // The old leader keeps committing rounds. Stop one of the three hospitals so that it cannot finish the job.
-        await LogLine.Of(hub.Nodes[0].Systems[0], "is committed");
+        await LogLine.Of(hub.Nodes[0].System, "is committed");
         await _federation.StopAsync("paris");
         // In production, the process exits when this task completes.
-        await hub.Nodes[0].WhenEnded.WaitAsync(Patience);
+        await hub.Nodes[0].System.WhenTerminated.WaitAsync(Patience);
         await hub.Nodes[0].DisposeAsync();
         await StartHospital("paris", hub.HubSetting);
         await committed;
@@ -129,7 +128,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     {
         using var server = Postgres.Start();
         await using var hub = await Begin(server, "stable-after = 1s, roles = [coordinator, aggregator]");
-        var opened = hub.Nodes[1..].Select(node => LogLine.Of(node.Systems[0], "its sum is opened here")).ToArray();
+        var opened = hub.Nodes[1..].Select(node => LogLine.Of(node.System, "its sum is opened here")).ToArray();
         foreach (var link in hub.Links)
             link.BytesPerSecond = 128_000;
 
@@ -141,7 +140,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         Assert.That(EpochOf(server), Is.EqualTo(hub.Epoch), "the leader never changed");
         // What 'cluster show' says, at a node that does not lead.
         Assert.That(
-            hub.Nodes[1].Operators!.Value.Palette.Nodes()
+            hub.Nodes[1].Operators!.Nodes()
                 .Select(node => $"{node.Address} {node.Status} {node.IsLeader}"),
             Is.EquivalentTo(hub.Links.Select((link, index) => $"{link.Address} up {index == 0}")));
     }
@@ -162,14 +161,14 @@ public sealed class HubClusterTests : IAsyncDisposable
             links[hub.Nodes.Count].Listen();
             hub.Nodes.Add(node);
             if (hub.Nodes.Count == 1)
-                await LogLine.Of(node.Systems[0], "is JOINING itself");
+                await LogLine.Of(node.System, "is JOINING itself");
             else
                 await Leading(hub.Nodes[0]);
         }
         // Only nodes that are up count towards a majority. With just two up, the first would survive the split.
         foreach (var node in hub.Nodes)
             await ClusterMember.IsUp(node);
-        var begun = LogLine.Of(hub.Nodes[0].Systems[0], "Round 2 is committed");
+        var begun = LogLine.Of(hub.Nodes[0].System, "Round 2 is committed");
         foreach (var hospital in SmallFederation.Hospitals)
             await StartHospital(hospital, hubs);
         await begun;
@@ -189,7 +188,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         LogLine.Keep(await _federation.StartHospital(hospital, section), hospital, _said);
 
     private static Task CommittedByAnother(LinkedHub hub) =>
-        Task.WhenAny(hub.Nodes[1..].Select(node => LogLine.Of(node.Systems[0], "is committed"))).Unwrap();
+        Task.WhenAny(hub.Nodes[1..].Select(node => LogLine.Of(node.System, "is committed"))).Unwrap();
 
     private static async Task EndsWithoutTheFirst(LinkedHub hub, Postgres server)
     {
@@ -245,7 +244,7 @@ public sealed class HubClusterTests : IAsyncDisposable
 
         var leader = await await Task.WhenAny(Leading(second), Leading(third));
 
-        Assert.That(leader.Operators!.Value.Palette.Nodes(), Has.Length.EqualTo(2));
+        Assert.That(leader.Operators!.Nodes(), Has.Length.EqualTo(2));
     }
 
     private static async Task<Node> Leading(Node node)

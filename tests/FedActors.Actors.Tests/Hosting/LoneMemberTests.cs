@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
-using FedActors.Actors.Hosting;
 using FedActors.Actors.Tests.TestKit;
+using FedActors.Roles;
 
 namespace FedActors.Actors.Tests.Hosting;
 
@@ -46,7 +46,7 @@ public sealed class LoneMemberTests() : VirtualTimeTest("""
         var member = Up();
         string[] Shown(params Member[] unreachable) =>
         [
-            .. Node.NodesOf(new ClusterEvent.CurrentClusterState(
+            .. HubRole.ListNodes(new ClusterEvent.CurrentClusterState(
                 [member], [.. unreachable], [], member.Address, System.Collections.Immutable.ImmutableDictionary<string,
                 Address>.Empty)).Select(node => $"{node.Status} {node.IsLeader}"),
         ];

@@ -3,13 +3,13 @@ using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
-using FedActors.Management;
+using FedActors.Roles;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace FedActors.Actors.Tests.Hosting;
 
@@ -31,12 +31,9 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
 
     private readonly SmallFederation _federation = new(Hospitals);
     private readonly HttpClient _http = new();
-    private readonly List<ManagementEndpoint> _endpoints = [];
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var endpoint in _endpoints)
-            await endpoint.DisposeAsync();
         _http.Dispose();
         await _federation.DisposeAsync();
     }
@@ -46,13 +43,14 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     {
         _federation.WriteJob("small", "training.local-steps = 1\nprivacy { mode = patient-distributed, epsilon = 2 }");
         var node = await _federation.StartHub($"job = small.conf\n{Management(out var port)}");
-        var hub = await Open(node, "hub", port);
+        var hub = Locate(port);
         var hospitals = new List<string>();
         foreach (var hospital in Hospitals)
         {
             _federation.WritePolicy(hospital, "modes = [patient-distributed]");
             var section = $"{SmallFederation.PrivacySection}\n{Management(out port)}";
-            hospitals.Add(await Open(await _federation.StartHospital(hospital, section), hospital, port));
+            await _federation.StartHospital(hospital, section);
+            hospitals.Add(Locate(port));
         }
         var ended = await node.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
@@ -95,8 +93,8 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     public async Task A_hospital_without_its_hub_and_its_ledger_is_not_ready_and_says_why()
     {
         _federation.WritePolicy("bonn", hasLedger: false);
-        var node = await _federation.StartHospital("bonn", $"{SmallFederation.PrivacySection}\n{Management(out var port)}");
-        var at = await Open(node, "bonn", port);
+        await _federation.StartHospital("bonn", $"{SmallFederation.PrivacySection}\n{Management(out var port)}");
+        var at = Locate(port);
         var heard = _federation.Office.PathOf("bonn", "state", HubConnection.HeardMark);
 
         var (status, reasons) = await Get(at, "readyz");
@@ -137,15 +135,13 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         var node = await _federation.StartHub("");
         Assert.That(await node.Health.CheckAsync(default), Is.Empty);
 
-        var plan = NodeFile.Read(_federation.Office.PathOf("hub", "node.conf"));
-        var closed = new HostPort("127.0.0.1", SmallFederation.FreePort());
-        using var health = new NodeHealth(plan with { Hub = plan.Hub! with { Address = closed } }, node, TimeProvider.System);
-        Assert.That((await health.CheckAsync(default)).Single().What,
-            Is.EqualTo($"Hospitals cannot connect: port {closed.Port} is closed."));
+        await node.Services.GetRequiredService<HubRole>().DisposeAsync();
+        Assert.That((await node.Health.CheckAsync(default)).Single().What,
+            Is.EqualTo($"Hospitals cannot connect: port {_federation.Office.Port} is closed."));
 
-        StorageTrouble.Of(node.Systems[0]).Begin(new IOException("database or disk is full"));
+        StorageTrouble.Of(node.System).Begin(new IOException("database or disk is full"));
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
-            Is.EqualTo((FaultNumber[])[FaultNumber.DiskLow]));
+            Is.EqualTo((FaultNumber[])[FaultNumber.HubNotReady, FaultNumber.DiskLow]));
     }
 
     [Test]
@@ -162,19 +158,14 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         server.Kill();
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
             Is.EqualTo((FaultNumber[])[FaultNumber.DatabaseUnreachable]));
-        StorageTrouble.Of(node.Systems[0]).Begin(new TimeoutException("An operator's command failed meanwhile."));
+        StorageTrouble.Of(node.System).Begin(new TimeoutException("An operator's command failed meanwhile."));
         server.Restart();
         Assert.That(await node.Health.CheckAsync(default), Is.Empty);
     }
 
     private static string Management(out int port) => $"management {{ port = {port = SmallFederation.FreePort()} }}";
 
-    private async Task<string> Open(Node node, string site, int port)
-    {
-        var plan = NodeFile.Read(_federation.Office.PathOf(site, "node.conf"));
-        _endpoints.Add((await ManagementEndpoint.StartAsync(node, plan))!);
-        return $"http://127.0.0.1:{port}/";
-    }
+    private static string Locate(int port) => $"http://127.0.0.1:{port}/";
 
     private async Task<(HttpStatusCode Status, string Text)> Get(string at, string path)
     {

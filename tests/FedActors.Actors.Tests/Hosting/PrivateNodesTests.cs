@@ -1,10 +1,10 @@
 using System.Text;
 using Akka.Actor;
-using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Hosting;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Hosting;

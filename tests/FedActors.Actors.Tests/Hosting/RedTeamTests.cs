@@ -260,9 +260,9 @@ public sealed class RedTeamTests : IAsyncDisposable
     {
         var office = _federation.Office;
         _federation.WriteJob();
-        var edge = (await _federation.StartHub(WithAllPorts)).Systems[^1];
+        var edge = (await _federation.StartHub(WithAllPorts)).System;
         var attached = LogLine.Of(edge, "berlin is attached");
-        var berlin = (await _federation.StartHospital("berlin")).Systems[0];
+        var berlin = (await _federation.StartHospital("berlin")).System;
         await attached;
         using var certificate = CertificateOf(office);
         await using var line = await SiteLine.Attach(office, "madrid");

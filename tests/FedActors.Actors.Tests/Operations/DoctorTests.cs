@@ -31,7 +31,7 @@ public sealed class DoctorTests : IAsyncDisposable
         Assert.That(findings, Has.None.Matches<Finding>(finding => finding.Health == Health.Fail));
         Assert.That(Of(findings, "data folder").What, Does.Contain("in use by a running node"));
         Assert.That(Of(findings, "journal").What, Does.Contain("SQLite in WAL mode, every commit is flushed"));
-        Assert.That(node.WhenEnded.IsCompleted, Is.False);
+        Assert.That(node.System.WhenTerminated.IsCompleted, Is.False);
     }
 
     [Test]

@@ -16,16 +16,16 @@ public sealed class OperatorHubTests : ActorTest
     public async Task A_hub_whose_journal_fails_answers_from_memory_with_the_reason()
     {
         var (hub, scheduler) = Hub(JobStage.Running, "");
-        Assert.That(await Text(hub, "job", "list"), Does.Contain("running").And.Not.Contain("disk"));
+        Assert.That(await Text(hub, new OperatorRequest.ListJobs()), Does.Contain("running").And.Not.Contain("disk"));
 
         scheduler.Tell(PoisonPill.Instance);
         var failing = hub with { Storage = () => Full };
 
-        Assert.That(await Text(failing, "job", "list"),
+        Assert.That(await Text(failing, new OperatorRequest.ListJobs()),
             Does.Contain("small").And.Contain("The disk is full. Free some space."));
-        Assert.That(await Text(failing, "rounds", "explain"),
+        Assert.That(await Text(failing, new OperatorRequest.ExplainRound()),
             Is.EqualTo("Job small waits: The disk is full. Free some space."));
-        var refused = Assert.ThrowsAsync<FaultException>(() => Text(failing, "job", "pause", ("name", "small")))!;
+        var refused = Assert.ThrowsAsync<FaultException>(() => Text(failing, new OperatorRequest.PauseJob("small")))!;
         Assert.That(refused.ToString(), Does.Contain("FA-7098").And.Contain("The disk is full."));
     }
 
@@ -34,7 +34,7 @@ public sealed class OperatorHubTests : ActorTest
     {
         var (hub, _) = Hub(JobStage.Failed, "it cannot be trained");
 
-        var failed = Assert.ThrowsAsync<FaultException>(() => Text(hub, "job", "submit", ("file", "job {}")))!;
+        var failed = Assert.ThrowsAsync<FaultException>(() => Text(hub, new OperatorRequest.SubmitJob("job {}")))!;
 
         Assert.That(failed.ExitCode, Is.EqualTo(ExitCode.Failed));
         Assert.That(failed.ToString(), Does.Contain("FA-4003").And.Contain("it cannot be trained"));
@@ -48,14 +48,8 @@ public sealed class OperatorHubTests : ActorTest
         return (new OperatorHub(scheduler, () => [], TimeProvider.System), scheduler);
     }
 
-    private static async Task<string> Text(
-        OperatorHub hub, string group, string name, params (string Name, string Value)[] values)
-    {
-        var request = new OperatorRequest(hub, values.ToDictionary(pair => pair.Name, pair => pair.Value));
-        await foreach (var reply in OperatorPalette.Find(group, name)!.Run(request, CancellationToken.None))
-            return reply.Text;
-        return "";
-    }
+    private static async Task<string> Text(OperatorHub hub, OperatorRequest request) =>
+        (await OperatorPalette.RunAsync(hub, request, CancellationToken.None).SingleAsync()).Text;
 
     private sealed class Scheduler : ReceiveActor
     {

@@ -2,11 +2,9 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
-using FedActors.Management;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Operations;
@@ -293,8 +291,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         var port = SmallFederation.FreePort();
         var file = _federation.WriteJob();
-        var node = await _federation.StartHub($"management {{ port = {port} }}");
-        await using var endpoint = await ManagementEndpoint.StartAsync(node, PlanOf("hub"));
+        await _federation.StartHub($"management {{ port = {port} }}");
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}/") };
         var job = new Dictionary<string, string> { ["file"] = File.ReadAllText(file), ["file-path"] = file };
 
@@ -338,10 +335,11 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         using var holder = new TcpListener(IPAddress.Loopback, 0);
         holder.Start();
-        var node = await _federation.StartHub($"management {{ port = {((IPEndPoint)holder.LocalEndpoint).Port} }}");
+        var port = ((IPEndPoint)holder.LocalEndpoint).Port;
 
-        Assert.That(await Refusal(() => ManagementEndpoint.StartAsync(node, PlanOf("hub"))),
+        Assert.That(await Refusal(() => StartHub($"management.port = {port}")),
             Is.EqualTo(FaultNumber.PortInUse));
+        Assert.That(await Refusal(() => StartHub()), Is.Null, "The failed start has released its folder and ports.");
     }
 
     [TestCase(-3, "0 s ago")]
@@ -361,6 +359,10 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Assert.That(command.Example, Does.StartWith($"{command.Group} {command.Name}"));
             Assert.That(command.Description, Does.EndWith("."), command.Example);
             Assert.That(command.Arguments.Select(argument => argument.Name), Is.Unique.And.All.Match("^[a-z]+$"));
+            var ofRequest = command.RequestType.GetConstructors().Single().GetParameters()
+                .Where(parameter => parameter.Name != nameof(OperatorRequest.SubmitJob.FilePath))
+                .Select(parameter => (parameter.Name!.ToLowerInvariant(), !parameter.IsOptional));
+            Assert.That(command.Arguments.Select(one => (one.Name, one.IsRequired)), Is.EquivalentTo(ofRequest));
         }
     }
 
@@ -376,9 +378,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     }
 
     private async Task<OperatorHub> StartHub(string section = "") =>
-        (await _federation.StartHub(section)).Operators!.Value.Palette;
-
-    private NodePlan PlanOf(string site) => NodeFile.Read(_federation.Office.PathOf(site, "node.conf"));
+        (await _federation.StartHub(section)).Operators!;
 
     private async Task<OperatorReply> One(OperatorHub hub, string words, string? word = null,
         params (string Name, string Value)[] options)
@@ -395,14 +395,15 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     private IAsyncEnumerable<OperatorReply> Run(OperatorHub hub, string words, string? word = null,
         params (string Name, string Value)[] options)
     {
-        var command = OperatorPalette.Find(words.Split(' ')[0], words.Split(' ')[1])!;
+        var command = OperatorPalette.All.Single(one => $"{one.Group} {one.Name}" == words);
         var values = options.ToDictionary(option => option.Name, option => option.Value);
         if (word is not null)
         {
             var argument = command.Arguments.First(argument => argument.Kind != ArgumentKind.Option);
-            values[argument.Name] = argument.Kind == ArgumentKind.File ? File.ReadAllText(word) : word;
+            values[argument.Name] = word;
         }
-        return command.Run(new OperatorRequest(hub, values), _patience.Token);
+        var request = command.Parse(argument => values.GetValueOrDefault(argument.Name));
+        return command.RunAsync(hub, request, _patience.Token);
     }
 
     private static async Task<FaultNumber?> Refusal(Func<Task> work)

@@ -40,7 +40,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
         await using var federation = new SmallFederation();
         var hub = await federation.StartHub("petabridge-port = 9111");
 
-        var pbm = hub.Operators!.Value.System.Settings.Config.GetConfig("petabridge.cmd");
+        var pbm = hub.System.Settings.Config.GetConfig("petabridge.cmd");
 
         Assert.That((pbm.GetString("host"), pbm.GetInt("port")), Is.EqualTo(("127.0.0.1", 9111)));
     }

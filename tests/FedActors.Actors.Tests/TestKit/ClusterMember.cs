@@ -1,5 +1,5 @@
 using Akka.Cluster;
-using FedActors.Actors.Hosting;
+using FedActors.Hosting;
 
 namespace FedActors.Actors.Tests.TestKit;
 
@@ -10,7 +10,7 @@ internal static class ClusterMember
     public static Task IsUp(Node node)
     {
         var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Cluster.Get(node.Systems[0]).RegisterOnMemberUp(() => up.TrySetResult());
+        Cluster.Get(node.System).RegisterOnMemberUp(() => up.TrySetResult());
         return up.Task.WaitAsync(TimeSpan.FromSeconds(120));
     }
 }

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Hosting;
+using FedActors.Hosting;
 
 namespace FedActors.Actors.Tests.TestKit;
 
@@ -10,11 +10,7 @@ internal static class LogLine
 {
     /// <summary>Collects a node's log lines from now on.</summary>
     /// <param name="name">The name that labels each line.</param>
-    public static void Keep(Node node, string name, ConcurrentQueue<string> lines)
-    {
-        foreach (var system in node.Systems)
-            Keep(system, name, lines);
-    }
+    public static void Keep(Node node, string name, ConcurrentQueue<string> lines) => Keep(node.System, name, lines);
 
     /// <inheritdoc cref="Keep(Node, string, ConcurrentQueue{string})"/>
     public static void Keep(ActorSystem system, string name, ConcurrentQueue<string> lines) =>

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
@@ -11,6 +10,7 @@ using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
+using FedActors.Hosting;
 
 namespace FedActors.Actors.Tests.Transport;
 
@@ -44,7 +44,7 @@ public sealed class ProxyTests : IAsyncDisposable
         var job = _federation.WriteJob();
         var hub = await _federation.StartHub("job = small.conf");
         // berlin has no login at first.
-        var berlin = (await _federation.StartHospital("berlin", Section())).Systems[0];
+        var berlin = (await _federation.StartHospital("berlin", Section())).System;
         await LogLine.Of(berlin, "FA-7170");
         await _federation.StopAsync("berlin");
 
@@ -148,7 +148,7 @@ public sealed class ProxyTests : IAsyncDisposable
             target { column = y, centre = 0, scale = 1 }
             """);
         var hub = await _federation.StartHub("job = large.conf");
-        var open = LogLine.Of(hub.Systems[0], "Round large#1 is open");
+        var open = LogLine.Of(hub.System, "Round large#1 is open");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital, Section());
 

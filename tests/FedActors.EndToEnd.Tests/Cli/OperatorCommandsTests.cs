@@ -5,7 +5,6 @@ using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Core.Jobs;
-using FedActors.Management;
 
 namespace FedActors.EndToEnd.Tests.Cli;
 
@@ -98,8 +97,6 @@ public sealed class OperatorCommandsTests
         await using var federation = new SmallFederation();
         var (job, port) = (federation.Office.PathOf("hub", "plain.conf"), SmallFederation.FreePort());
         var hub = await federation.StartHub($"management {{ port = {port} }}");
-        await using var management =
-            await ManagementEndpoint.StartAsync(hub, NodeFile.Read(federation.Office.PathOf("hub", "node.conf")));
         File.WriteAllText(job, """
             job { name = plain, target = y }
             job.data.query = "SELECT range % 3 AS hospital, range % 7 AS \"größe (m.)\", range % 2 = 0 AS y FROM range(90)"
@@ -118,9 +115,7 @@ public sealed class OperatorCommandsTests
     {
         await using var federation = new SmallFederation();
         var (job, port) = (federation.WriteJob(), SmallFederation.FreePort());
-        var hub = await federation.StartHub($"management {{ port = {port} }}");
-        await using var management =
-            await ManagementEndpoint.StartAsync(hub, NodeFile.Read(federation.Office.PathOf("hub", "node.conf")));
+        await federation.StartHub($"management {{ port = {port} }}");
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital);
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
 
 namespace FedActors.Actors.Operations.Palette;
@@ -12,14 +13,76 @@ namespace FedActors.Actors.Operations.Palette;
 /// <param name="Group">First word, such as <c>job</c>.</param>
 /// <param name="Name">Second word, such as <c>submit</c>.</param>
 /// <param name="Example">The example without the program's name.</param>
-/// <param name="Run">Runs the command. Throws a <see cref="FaultException"/> if it fails or is refused.</param>
-/// <param name="IsChange">Whether the command changes anything. An HTTP GET never runs such a command.</param>
-/// <param name="IsStream">Whether the command keeps sending answers until it is cancelled or has no more to report.
-/// Other commands give one answer.</param>
-public sealed record OperatorCommand(
+public abstract record OperatorCommand(
+    string Group, string Name, string Description, string Example, ImmutableArray<OperatorArgument> Arguments)
+{
+    /// <summary>Whether the command changes anything. An HTTP GET never runs such a command.</summary>
+    public bool IsChange { get; init; }
+
+    /// <summary>Whether the command keeps sending answers until it is cancelled or has no more to report. Other
+    /// commands give one answer.</summary>
+    public bool IsStream { get; init; }
+
+    /// <summary>The command's path at the management endpoint.</summary>
+    public string Path => $"/fed/{Group}/{Name}";
+
+    public abstract Type RequestType { get; }
+
+    /// <exception cref="FaultException">The command failed or was refused.</exception>
+    public abstract IAsyncEnumerable<OperatorReply> RunAsync(
+        OperatorHub hub, OperatorRequest request, CancellationToken cancel);
+
+    public abstract void AddTo(IOperatorRoutes routes);
+
+    /// <summary>Makes the command's request from the words that a person has typed.</summary>
+    /// <param name="read">Returns an argument's value, or null if an optional argument was left out.</param>
+    /// <exception cref="FaultException">A file cannot be read, or a number is malformed.</exception>
+    public OperatorRequest Parse(Func<OperatorArgument, string?> read)
+    {
+        if (Arguments is [{ Kind: ArgumentKind.File } file])
+            return OperatorRequest.SubmitJob.Read(read(file)!);
+        var values = new JsonObject();
+        foreach (var argument in Arguments)
+        {
+            if (read(argument) is { } word)
+                values[argument.Name] = ParseValue(argument, word);
+        }
+        return (OperatorRequest)values.Deserialize(RequestType, JsonSerializerOptions.Web)!;
+    }
+
+    private JsonNode ParseValue(OperatorArgument argument, string word)
+    {
+        if (argument.Kind == ArgumentKind.Switch)
+            return true;
+        if (argument.Kind != ArgumentKind.Number)
+            return word;
+        if (int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+            return number;
+        throw new FaultException(new Fault(FaultNumber.Usage,
+            $"The {argument.Name} must be a whole number, not '{word}'.", "command line", $"Example: {Example}."));
+    }
+}
+
+/// <summary>An operator command with the type of its request.</summary>
+/// <param name="Handle">Runs the command at the hub.</param>
+public sealed record OperatorCommand<TRequest>(
     string Group, string Name, string Description, string Example, ImmutableArray<OperatorArgument> Arguments,
-    Func<OperatorRequest, CancellationToken, IAsyncEnumerable<OperatorReply>> Run, bool IsChange = false,
-    bool IsStream = false);
+    Func<OperatorHub, TRequest, CancellationToken, IAsyncEnumerable<OperatorReply>> Handle)
+    : OperatorCommand(Group, Name, Description, Example, Arguments) where TRequest : OperatorRequest
+{
+    public override Type RequestType => typeof(TRequest);
+
+    public override IAsyncEnumerable<OperatorReply> RunAsync(
+        OperatorHub hub, OperatorRequest request, CancellationToken cancel) => Handle(hub, (TRequest)request, cancel);
+
+    public override void AddTo(IOperatorRoutes routes) => routes.Add(this);
+}
+
+/// <summary>Receives each command with the type of its request, so that a web server can bind the request.</summary>
+public interface IOperatorRoutes
+{
+    void Add<TRequest>(OperatorCommand<TRequest> command) where TRequest : OperatorRequest;
+}
 
 /// <param name="Name">Lower case. An option has two dashes before its name.</param>
 /// <param name="Value">The placeholder for the value in help texts.</param>
@@ -32,8 +95,8 @@ public enum ArgumentKind
     Word = 1,
 
     /// <summary>
-    /// The path of a file on the machine where the command is typed. The hub receives the file's text, and its path for
-    /// error messages.
+    /// The path of a job file on the machine where the command is typed. The hub receives the file's text, and its path
+    /// for error messages.
     /// </summary>
     File = 2,
 
@@ -42,22 +105,9 @@ public enum ArgumentKind
 
     /// <summary>A name without a value.</summary>
     Switch = 4,
-}
 
-/// <summary>A command's arguments, and the hub that runs the command.</summary>
-/// <param name="Values">The values by argument name. A file argument has two entries: its text, and its path under <see
-/// cref="PathOf"/>.</param>
-public sealed record OperatorRequest(OperatorHub Hub, IReadOnlyDictionary<string, string> Values)
-{
-    /// <summary>The entry with the path of a file argument.</summary>
-    public static string PathOf(string argument) => argument + "-path";
-
-    public string? Get(string argument) => Values.GetValueOrDefault(argument);
-
-    /// <summary>Reads a file on the machine where its path was typed.</summary>
-    /// <exception cref="FaultException">The file cannot be read.</exception>
-    public static string TextOf(string file) => HoconStructure.ReadFile(file, FaultNumber.JobFileMissing,
-        "Give the path of a job file, for example samples/breast-tumour/job.conf.");
+    /// <summary>A whole number without a name.</summary>
+    Number = 5,
 }
 
 /// <summary>An answer, as JSON for programs and as text for people.</summary>

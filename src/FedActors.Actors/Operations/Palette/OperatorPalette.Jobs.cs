@@ -7,6 +7,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
 namespace FedActors.Actors.Operations.Palette;
 
@@ -15,14 +16,13 @@ public static partial class OperatorPalette
 {
     private static readonly TimeSpan Rhythm = TimeSpan.FromMilliseconds(250);
 
-    private static async Task<OperatorReply> SubmitAsync(OperatorRequest request, CancellationToken cancel)
+    private static async Task<OperatorReply> SubmitAsync(OperatorHub hub, SubmitJob request, CancellationToken cancel)
     {
-        var where = request.Get(OperatorRequest.PathOf("file")) ?? "job file";
-        var accepted = await request.Hub.AskAsync<JobScheduler.Accepted>(
-            new JobScheduler.Submit(request.Get("file")!, where, false), cancel);
+        var accepted = await hub.AskAsync<JobScheduler.Accepted>(
+            new JobScheduler.Submit(request.File, request.FilePath, false), cancel);
         if (accepted is { WasNew: true, Notice: null })
-            await ThrowIfFailedAsync(request.Hub, accepted.Job, cancel);
-        if (accepted.WasNew && (await request.Hub.JobAsync(accepted.Job, cancel)).Job is var job
+            await ThrowIfFailedAsync(hub, accepted.Job, cancel);
+        if (accepted.WasNew && (await hub.JobAsync(accepted.Job, cancel)).Job is var job
             && job.Stage != JobStage.Done && job.Prepared?.At < job.SubmittedAt)
             accepted = accepted with { Notice = $"{accepted.Notice} {JobScheduler.KeepsStatistics}".TrimStart() };
         return new OperatorReply(
@@ -63,12 +63,12 @@ public static partial class OperatorPalette
     }
 
     // Sends a change to the scheduler. The document names the changed job or hospital.
-    private static Answer Asking(
-        Func<OperatorRequest, object> change, Func<string, string> done, Func<string, string> known) =>
-        async (request, cancel) =>
+    private static Answer<T> Asking<T>(
+        Func<T, object> change, Func<string, string> done, Func<string, string> known) =>
+        async (hub, request, cancel) =>
         {
             var asked = change(request);
-            var (name, wasNew) = await request.Hub.AskAsync<JobScheduler.Accepted>(asked, cancel);
+            var (name, wasNew) = await hub.AskAsync<JobScheduler.Accepted>(asked, cancel);
             return new OperatorReply(
                 new JsonObject { [asked is JobScheduler.Suspend ? "hospital" : "job"] = name, ["new"] = wasNew },
                 wasNew ? done(name) : known(name));
@@ -78,13 +78,12 @@ public static partial class OperatorPalette
     private static OperatorReply ListOf(string key, IEnumerable<JsonObject> items, string text) =>
         new(new JsonObject { [key] = new JsonArray([.. items]) }, text);
 
-    private static string ReasonOf(OperatorRequest request) =>
-        request.Get("reason") is { Length: > 0 } text ? text : "No reason given.";
+    private static string ReasonOrDefault(string? reason) => string.IsNullOrEmpty(reason) ? "No reason given." : reason;
 
-    private static async Task<OperatorReply> ListAsync(OperatorRequest request, CancellationToken cancel)
+    private static async Task<OperatorReply> ListAsync(OperatorHub hub, ListJobs request, CancellationToken cancel)
     {
-        var view = await request.Hub.ViewAsync(cancel);
-        var (jobs, storage, now) = (view.Jobs, request.Hub.Storage(), request.Hub.Clock.GetUtcNow());
+        var view = await hub.ViewAsync(cancel);
+        var (jobs, storage, now) = (view.Jobs, hub.Storage(), hub.Clock.GetUtcNow());
         var table = TextTable.Of(["JOB", "STAGE", "PROGRESS", "SUBMITTED", "REASON"], jobs.Select(job => (string[])
             [job.Job.Name, Word(job.Stage), RoundReport.Progress(job, now), Time(job.Job.SubmittedAt), ReasonOf(job)]));
         return ListOf("jobs", jobs.Select(job => Document(job, ReasonOf(job))),
@@ -93,11 +92,11 @@ public static partial class OperatorPalette
         string ReasonOf(JobScheduler.JobView job) => RoundReport.Reason(view, job, storage);
     }
 
-    private static async Task<OperatorReply> ShowAsync(OperatorRequest request, CancellationToken cancel)
+    private static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowJob request, CancellationToken cancel)
     {
-        var job = await request.Hub.JobAsync(request.Get("name"), cancel);
-        var records = await request.Hub.RecordsAsync(job.Job.Name, cancel);
-        var reason = RoundReport.Reason(await request.Hub.ViewAsync(cancel), job, request.Hub.Storage());
+        var job = await hub.JobAsync(request.Name, cancel);
+        var records = await hub.RecordsAsync(job.Job.Name, cancel);
+        var reason = RoundReport.Reason(await hub.ViewAsync(cancel), job, hub.Storage());
         var document = Document(job, reason);
         document["committedRounds"] = records.Committed.Length;
         document["failedAttempts"] = records.Failures.Length;
@@ -129,7 +128,7 @@ public static partial class OperatorPalette
         if (records.Committed.Take(result + 1).Select(RoundReport.Evaluation).LastOrDefault(text => text.Length > 0)
             is { } evaluation)
             lines.Add($"Tested by the hospitals: {evaluation}");
-        var warning = await WarningAsync(request.Hub, job, records, cancel);
+        var warning = await WarningAsync(hub, job, records, cancel);
         document["warning"] = warning;
         if (warning is not null)
             lines.Add(warning);
@@ -159,10 +158,10 @@ public static partial class OperatorPalette
                 + "another name.").TrimStart();
     }
 
-    private static async Task<OperatorReply> ExportAsync(OperatorRequest request, CancellationToken cancel)
+    private static async Task<OperatorReply> ExportAsync(OperatorHub hub, ExportJob request, CancellationToken cancel)
     {
-        var job = await request.Hub.JobAsync(request.Get("name"), cancel);
-        var records = await request.Hub.RecordsAsync(job.Job.Name, cancel);
+        var job = await hub.JobAsync(request.Name, cancel);
+        var records = await hub.RecordsAsync(job.Job.Name, cancel);
         var (committed, round) = (records.Committed, job.ResultIn(records.Committed));
         if (round == 0 && !committed.IsEmpty)
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.NothingCommitted,
@@ -174,31 +173,31 @@ public static partial class OperatorPalette
                     ? "The job ended before it committed a round. 'job show' says why."
                     : "Wait until the job has committed a round."));
         int? kept = job.Stage == JobStage.Done ? round : null;
-        var model = await request.Hub.ModelAsync(job, kept, cancel);
+        var model = await hub.ModelAsync(job, kept, cancel);
         // While the job runs, the newest model may belong to a later round than the records above.
-        round = kept ?? (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed
+        round = kept ?? (await hub.RecordsAsync(job.Job.Name, cancel)).Committed
             .Last(record => record.Model == model.Hash).Id.Round;
         var document = JobScheduler.ResultOf(plan, round, model.Hash, [.. model.Parameters], committed);
-        if (await WarningAsync(request.Hub, job, records, cancel) is { } warning)
+        if (await WarningAsync(hub, job, records, cancel) is { } warning)
             document["warning"] = warning.Replace('\n', ' ');
         if (job.Stage != JobStage.Done)
             document["warning"] = ($"The job is not done. This model is from round {round} of {plan.LastRound}. "
                 + $"Stage of the job: {Word(job.Stage)}. {(string?)document["warning"]}").TrimEnd();
-        if (request.Hub.Trainers is { } trainers && trainers.After(plan, [.. model.Parameters]) is { } after
-            && (await request.Hub.ViewAsync(cancel)).Jobs.FirstOrDefault(one => one.Job.Text == job.Job.Text
+        if (hub.Trainers is { } trainers && trainers.After(plan, [.. model.Parameters]) is { } after
+            && (await hub.ViewAsync(cancel)).Jobs.FirstOrDefault(one => one.Job.Text == job.Job.Text
                 && one.Job.Name.StartsWith(after.Name, StringComparison.Ordinal)) is { Stage: JobStage.Done } done)
-            trainers.AddTo(document, [.. (await request.Hub.ModelAsync(done, 1, cancel)).Parameters]);
+            trainers.AddTo(document, [.. (await hub.ModelAsync(done, 1, cancel)).Parameters]);
         return new OperatorReply(document, document.ToJsonString());
     }
 
-    private static async Task<OperatorReply> AuditAsync(OperatorRequest request, CancellationToken cancel)
+    private static async Task<OperatorReply> AuditAsync(OperatorHub hub, VerifyAudit request, CancellationToken cancel)
     {
-        var job = (await request.Hub.JobAsync(request.Get("job"), cancel)).Job.Name;
-        var link = request.Get("link");
+        var job = (await hub.JobAsync(request.Job, cancel)).Job.Name;
+        var link = request.Link;
         if (link is not null && !Digest.TryParse(link, out _))
             throw new FaultException(new Fault(FaultNumber.Usage, $"'{link}' is not a link.", "--link",
                 "Write the 64 hex digits that 'audit verify' printed."));
-        var links = (await request.Hub.AskAsync<JournalAudit.Audited>(new JobScheduler.AuditWanted(job), cancel)).Links;
+        var links = (await hub.AskAsync<JournalAudit.Audited>(new JobScheduler.AuditWanted(job), cancel)).Links;
         var noted = link is null
             ? links.Length - 1
             : links.ToList().FindIndex(one => link.Equals($"{one}", StringComparison.OrdinalIgnoreCase));
@@ -208,7 +207,7 @@ public static partial class OperatorPalette
                 "Either the journal was altered after the link was printed, or the link belongs to another job. "
                     + "Compare the journal with a backup."));
         if (links.Length > 1)
-            await request.Hub.AskAsync<BlobStore.Found>(
+            await hub.AskAsync<BlobStore.Found>(
                 new JobScheduler.Ask(job, new JobProtocol.ModelWanted(null)), cancel);
         return new OperatorReply(
             new JsonObject
@@ -230,9 +229,10 @@ public static partial class OperatorPalette
             ]));
     }
 
-    private static async Task<OperatorReply> PrivacyAsync(OperatorRequest request, CancellationToken cancel)
+    private static async Task<OperatorReply> PrivacyAsync(
+        OperatorHub hub, ShowPrivacy request, CancellationToken cancel)
     {
-        var jobs = (await request.Hub.ViewAsync(cancel)).Jobs.Where(job => job.Plan is not null).ToArray();
+        var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Plan is not null).ToArray();
         return ListOf("jobs",
             jobs.Select(job => new JsonObject
             {

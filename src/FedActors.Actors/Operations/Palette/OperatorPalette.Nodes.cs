@@ -2,32 +2,35 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
 namespace FedActors.Actors.Operations.Palette;
 
 // The commands about hospitals and the nodes of the hub.
 public static partial class OperatorPalette
 {
-    private static async Task<OperatorReply> HospitalsAsync(OperatorRequest request, CancellationToken cancel)
+    private static async Task<OperatorReply> HospitalsAsync(
+        OperatorHub hub, ListHospitals request, CancellationToken cancel)
     {
-        var (hospitals, now) = ((await request.Hub.CurrentViewAsync(cancel)).Hospitals, request.Hub.Clock.GetUtcNow());
+        var (hospitals, now) = ((await hub.CurrentViewAsync(cancel)).Hospitals, hub.Clock.GetUtcNow());
         return ListOf("hospitals", hospitals.Select(Document),
             TextTable.Of(["HOSPITAL", "STATE", "LAST HEARD", "VERSION"], hospitals.Select(one => (string[])
                 [one.Hospital.ToString(), State(one), RoundReport.Ago(one.LastHeard, now), one.Version]))
                 + string.Concat(hospitals.Where(one => one.OtherKit is not null).Select(one => $"\n{one.OtherKit}.")));
     }
 
-    private static async Task<OperatorReply> HospitalAsync(OperatorRequest request, CancellationToken cancel)
+    private static async Task<OperatorReply> HospitalAsync(
+        OperatorHub hub, ShowHospital request, CancellationToken cancel)
     {
-        var view = await request.Hub.CurrentViewAsync(cancel);
-        var one = view.Hospitals.FirstOrDefault(known => known.Hospital.ToString() == request.Get("name"))
+        var view = await hub.CurrentViewAsync(cancel);
+        var one = view.Hospitals.FirstOrDefault(known => known.Hospital.ToString() == request.Name)
             ?? throw new FaultException(new Fault(FaultNumber.UnknownHospital,
-                $"There is no hospital named '{request.Get("name")}'.",
+                $"There is no hospital named '{request.Name}'.",
                 "", $"The hospitals are: {string.Join(", ", view.Hospitals.Select(known => known.Hospital))}."));
         var document = Document(one);
         var lines = new List<string>
         {
-            $"{one.Hospital}: {State(one)}, last heard {RoundReport.Ago(one.LastHeard, request.Hub.Clock.GetUtcNow())}",
+            $"{one.Hospital}: {State(one)}, last heard {RoundReport.Ago(one.LastHeard, hub.Clock.GetUtcNow())}",
         };
         if (one.Suspended is { } why)
             lines.Add($"Suspended: {why}");
@@ -35,8 +38,8 @@ public static partial class OperatorPalette
             lines.Add($"{difference}.");
         if (!view.Jobs.IsEmpty)
         {
-            var job = await request.Hub.JobAsync(request.Get("job"), cancel);
-            var records = await request.Hub.RecordsAsync(job.Job.Name, cancel);
+            var job = await hub.JobAsync(request.Job, cancel);
+            var records = await hub.RecordsAsync(job.Job.Name, cancel);
             var included = records.Committed.Count(record => record.Included.Contains(one.Hospital));
             var lost = records.Committed.SelectMany(record => record.Dropped)
                 .Concat(records.Failures.SelectMany(failure => failure.Dropped))
@@ -66,9 +69,9 @@ public static partial class OperatorPalette
     private static string State(JobScheduler.HospitalView one) =>
         one.Suspended is not null ? "suspended" : one.IsAttached ? "attached" : "away";
 
-    private static OperatorReply Cluster(OperatorRequest request)
+    private static OperatorReply Cluster(OperatorHub hub)
     {
-        var nodes = request.Hub.Nodes();
+        var nodes = hub.Nodes();
         return ListOf("nodes",
             nodes.Select(node => new JsonObject
             {

@@ -1,18 +1,18 @@
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
 namespace FedActors.Actors.Operations.Palette;
 
 // The commands about rounds.
 public static partial class OperatorPalette
 {
-    private static async Task<OperatorReply> RoundsAsync(OperatorRequest request, CancellationToken cancel)
+    private static async Task<OperatorReply> RoundsAsync(OperatorHub hub, ListRounds request, CancellationToken cancel)
     {
-        var job = await request.Hub.JobAsync(request.Get("job"), cancel);
-        var records = await request.Hub.RecordsAsync(job.Job.Name, cancel);
+        var job = await hub.JobAsync(request.Job, cancel);
+        var records = await hub.RecordsAsync(job.Job.Name, cancel);
         var rows = records.Committed.Select(record => (record.Id, Row: RoundReport.Row(record)))
             .Concat(records.Failures.Select(failure => (failure.Id, Row: RoundReport.Row(failure))))
             .OrderBy(row => row.Id.Round).ThenBy(row => row.Id.Attempt);
@@ -26,39 +26,40 @@ public static partial class OperatorPalette
             TextTable.Of(["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"], rows.Select(row => row.Row)));
     }
 
-    private static async Task<OperatorReply> RoundAsync(OperatorRequest request, CancellationToken cancel)
+    private static async Task<OperatorReply> RoundAsync(OperatorHub hub, ShowRound request, CancellationToken cancel)
     {
-        var job = await request.Hub.JobAsync(request.Get("job"), cancel);
-        var committed = (await request.Hub.RecordsAsync(job.Job.Name, cancel)).Committed;
-        if (!int.TryParse(request.Get("round"), NumberStyles.None, CultureInfo.InvariantCulture, out var round)
-            || round < 1 || round > committed.Length)
+        var job = await hub.JobAsync(request.Job, cancel);
+        var committed = (await hub.RecordsAsync(job.Job.Name, cancel)).Committed;
+        var round = request.Round;
+        if (round < 1 || round > committed.Length)
             throw new FaultException(new Fault(FaultNumber.RoundUnknown,
-                $"Job '{job.Job.Name}' has committed no round '{request.Get("round")}'.",
+                $"Job '{job.Job.Name}' has committed no round '{request.Round}'.",
                 job.Job.Name,
                     $"The job has committed {committed.Length} rounds. 'rounds explain' shows the open round."));
         return RoundReport.Show(committed[round - 1]);
     }
 
-    private static async Task<OperatorReply> ExplainAsync(OperatorRequest request, CancellationToken cancel)
+    private static async Task<OperatorReply> ExplainAsync(
+        OperatorHub hub, ExplainRound request, CancellationToken cancel)
     {
-        var view = await request.Hub.ViewAsync(cancel);
-        var job = await request.Hub.JobAsync(request.Get("job"), cancel);
-        var asked = request.Get("round");
+        var view = await hub.ViewAsync(cancel);
+        var job = await hub.JobAsync(request.Job, cancel);
+        var asked = request.Round;
         // The rounds are in the database that has failed.
-        if (asked is null && !job.Stage.IsOver() && request.Hub.Storage() is { } storage)
+        if (asked is null && !job.Stage.IsOver() && hub.Storage() is { } storage)
             return RoundReport.Blocked(view, job, storage);
-        var records = await request.Hub.RecordsAsync(job.Job.Name, cancel);
-        var open = await request.Hub.RoundAsync(job, cancel);
-        var round = asked is null ? open?.Id.Round ?? records.Committed.Length + (job.Stage == JobStage.Done ? 0 : 1)
-            : int.TryParse(asked, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        var records = await hub.RecordsAsync(job.Job.Name, cancel);
+        var open = await hub.RoundAsync(job, cancel);
+        var newest = records.Committed.Length + (job.Stage == JobStage.Done ? 0 : 1);
+        var round = asked ?? open?.Id.Round ?? newest;
         if (asked is not null && (round < 1 || round > records.Committed.Length + 1))
             throw new FaultException(new Fault(FaultNumber.RoundUnknown,
                 $"Job '{job.Job.Name}' has no round '{asked}'.", job.Job.Name,
                 $"The job has committed {records.Committed.Length} rounds. The next round is "
                     + $"{records.Committed.Length + 1}."));
         return RoundReport.Explain(
-            view, job, round, records, open, request.Hub.Clock.GetUtcNow(), isLast: request.Get("last") is not null,
-            await WarningAsync(request.Hub, job, records, cancel));
+            view, job, round, records, open, hub.Clock.GetUtcNow(), isLast: request.Last,
+            await WarningAsync(hub, job, records, cancel));
     }
 
     private static async IAsyncEnumerable<OperatorReply> WatchAsync(

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
 namespace FedActors.Actors.Operations.Palette;
 
@@ -22,74 +23,74 @@ public static partial class OperatorPalette
 
     public static ImmutableArray<OperatorCommand> All { get; } =
     [
-        Change("job", "submit",
+        Change<SubmitJob>("job", "submit",
             "Submits a job to the hub. If the job has failed, submitting the same file again resumes it. Otherwise a "
                 + "second submission changes nothing.",
             "job submit samples/breast-tumour/job.conf",
             [new("file", "JOB.conf", "The job's HOCON file.", ArgumentKind.File, IsRequired: true)], SubmitAsync),
-        Query("job", "list", "Lists the hub's jobs and the stage of each, in the order of submission.",
+        Query<ListJobs>("job", "list", "Lists the hub's jobs and the stage of each, in the order of submission.",
             "job list", [], ListAsync),
-        Query("job", "show", "Shows a job's stage, plan and committed rounds.",
+        Query<ShowJob>("job", "show", "Shows a job's stage, plan and committed rounds.",
             "job show breast-tumour", [NameOfJob], ShowAsync),
-        Watch("job", "watch", "Shows a job's rounds live until the job ends.",
-            "job watch breast-tumour", NameOfJob),
-        Change("job", "abort", "Ends a job. Committed rounds are kept. The open round is discarded.",
-            "job abort breast-tumour --reason \"wrong scaling\"", [NameOfJob, Reason], Asking(
-                request => new JobScheduler.Abort(request.Get("name")!, ReasonOf(request)),
+        Watch<WatchJob>("job", "watch", "Shows a job's rounds live until the job ends.",
+            "job watch breast-tumour", NameOfJob, request => request.Name),
+        Change<AbortJob>("job", "abort", "Ends a job. Committed rounds are kept. The open round is discarded.",
+            "job abort breast-tumour --reason \"wrong scaling\"", [NameOfJob, Reason], Asking<AbortJob>(
+                request => new JobScheduler.Abort(request.Name, ReasonOrDefault(request.Reason)),
                 job => $"Job '{job}' will end. If a round is open, the hub closes this round first.",
                 job => $"Job '{job}' has already ended or is about to end. Nothing was changed.")),
-        Change("job", "pause",
+        Change<PauseJob>("job", "pause",
             "Pauses a job. Committed rounds are kept. The open round is discarded. The job keeps "
                 + "its place in the queue.",
-            "job pause breast-tumour --reason \"maintenance on Sunday\"", [NameOfJob, Reason], Asking(
-                request => new JobScheduler.Pause(request.Get("name")!, ReasonOf(request)),
+            "job pause breast-tumour --reason \"maintenance on Sunday\"", [NameOfJob, Reason], Asking<PauseJob>(
+                request => new JobScheduler.Pause(request.Name, ReasonOrDefault(request.Reason)),
                 job => $"Job '{job}' will pause. If a round is open, the hub closes this round first.",
                 job => $"Job '{job}' is already paused. Nothing was changed.")),
-        Change("job", "resume", "Resumes a paused job from its last committed round.",
-            "job resume breast-tumour", [NameOfJob], Asking(
-                request => new JobScheduler.Resume(request.Get("name")!),
+        Change<ResumeJob>("job", "resume", "Resumes a paused job from its last committed round.",
+            "job resume breast-tumour", [NameOfJob], Asking<ResumeJob>(
+                request => new JobScheduler.Resume(request.Name),
                 job => $"Job '{job}' is resumed.", job => $"Job '{job}' is not paused. Nothing was changed.")),
-        Query("job", "export",
+        Query<ExportJob>("job", "export",
             "Prints a job's model as JSON. If the job has not ended, prints the newest committed model.",
             "job export breast-tumour", [NameOfJob], ExportAsync),
-        Query("rounds", "list", "Lists a job's committed rounds and its failed attempts.",
+        Query<ListRounds>("rounds", "list", "Lists a job's committed rounds and its failed attempts.",
             "rounds list --job breast-tumour", [Job], RoundsAsync),
-        Watch("rounds", "watch", "Shows a job's rounds live until the job ends.",
-            "rounds watch", Job),
-        Query("rounds", "show", "Shows a committed round: its hospitals, loss, traffic, duration and model.",
+        Watch<WatchRounds>("rounds", "watch", "Shows a job's rounds live until the job ends.",
+            "rounds watch", Job, request => request.Job),
+        Query<ShowRound>("rounds", "show", "Shows a committed round: its hospitals, loss, traffic, duration and model.",
             "rounds show 12",
-            [new("round", "N", "The number of the round.", ArgumentKind.Word, IsRequired: true), Job], RoundAsync),
-        Query("rounds", "explain",
+            [new("round", "N", "The number of the round.", ArgumentKind.Number, IsRequired: true), Job], RoundAsync),
+        Query<ExplainRound>("rounds", "explain",
             "Explains a round: which hospitals took part, which dropped out, when and why, and what to do.",
             "rounds explain 12",
             [
                 new("round", "N",
-                    "The number of the round. Default: the open round, else the last one.", ArgumentKind.Word),
+                    "The number of the round. Default: the open round, else the last one.", ArgumentKind.Number),
                 Job,
                 new("last", "", "Show only the last failed attempt.", ArgumentKind.Switch),
             ], ExplainAsync),
-        Query("hospitals", "list",
+        Query<ListHospitals>("hospitals", "list",
             "Lists the federation's hospitals, their state, and when the hub last heard from each.",
             "hospitals list", [], HospitalsAsync),
-        Query("hospitals", "show", "Shows a hospital's state and its part in a job's rounds.",
+        Query<ShowHospital>("hospitals", "show", "Shows a hospital's state and its part in a job's rounds.",
             "hospitals show berlin", [NameOfHospital, Job], HospitalAsync),
-        Change("hospitals", "suspend", "Suspends a hospital: no round invites it until it is resumed.",
-            "hospitals suspend berlin --reason \"new scanner\"", [NameOfHospital, Reason], Asking(
-                request => new JobScheduler.Suspend(request.Get("name")!, ReasonOf(request)),
+        Change<SuspendHospital>("hospitals", "suspend", "Suspends a hospital: no round invites it until it is resumed.",
+            "hospitals suspend berlin --reason \"new scanner\"", [NameOfHospital, Reason], Asking<SuspendHospital>(
+                request => new JobScheduler.Suspend(request.Name, ReasonOrDefault(request.Reason)),
                 hospital => $"'{hospital}' is suspended. No round will invite it.",
                 hospital => $"'{hospital}' is already suspended. Nothing was changed.")),
-        Change("hospitals", "resume", "Resumes a suspended hospital: rounds invite it again.",
-            "hospitals resume berlin", [NameOfHospital], Asking(
-                request => new JobScheduler.Suspend(request.Get("name")!, null),
+        Change<ResumeHospital>("hospitals", "resume", "Resumes a suspended hospital: rounds invite it again.",
+            "hospitals resume berlin", [NameOfHospital], Asking<ResumeHospital>(
+                request => new JobScheduler.Suspend(request.Name, null),
                 hospital => $"'{hospital}' is resumed. The next round can invite it.",
                 hospital => $"'{hospital}' is not suspended. Nothing was changed.")),
-        Query("cluster", "show", "Lists the hub's nodes, their roles, and the leading node.",
-            "cluster show", [], (request, _) => Task.FromResult(Cluster(request))),
-        Query("privacy", "status",
+        Query<ShowCluster>("cluster", "show", "Lists the hub's nodes, their roles, and the leading node.",
+            "cluster show", [], (hub, _, _) => Task.FromResult(Cluster(hub))),
+        Query<ShowPrivacy>("privacy", "status",
             "Shows the privacy guarantee of each job. The amount that a hospital has spent is in the "
                 + "hospital's own ledger.",
             "privacy status", [], PrivacyAsync),
-        Query("audit", "verify", "Checks a job's journal and its newest model for changes.",
+        Query<VerifyAudit>("audit", "verify", "Checks a job's journal and its newest model for changes.",
             "audit verify --job breast-tumour",
             [
                 Job,
@@ -98,23 +99,30 @@ public static partial class OperatorPalette
             ], AuditAsync),
     ];
 
-    public static OperatorCommand? Find(string group, string name) =>
-        All.FirstOrDefault(command => command.Group == group && command.Name == name);
+    /// <summary>The command that a request belongs to.</summary>
+    public static OperatorCommand Find(OperatorRequest request) =>
+        All.Single(command => command.RequestType == request.GetType());
 
-    private delegate Task<OperatorReply> Answer(OperatorRequest request, CancellationToken cancel);
+    /// <inheritdoc cref="OperatorCommand.RunAsync"/>
+    public static IAsyncEnumerable<OperatorReply> RunAsync(
+        OperatorHub hub, OperatorRequest request, CancellationToken cancel) =>
+        Find(request).RunAsync(hub, request, cancel);
 
-    private static OperatorCommand Query(string group, string name, string description, string example,
-        ImmutableArray<OperatorArgument> arguments, Answer answer) =>
-        new(group, name, description, example, arguments, (request, cancel) => Once(answer(request, cancel)));
+    private delegate Task<OperatorReply> Answer<in T>(OperatorHub hub, T request, CancellationToken cancel);
 
-    private static OperatorCommand Change(string group, string name, string description, string example,
-        ImmutableArray<OperatorArgument> arguments, Answer answer) =>
+    private static OperatorCommand<T> Query<T>(string group, string name, string description, string example,
+        ImmutableArray<OperatorArgument> arguments, Answer<T> answer) where T : OperatorRequest =>
+        new(group, name, description, example, arguments, (hub, request, cancel) => Once(answer(hub, request, cancel)));
+
+    private static OperatorCommand<T> Change<T>(string group, string name, string description, string example,
+        ImmutableArray<OperatorArgument> arguments, Answer<T> answer) where T : OperatorRequest =>
         Query(group, name, description, example, arguments, answer) with { IsChange = true };
 
-    private static OperatorCommand Watch(
-        string group, string name, string description, string example, OperatorArgument job) =>
-        new(group, name, description, example, [job],
-            (request, cancel) => WatchAsync(request.Hub, request.Get(job.Name), cancel), IsStream: true);
+    private static OperatorCommand<T> Watch<T>(string group, string name, string description, string example,
+        OperatorArgument argument, Func<T, string?> job) where T : OperatorRequest =>
+        new(group, name, description, example, [argument],
+            (hub, request, cancel) => WatchAsync(hub, job(request), cancel))
+        { IsStream = true };
 
     private static async IAsyncEnumerable<OperatorReply> Once(Task<OperatorReply> reply)
     {

@@ -12,7 +12,7 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Operations.Palette;
 
 /// <summary>Describes rounds as text and as JSON.</summary>
-internal static class RoundReport
+public static class RoundReport
 {
     public static string[] Row(RoundRecord record) =>
     [

@@ -1,20 +1,25 @@
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Event;
+using Akka.Hosting.Logging;
 using Akka.Remote;
 using FedActors.Actors.Configuration;
+using FedActors.Actors.Logs;
 using FedActors.Actors.Operations;
-using FedActors.Actors.Tests.TestKit;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
-namespace FedActors.Actors.Tests.Operations;
+namespace FedActors.Actors.Tests.Logs;
 
-public sealed class StandardErrorLoggerTests : ActorTest
+public sealed class AkkaLoggerTests
 {
     [Test]
     public async Task A_site_that_is_refused_at_every_call_is_one_line_whatever_port_it_calls_from()
     {
         var output = new StringWriter();
-        var logger = Sys.ActorOf(Props.Create(() => new StandardErrorLogger(output, LogFormat.Text)));
+        using var system = StartSystem(output, LogFormat.Text);
+        var logger = system.ActorOf<AkkaLogger>();
 
         for (var call = 0; call < 9; call++)
         {
@@ -37,7 +42,8 @@ public sealed class StandardErrorLoggerTests : ActorTest
         string source, Type @class)
     {
         var output = new StringWriter();
-        var logger = Sys.ActorOf(Props.Create(() => new StandardErrorLogger(output, LogFormat.Text)));
+        using var system = StartSystem(output, LogFormat.Text);
+        var logger = system.ActorOf<AkkaLogger>();
 
         for (var call = 0; call < 500; call++)
             logger.Tell(new Warning(source, @class, "The hub is away.\n  at Some.Method()"));
@@ -56,9 +62,10 @@ public sealed class StandardErrorLoggerTests : ActorTest
     public async Task A_line_in_JSON_has_the_text_of_the_log_and_the_values_by_their_names()
     {
         var output = new StringWriter();
-        var logger = Sys.ActorOf(Props.Create(() => new StandardErrorLogger(output, LogFormat.Json)));
-        var log = new BusLogging(Sys.EventStream, "scheduler", typeof(JobScheduler), Sys.Settings.LogFormatter);
-        Sys.EventStream.Subscribe(logger, typeof(LogEvent));
+        using var system = StartSystem(output, LogFormat.Json);
+        var logger = system.ActorOf<AkkaLogger>();
+        var log = new BusLogging(system.EventStream, "scheduler", typeof(JobScheduler), system.Settings.LogFormatter);
+        system.EventStream.Subscribe(logger, typeof(LogEvent));
 
         log.Warning(new IOException("The disk\nis \"full\"."), "Round {Round} of {Job} has loss {Loss} and noise {Noise}",
             3, "small", double.NaN, 0.5);
@@ -83,13 +90,34 @@ public sealed class StandardErrorLoggerTests : ActorTest
     public async Task A_line_in_JSON_says_no_more_of_a_connection_than_a_line_of_text()
     {
         var output = new StringWriter();
-        var logger = Sys.ActorOf(Props.Create(() => new StandardErrorLogger(output, LogFormat.Json)));
-        var log = new BusLogging(Sys.EventStream, "remoting", typeof(string), Sys.Settings.LogFormatter);
-        Sys.EventStream.Subscribe(logger, typeof(LogEvent));
+        using var system = StartSystem(output, LogFormat.Json);
+        var logger = system.ActorOf<AkkaLogger>();
+        var log = new BusLogging(system.EventStream, "remoting", typeof(string), system.Settings.LogFormatter);
+        system.EventStream.Subscribe(logger, typeof(LogEvent));
 
         log.Warning("The hub is away: {Reason}", "no route\n  at Some.Method()");
         await logger.GracefulStop(TimeSpan.FromSeconds(20));
 
         Assert.That(output.ToString(), Does.Contain("The hub is away: no route").And.Not.Contain("Some.Method"));
+    }
+
+    private static ActorSystem StartSystem(TextWriter output, LogFormat format) => ActorSystem.Create("logs",
+        BootstrapSetup.Create().WithConfig("akka { loggers = [], stdout-loglevel = OFF }")
+            .And(new LoggerFactorySetup(new LoggerFactory([new WriterLog(output, new LogFormatter(format))]))));
+
+    // Takes the place of the console.
+    private sealed class WriterLog(TextWriter output, LogFormatter formatter) : ILoggerProvider, ILogger
+    {
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel level, EventId id, TState state, Exception? cause, Func<TState, Exception?, string> format) =>
+            formatter.Write(new LogEntry<TState>(level, "", id, state, cause, format), null, output);
+
+        public void Dispose() { }
     }
 }

@@ -3,7 +3,7 @@ using Akka.Cluster;
 using Akka.Event;
 using FedActors.Actors.Configuration;
 
-namespace FedActors.Actors.Hosting;
+namespace FedActors.Roles;
 
 /// <summary>
 /// Stops a node that does not join the hub's other nodes in time, so that it can be started again. If no other node

@@ -1,0 +1,90 @@
+using System.Net.ServerSentEvents;
+using System.Runtime.InteropServices;
+using FedActors.Actors.Operations;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.HttpResults;
+using Microsoft.AspNetCore.Mvc;
+using Microsoft.AspNetCore.Routing;
+
+namespace FedActors.Management;
+
+/// <summary>
+/// The operator commands as minimal APIs at <c>/fed/GROUP/NAME</c>. GET reads, and takes its request from the query.
+/// POST changes, and takes its request from a JSON body. An answer is JSON, or a stream of server-sent events.
+/// </summary>
+internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub hub) : IOperatorRoutes
+{
+    private const long LongestWeights = 1L << 30;
+
+    public void AddAll()
+    {
+        foreach (var command in OperatorPalette.All)
+            command.AddTo(this);
+        routes.MapPut("/weights/{hash}", KeepStartAsync).WithMetadata(new RequestSizeLimitAttribute(LongestWeights));
+    }
+
+    public void Add<TRequest>(OperatorCommand<TRequest> command) where TRequest : OperatorRequest
+    {
+        if (command.IsChange)
+            routes.MapPost(command.Path, ([FromBody] TRequest? request, HttpContext context) =>
+                AnswerAsync(command, request, context)).WithMetadata(command);
+        else
+            routes.MapGet(command.Path, ([AsParameters] TRequest request, HttpContext context) =>
+                AnswerAsync(command, request, context)).WithMetadata(command);
+    }
+
+    private async Task<IResult> AnswerAsync(OperatorCommand command, OperatorRequest? request, HttpContext context)
+    {
+        if (request is null)
+            return TypedResults.BadRequest();
+        var cancel = context.RequestAborted;
+        var replies = command.RunAsync(hub, request, cancel).GetAsyncEnumerator(cancel);
+        context.Response.RegisterForDisposeAsync(replies);
+        // Every command has a first reply. Until then, a refusal can still set the status.
+        await replies.MoveNextAsync();
+        if (command.IsStream)
+            return TypedResults.ServerSentEvents(FollowAsync(replies));
+        return TypedResults.Ok(replies.Current);
+    }
+
+    // The last event is "end" or "fault". So a client can tell a finished stream from a broken one.
+    private static async IAsyncEnumerable<SseItem<object>> FollowAsync(IAsyncEnumerator<OperatorReply> replies)
+    {
+        SseItem<object>? last = null;
+        while (last is null)
+        {
+            yield return new SseItem<object>(replies.Current);
+            try
+            {
+                if (!await replies.MoveNextAsync())
+                    last = new SseItem<object>(new { }, "end");
+            }
+            catch (FaultException refused)
+            {
+                last = new SseItem<object>(RequestGuard.Describe(refused), "fault");
+            }
+        }
+        yield return last.Value;
+    }
+
+    // The weights that a job will start from. The job names them by their SHA-256.
+    private async Task<NoContent> KeepStartAsync(string hash, HttpRequest request, CancellationToken cancel)
+    {
+        if (request.ContentLength is not { } length || length > LongestWeights)
+            throw RequestGuard.NotUnderstood(
+                "The weights are too long, or their length is missing.", "Send at most 1 GiB, with Content-Length.");
+        var bytes = new byte[length];
+        await request.Body.ReadExactlyAsync(bytes, cancel);
+        var name = Digest.Of(bytes);
+        if (name.ToString() != hash)
+            throw RequestGuard.NotUnderstood("The weights do not have the SHA-256 of the path.", "Send them again.");
+        await hub.AskAsync<BlobStore.Stored>(
+            new JobScheduler.KeepStart(name, ImmutableCollectionsMarshal.AsImmutableArray(bytes)), cancel);
+        return TypedResults.NoContent();
+    }
+}

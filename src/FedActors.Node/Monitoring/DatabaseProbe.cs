@@ -1,0 +1,30 @@
+using System.Data.Common;
+using Akka.Actor;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+
+namespace FedActors.Monitoring;
+
+/// <summary>Asks the database whether it works now. The node's last write can be long ago.</summary>
+internal static class DatabaseProbe
+{
+    public static async Task<Fault?> FindFaultAsync(
+        StateDatabase? database, ActorSystem system, CancellationToken cancel)
+    {
+        var storage = StorageTrouble.Of(system);
+        // A new connection does not show whether a write would succeed.
+        if (storage.Now is { Number: not FaultNumber.DatabaseUnreachable } trouble)
+            return trouble;
+        try
+        {
+            await Task.Run(() => database?.Connect().Dispose(), cancel);
+            if (storage.Now is { Number: FaultNumber.DatabaseUnreachable })
+                storage.EndWithRead();
+            return null;
+        }
+        catch (DbException e)
+        {
+            return StorageTrouble.FaultOf(e);
+        }
+    }
+}

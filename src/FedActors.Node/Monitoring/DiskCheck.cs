@@ -1,0 +1,19 @@
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations;
+using FedActors.Core.Faults;
+
+namespace FedActors.Monitoring;
+
+/// <summary>Checks the free space for the data folder.</summary>
+internal sealed class DiskCheck(NodePlan plan) : FaultCheck
+{
+    protected override Task FindFaultsAsync(List<Fault> faults, CancellationToken cancel)
+    {
+        var free = new DriveInfo(plan.Data).AvailableFreeSpace;
+        if (free < Doctor.LeastFreeBytes)
+            faults.Add(new Fault(
+                FaultNumber.DiskLow, $"Only {free >> 20} MiB are free for the data folder.", plan.Data,
+                "Free some disk space. The node then continues by itself."));
+        return Task.CompletedTask;
+    }
+}

@@ -1,0 +1,36 @@
+using Akka.Actor;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Core.Faults;
+using FedActors.Roles;
+
+namespace FedActors.Monitoring;
+
+/// <summary>Checks a hospital's contact with the hub, its database and its ledger.</summary>
+internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorSystem system, TimeProvider clock)
+    : FaultCheck
+{
+    // As in the doctor's check.
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromMinutes(1);
+
+    protected override async Task FindFaultsAsync(List<Fault> faults, CancellationToken cancel)
+    {
+        var now = clock.GetUtcNow();
+        if (hospital.HeardAt is not { } heard)
+            faults.Add(Unreachable("The node has not reached the hub yet."));
+        else if (now - heard > LongestSilence)
+            faults.Add(Unreachable($"The last contact with the hub was {RoundReport.Ago(heard, now)}."));
+        if (hospital.KitDifference is { } difference)
+            faults.Add(difference);
+        // The fault's own text is about a hub.
+        if (await DatabaseProbe.FindFaultAsync(hospital.Database, system, cancel) is { } trouble)
+            faults.Add(new Fault(
+                trouble.Number, "This hospital's database cannot be read or written.", "node.storage",
+                "Read the node's log. The hospital takes part again once the database can be written."));
+        if ((hospital.Privacy?.Unavailable ?? hospital.Privacy?.Ledger?.Refusal) is { } refusal)
+            faults.Add(refusal.ToFault(plan.Hospital!.Privacy!.Ledger));
+    }
+
+    private static Fault Unreachable(string what) => new(
+        FaultNumber.HubUnreachable, what, "", "The node keeps trying. Its log shows why the hub does not answer.");
+}

@@ -1,0 +1,50 @@
+using System.Collections.Immutable;
+using System.Net.NetworkInformation;
+using Akka.Actor;
+using FedActors.Actors.Operations;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Roles;
+
+namespace FedActors.Monitoring;
+
+/// <summary>Checks a hub's port for hospitals, its database and its job scheduler.</summary>
+internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clock) : FaultCheck
+{
+    /// <summary>Whether each hospital was connected at the last check. Empty unless this node leads.</summary>
+    public ImmutableDictionary<HospitalId, bool> Connections { get; private set; } = [];
+
+    protected override async Task FindFaultsAsync(List<Fault> faults, CancellationToken cancel)
+    {
+        if (hub.Address is { Port: var port } && !IsOpen(port))
+            faults.Add(new Fault(FaultNumber.HubNotReady, $"Hospitals cannot connect: port {port} is closed.", "",
+                "Start the node again."));
+        // Without its database, the job scheduler does not answer.
+        if (await DatabaseProbe.FindFaultAsync(hub.Database, system, cancel) is { } trouble)
+        {
+            Connections = [];
+            faults.Add(trouble);
+            return;
+        }
+        try
+        {
+            var view = await hub.Operators.AskAsync<JobScheduler.View>(new JobScheduler.ViewWanted(), cancel);
+            Connections =
+                view.Hospitals.ToImmutableDictionary(one => one.Hospital, one => IsConnected(one, view.Patience));
+        }
+        catch (FaultException e)
+        {
+            Connections = [];
+            // A node that could take over is ready while another node leads.
+            if (e.Faults[0].Number != FaultNumber.NodeNotLeading || !hub.Operators.Nodes().Any(node => node.IsLeader))
+                faults.AddRange(e.Faults);
+        }
+    }
+
+    private static bool IsOpen(int port) =>
+        IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Any(listener => listener.Port == port);
+
+    // A suspended hospital is not attached to any round, but it can be connected.
+    private bool IsConnected(JobScheduler.HospitalView hospital, TimeSpan patience) => hospital.IsAttached
+        || hospital.Suspended is not null && clock.GetUtcNow() - hospital.LastHeard <= patience;
+}

@@ -1,0 +1,64 @@
+using System.Diagnostics.Metrics;
+using System.Globalization;
+using FedActors.Actors;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Provisioning;
+using FedActors.Core.Numerics;
+using FedActors.Roles;
+using Microsoft.Extensions.Hosting;
+
+namespace FedActors.Monitoring;
+
+/// <summary>Measures a node for Prometheus. No number and no label comes from patients.</summary>
+/// <param name="hub">Null at a hospital.</param>
+/// <param name="hospital">Null at a hub.</param>
+internal sealed class NodeGauges(
+    NodePlan plan, NodeIdentity identity, NodeHealth health, IMeterFactory meters, HubCheck? hub = null,
+    HospitalRole? hospital = null) : IHostedService
+{
+    private readonly Meter _meter = meters.Create(NodeMetrics.Name);
+
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        _meter.CreateObservableGauge("fedactors.build.info", () => new Measurement<int>(1,
+            Label("version", SoftwareVersion.Text), Label("role", Names.Of(plan.Role)),
+            Label("site", identity.Kit.Manifest.Site)), null, "The version of this node.");
+        _meter.CreateObservableGauge("fedactors.ready", () => health.WasReady ? 1 : 0, null,
+            "1 if the node can do its work. /readyz gives the reasons if it cannot.");
+        _meter.CreateObservableGauge("fedactors.disk.free", () => new DriveInfo(plan.Data).AvailableFreeSpace, "By",
+            "Free disk space for the data folder.");
+        _meter.CreateObservableGauge("fedactors.certificate.expiry.timestamp",
+            () => new DateTimeOffset(identity.Kit.NewestCertificate.NotAfter).ToUnixTimeSeconds(), "s",
+            "When the certificate of this node expires.");
+        if (hub is not null)
+            MeasureHub(hub);
+        if (hospital is not null)
+            MeasureHospital(hospital);
+        return Task.CompletedTask;
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    private void MeasureHub(HubCheck check) => _meter.CreateObservableGauge("fedactors.hospital.connected",
+        () => check.Connections.Select(one => new Measurement<int>(one.Value ? 1 : 0, Label("hospital", $"{one.Key}"))),
+        null, "1 if the hospital is connected to this hub. Only the node that leads the hub knows.");
+
+    private void MeasureHospital(HospitalRole role)
+    {
+        _meter.CreateObservableGauge("fedactors.hub.contact.timestamp",
+            () => (role.HeardAt - DateTimeOffset.UnixEpoch)?.TotalSeconds ?? 0, "s", "When the hub was last heard.");
+        if (role.Privacy is not { Policy: { Scope: var scope, Lifetime: var limit }, Ledger: { } ledger })
+            return;
+        _meter.CreateObservableGauge("fedactors.privacy.epsilon.spent", () => new Measurement<double>(
+            RoundUp(ledger.Ledger.Spent.Epsilon), Label("scope", scope)), null,
+            "Privacy budget that all jobs together have spent, rounded up.");
+        _meter.CreateObservableGauge("fedactors.privacy.epsilon.limit",
+            () => new Measurement<double>(limit.Epsilon, Label("scope", scope)), null,
+            "The policy's limit for all jobs.");
+    }
+
+    private static double RoundUp(double epsilon) =>
+        epsilon > 0 ? double.Parse(NumberText.Above(epsilon, 4), CultureInfo.InvariantCulture) : 0;
+
+    private static KeyValuePair<string, object?> Label(string name, string value) => new(name, value);
+}

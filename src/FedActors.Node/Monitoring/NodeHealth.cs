@@ -1,0 +1,36 @@
+using System.Collections.Immutable;
+using FedActors.Actors.Site;
+using FedActors.Core.Faults;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace FedActors.Monitoring;
+
+/// <summary>Runs the node's health checks. They run only on request, so an idle node stays idle.</summary>
+public sealed class NodeHealth(HealthCheckService checks)
+{
+    /// <summary>Whether the last call of <see cref="CheckAsync"/> found no fault.</summary>
+    public bool WasReady { get; private set; }
+
+    /// <summary>Finds the reasons why the node cannot do its work now. There are none if it can.</summary>
+    public async Task<ImmutableArray<Fault>> CheckAsync(CancellationToken cancel)
+    {
+        var faults = ListFaults(await checks.CheckHealthAsync(cancel));
+        WasReady = faults.IsEmpty;
+        return faults;
+    }
+
+    internal static ImmutableArray<Fault> ListFaults(HealthReport report)
+    {
+        var faults = new List<Fault>();
+        foreach (var (name, check) in report.Entries)
+        {
+            if (check.Exception is FaultException found)
+                faults.AddRange(found.Faults);
+            else if (check.Exception is { } failure)
+                faults.Add(new Fault(FaultNumber.Unexpected,
+                    $"An unexpected error occurred: {Unforeseen.PlaceOf(failure)}.", $"health check '{name}'",
+                    "Run 'fedactors doctor'. If it finds nothing, please report the error."));
+        }
+        return [.. faults];
+    }
+}

@@ -1,0 +1,40 @@
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Provisioning;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+
+namespace FedActors.Roles;
+
+/// <summary>Keeps other nodes out of this node's data folder.</summary>
+internal sealed class DataFolder(NodePlan plan, NodeIdentity identity) : IDisposable
+{
+    private FileStream? _lock;
+
+    /// <summary>Creates and locks the folder, and records the node's kit in it.</summary>
+    /// <exception cref="FaultException">The folder is in use, or cannot be written.</exception>
+    public void Claim()
+    {
+        _lock = HoldFolder(plan.Data);
+        identity.Kit.RememberIn(plan.Data);
+    }
+
+    public void Dispose() => _lock?.Dispose();
+
+    private static FileStream HoldFolder(string folder)
+    {
+        try
+        {
+            PrivateFile.MakeFolder(folder);
+            return FolderLock.Hold(folder) ?? throw new FaultException(ExitCode.Failed, new Fault(
+                FaultNumber.NodeFolderInUse, "Another node uses this folder.",
+                folder, "Give each node its own data folder, or stop the other node."));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(ExitCode.Failed,
+                new Fault(FaultNumber.OutputUnwritable,
+                    $"The node's folder cannot be written: {e.Message.TrimEnd('.')}.",
+                    folder, "Set node.data to a folder that this user may write."));
+        }
+    }
+}

@@ -1,0 +1,160 @@
+using Akka.Actor;
+using Akka.Event;
+using Akka.Hosting;
+using Akka.Pattern;
+using FedActors.Actors;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Provisioning;
+using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
+using FedActors.Actors.Transport;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using Microsoft.Extensions.Hosting;
+
+namespace FedActors.Roles;
+
+/// <summary>A hospital's node: its patients, policy, ledger, agent and connection to the hub.</summary>
+internal sealed class HospitalRole : IRole
+{
+    private readonly NodePlan _plan;
+    private readonly HospitalPlan _hospital;
+    private readonly NodeIdentity _identity;
+    private readonly TimeProvider _clock;
+    private readonly HospitalPatients _patients;
+    private readonly HospitalPolicy? _policy;
+    // The trainers share the actors' log, so that their lines stay in order.
+    private ILoggingAdapter _log = NoLogger.Instance;
+    private IHubClient? _hub;
+
+    /// <exception cref="FaultException">The patients, the policy or the storage cannot be used.</exception>
+    /// <exception cref="OperationCanceledException">The node was stopped while it read the patients.</exception>
+    public HospitalRole(
+        NodePlan plan, NodeIdentity identity, DataFolder folder, TrainerKind trainers, TimeProvider clock,
+        IHostApplicationLifetime lifetime)
+    {
+        _plan = plan;
+        _hospital = plan.Hospital!;
+        _identity = identity;
+        _clock = clock;
+        // The query can take minutes and writes nothing. So a node that must stop does not wait for it.
+        var query = Task.Run(
+            () => HospitalPatients.Load(plan, trainers.Open, log: text => _log.Warning("{Text}", text)));
+        _patients = query.WaitAsync(lifetime.ApplicationStopping).GetAwaiter().GetResult();
+        _policy = ReadPolicy(_hospital, _patients.Loaded.Trained);
+        folder.Claim();
+        Database = StateDatabase.Open(plan.Storage, plan.Data);
+    }
+
+    public StateDatabase Database { get; }
+
+    /// <summary>The hospital's policy and ledger. Null if it has none.</summary>
+    public SitePrivacy? Privacy { get; private set; }
+
+    /// <summary>How this hospital's kit differs from the hub's; null if they agree.</summary>
+    public Fault? KitDifference { get; private set; }
+
+    /// <summary>When the hub was last heard; null if it never was.</summary>
+    public DateTimeOffset? HeardAt => File.Exists(HeardMark) ? File.GetLastWriteTimeUtc(HeardMark) : null;
+
+    private string HeardMark => Path.Combine(_plan.Data, HubConnection.HeardMark);
+
+    private Kit Kit => _identity.Kit;
+
+    private HospitalId Id => new(Kit.Manifest.Site);
+
+    public void Configure(AkkaConfigurationBuilder akka)
+    {
+        akka.AddHocon(Database.PersistenceConfig(), HoconAddMode.Prepend);
+        if (_hospital.Cluster is { } cluster)
+            HubCluster.Join(akka, cluster, Kit, _identity.TlsKey, hospitalsAt: null, _clock);
+    }
+
+    public Task StartAsync(ActorSystem system)
+    {
+        _log = system.Log;
+        if (_hospital.Cluster is { } cluster)
+            system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
+        _log.Info("{Patients}", _patients.Remember(_plan.Data));
+        foreach (var note in _patients.Loaded.Notes)
+            _log.Warning("{Note}", note);
+        if (_policy is not null)
+            Privacy = OpenLedger(_policy, _hospital.Privacy!.Ledger);
+        var models = new ModelCache();
+        var agent = StartAgent(system, models);
+        var connection = Connect(system, agent, models);
+        system.ActorOf(KitWatch.Props(Kit, connection), "kit");
+        return Task.CompletedTask;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _hub?.Dispose();
+        await _patients.Loaded.Trainer.DisposeAsync();
+        Privacy?.Ledger?.Dispose();
+    }
+
+    private IActorRef StartAgent(ActorSystem system, ModelCache models)
+    {
+        var masking = new MaskingPolicy(WithoutNoise: _policy?.WithoutNoise ?? _hospital.WithoutNoise);
+        var security = new SiteSecurity(
+            _identity.SiteKey, Kit.Roster, masking, SecureRandomSource.Instance, OpenSpool("spool"),
+            _hospital.SecureSumsOnly)
+        { Newest = () => Kit.Roster };
+        var site = new HospitalSite(Id, _patients.Loaded.Trainer, security, OpenSpool("own"))
+        {
+            Privacy = Privacy,
+            ClearMark = HospitalSite.ClearMarkIn(_plan.Data),
+            DeclinedPlan = Path.Combine(_plan.Data, "declined-plan.txt"),
+            Starts = [.. _policy?.AllowedStarts ?? [], .. _patients.Loaded.Starts],
+            Updates = PolicyFile.DefaultUpdates,
+        };
+        // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.
+        var restarts = Backoff.OnStop(
+            HospitalAgent.Props(site, models), "agent", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1), 0.2,
+            maxNrOfRetries: -1);
+        return system.ActorOf(BackoffSupervisor.Props(restarts), "hospital");
+    }
+
+    private IActorRef Connect(ActorSystem system, IActorRef agent, ModelCache models)
+    {
+        var addresses = _hospital.Hubs.IsEmpty ? [Kit.HubAddress] : _hospital.Hubs;
+        _hub = new HubClient(Kit, _identity.TlsKey, addresses, _hospital.Proxy, _clock);
+        if (_hospital.Cluster is { Nodes: var nodes })
+            _hub = new ClusterHubClient([.. nodes.Select(node => HubCluster.GatewayOf(node, system))], _hub);
+        var settings = new HubConnection.Settings(
+            Id, _identity.SiteKey, () => Kit.Roster, _hub, SecureRandomSource.Instance, _clock)
+        {
+            Mark = HeardMark,
+            KitsCompared = difference => KitDifference = difference,
+        };
+        var downloads = Path.Combine(_plan.Data, "models");
+        return system.ActorOf(HubConnection.Props(settings, agent, models, downloads), "connection");
+    }
+
+    private FileSpool OpenSpool(string name) => new(Path.Combine(_plan.Data, name), isFlushed: true);
+
+    // If the ledger cannot be opened, the hospital declines each job with noise. Jobs without noise are not affected.
+    private SitePrivacy OpenLedger(HospitalPolicy policy, string path)
+    {
+        var ledger = PrivacyLedgerFile.Open(path, policy.Scope, isFlushed: true, out var refusal);
+        if (refusal is not null)
+            _log.Error("Every job with noise is declined: {Refusal} {Fix} The ledger is {Ledger}",
+                refusal, refusal.Fix, path);
+        return new SitePrivacy(
+            policy, ledger, refusal, SecureRandomSource.Instance, _clock, _patients.Loaded.PatientId);
+    }
+
+    private static HospitalPolicy? ReadPolicy(HospitalPlan hospital, int patients)
+    {
+        if (hospital.Privacy is not { } privacy)
+            return null;
+        var policy = PolicyFile.Read(privacy.Policy);
+        return policy.Misjudges(patients) is { } fault
+            ? throw new FaultException(fault with { Where = $"{privacy.Policy}: policy.{fault.Where}" })
+            : policy;
+    }
+}

@@ -1,0 +1,229 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Cluster.Tools.Singleton;
+using Akka.Hosting;
+using Akka.Persistence;
+using FedActors.Actors;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Provisioning;
+using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
+using FedActors.Actors.Transport;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using Microsoft.Extensions.Logging;
+
+namespace FedActors.Roles;
+
+/// <summary>A node of the hub. It coordinates jobs, opens sums, or does both.</summary>
+internal sealed class HubRole : IRole
+{
+    private readonly NodePlan _plan;
+    private readonly HubPlan _hub;
+    private readonly NodeIdentity _identity;
+    private readonly TrainerKind _trainers;
+    private readonly TimeProvider _clock;
+    private readonly JobScheduler.Submit? _job;
+    private HospitalPort? _port;
+
+    /// <exception cref="FaultException">The job, the ports or the storage cannot be used.</exception>
+    public HubRole(
+        NodePlan plan, NodeIdentity identity, DataFolder folder, TrainerKind trainers, TimeProvider clock,
+        ILogger<HubRole> log)
+    {
+        _plan = plan;
+        _hub = plan.Hub!;
+        _identity = identity;
+        _trainers = trainers;
+        _clock = clock;
+        if (_hub.Job is { } file)
+            _job = ReadJob(file, trainers);
+        var strangers = FindStrangers(plan, _hub, _job, Kit.Roster).ToList();
+        // A revoked hospital must not prevent the hub's start. If no hospital was revoked, the file is wrong.
+        if (strangers.Count > 0 && Kit.Manifest.Revoked.IsEmpty)
+            throw new FaultException(strangers);
+        foreach (var fault in strangers)
+            log.LogWarning("{Fault}", fault);
+        folder.Claim();
+        if (_hub.Cluster is { } cluster && !cluster.Roles.Contains(ClusterRole.Coordinating))
+            return;
+        Address = _hub.Address ?? Kit.HubAddress;
+        if (_hub.PortTakenTwice(Address, plan.File) is { } taken)
+            throw new FaultException(taken);
+        Database = StateDatabase.Open(plan.Storage, plan.Data);
+    }
+
+    public StateDatabase? Database { get; }
+
+    /// <summary>Where hospitals connect. Null at a node that is only an aggregator.</summary>
+    public HostPort? Address { get; }
+
+    /// <summary>The hub's interface for operators. It exists after the start.</summary>
+    public OperatorHub Operators { get; private set; } = null!;
+
+    private Kit Kit => _identity.Kit;
+
+    public void Configure(AkkaConfigurationBuilder akka)
+    {
+        // For a node that was built with Petabridge.Cmd. By default, it would listen on every address of the machine.
+        akka.AddHocon($"petabridge.cmd {{ host = \"127.0.0.1\", port = {_hub.PetabridgePort} }}", HoconAddMode.Prepend);
+        if (Database is not null)
+            akka.AddHocon(Database.PersistenceConfig(), HoconAddMode.Prepend);
+        if (_hub.Cluster is { } cluster)
+            HubCluster.Join(akka, cluster, Kit, _identity.TlsKey, Address, _clock);
+    }
+
+    public async Task StartAsync(ActorSystem system)
+    {
+        var identity = new HubIdentity(_identity.SiteKey, () => Kit.Roster);
+        if (_hub.Cluster is { } cluster)
+        {
+            system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
+            if (cluster.Roles.Contains(ClusterRole.Aggregating))
+                system.ActorOf(AggregatorHost.Props(identity), HubCluster.AggregatorsName);
+        }
+        IActorRef gateway = ActorRefs.Nobody;
+        IActorRef leader = ActorRefs.Nobody;
+        if (Address is not null)
+        {
+            // The journal takes a second to start. Start it now, in parallel with the rest.
+            Persistence.Instance.Apply(system).JournalFor("");
+            gateway = await OpenGatewayAsync(system, identity, Address);
+            leader = StartLeader(system, identity, gateway);
+        }
+        system.ActorOf(KitWatch.Props(Kit, gateway), "kit");
+        Operators = new OperatorHub(leader, () => ListNodes(system), _clock)
+        {
+            Storage = () => StorageTrouble.Of(system).Now,
+            Trainers = _trainers,
+        };
+#if PETABRIDGE_CMD
+        PetabridgeCmd.FedPaletteHandler.Start(system, Operators);
+#endif
+    }
+
+    /// <summary>Closes the hospitals' port.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (Interlocked.Exchange(ref _port, null) is { } port)
+            await port.DisposeAsync();
+    }
+
+    // The oldest coordinating node that is up leads, as in the cluster's singleton. An unreachable node may still be up
+    // and lead, but this node cannot know.
+    internal static ImmutableArray<HubNode> ListNodes(ClusterEvent.CurrentClusterState cluster)
+    {
+        var oldest = HubCluster.LeaderOf(cluster);
+        return
+        [
+            .. cluster.Members.Select(member =>
+            {
+                var isThere = !cluster.Unreachable.Contains(member);
+                return new HubNode(
+                    $"{member.Address.Host}:{member.Address.Port}", [.. HubCluster.RolesOf(member)],
+                    isThere ? member.Status.ToString().ToLowerInvariant() : "unreachable",
+                    isThere && member.Equals(oldest))
+                {
+                    Version = $"{member.AppVersion}",
+                };
+            }),
+        ];
+    }
+
+    private ImmutableArray<HubNode> ListNodes(ActorSystem system)
+    {
+        if (_hub.Cluster is not null)
+            return ListNodes(Cluster.Get(system).State);
+        return [new HubNode($"{Address}", [ClusterRole.Coordinating, ClusterRole.Aggregating], "up", IsLeader: true)];
+    }
+
+    private async Task<IActorRef> OpenGatewayAsync(ActorSystem system, HubIdentity identity, HostPort address)
+    {
+        var files = new HospitalFiles();
+        var gateway = system.ActorOf(
+            HospitalGateway.Props(identity, _clock, files, () => FindLeaderAddress(system)), HubCluster.GatewayName);
+        try
+        {
+            _port = await HospitalPort.OpenAsync(
+                _hub.ListenBeside(address), address.Port, Kit, _identity.TlsKey, gateway, files, _clock, system.Log);
+            return gateway;
+        }
+        catch (Exception e) when (PortFaults.FindCause(e) is { } cause)
+        {
+            throw PortFaults.Explain(cause, address.Port);
+        }
+    }
+
+    private string FindLeaderAddress(ActorSystem system)
+    {
+        if (_hub.Cluster is null)
+            return $"{Address}";
+        return HubCluster.HospitalsPortOf(HubCluster.LeaderOf(Cluster.Get(system).State));
+    }
+
+    private IActorRef StartLeader(ActorSystem system, HubIdentity identity, IActorRef gateway)
+    {
+        var settings = new HubLeader.Settings(
+            Database!, gateway, identity, _hub.Patience, _job, Path.Combine(_plan.Data, "results"), _clock)
+        {
+            Aggregator = () => _hub.Cluster is null ? null : FindAggregator(system),
+            Folder = _plan.Data,
+            Trainers = _trainers,
+        };
+        var leader = system.ActorOf(HubLeader.Props(settings), "hub");
+        if (_hub.Cluster is null)
+        {
+            leader.Tell(new HubLeader.Lead());
+            return leader;
+        }
+        var turns = ClusterSingletonManagerSettings.Create(system).WithRole(ClusterRole.Coordinating);
+        system.ActorOf(ClusterSingletonManager.Props(HubTurn.Props(leader), new HubLeader.Resign(), turns), "turn");
+        return leader;
+    }
+
+    // Another node that can aggregate, because this node leads the round. If there are several, always the same one.
+    private static AggregatorNode? FindAggregator(ActorSystem system)
+    {
+        var cluster = Cluster.Get(system);
+        var found = cluster.State.Members
+            .Where(member => member.HasRole(ClusterRole.Aggregating)
+                && !member.UniqueAddress.Equals(cluster.SelfUniqueAddress) && IsThere(member))
+            .OrderBy(member => member.Address, Member.AddressOrdering).FirstOrDefault();
+        return found is null
+            ? null
+            : new AggregatorNode(HubCluster.AggregatorsOf(found.Address, system), () => IsThere(found));
+
+        bool IsThere(Member member) => cluster.State.Members.Any(one => one.Status == MemberStatus.Up
+            && one.UniqueAddress.Equals(member.UniqueAddress)) && !cluster.State.Unreachable.Contains(member);
+    }
+
+    // Finds hospitals that the hub's node file or job file names, but that are not in the kit.
+    private static IEnumerable<Fault> FindStrangers(
+        NodePlan plan, HubPlan hub, JobScheduler.Submit? job, Roster roster)
+    {
+        foreach (var stranger in hub.Cluster?.Hospitals.Where(one => !roster.Contains(one)) ?? [])
+            yield return new Fault(FaultNumber.UnknownHospital,
+                $"'{stranger}' is not a hospital of this federation.",
+                $"{plan.File}: node.hub.cluster.hospitals",
+                $"The hospitals are: {string.Join(", ", roster.Hospitals)}.");
+        if (job is null)
+            yield break;
+        foreach (var fault in FederationJob.Faults(
+            FederationJob.Parse(job.Text, job.Where), roster.Hospitals, job.Where))
+            yield return fault;
+    }
+
+    private static JobScheduler.Submit ReadJob(string file, TrainerKind trainers)
+    {
+        var submission = JobSubmission.Of(
+            HoconStructure.ReadFile(file, FaultNumber.JobFileMissing, "Check that this user may read the file."), file,
+            trainers.VersionOf);
+        FederationJob.Parse(submission.Text, file);
+        return new JobScheduler.Submit(submission.Text, file, IsAtStart: true) { Start = submission.Start };
+    }
+}
