@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Simulation.Rehearsals;
 using FedActors.Simulation.Results;
@@ -158,7 +159,7 @@ internal sealed class Rehearsal : IAsyncDisposable
     {
         try
         {
-            var answer = await OperatorCommands.AnswerAsync(Endpoint, "hospitals", "list", [], cancel);
+            var answer = await OperatorCommands.AnswerAsync(Endpoint, new OperatorRequest.ListHospitals(), cancel);
             return answer["hospitals"]!.AsArray()
                 .Where(hospital => (bool)hospital!["attached"]!)
                 .Select(hospital => $"{hospital!["hospital"]}");
@@ -171,7 +172,7 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private async Task<IEnumerable<string>> ListJobsAsync(CancellationToken cancel)
     {
-        var answer = await OperatorCommands.AnswerAsync(Endpoint, "job", "list", [], cancel);
+        var answer = await OperatorCommands.AnswerAsync(Endpoint, new OperatorRequest.ListJobs(), cancel);
         return answer["jobs"]!.AsArray().Select(job => $"{job!["job"]}");
     }
 

@@ -5,13 +5,13 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Hosting;
 using FedActors.Simulation;
 using FedActors.Tabular;
 using FedActors.Tabular.Tables;
@@ -257,7 +257,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     /// <summary>Starts a node as its program does.</summary>
     public static Task<Node> StartNode(NodePlan plan, TimeProvider? clock = null) =>
-        Node.StartAsync(plan, clock ?? TimeProvider.System, TabularTrainer.Kind);
+        Node.StartAsync(plan, clock ?? TimeProvider.System, HospitalTrainers.Kind);
 
     /// <summary>A hospital's patients, in the order of its file.</summary>
     public static (int X, string Y)[] Rows(string hospital) =>
