@@ -18,7 +18,7 @@ public sealed class Office : IDisposable
 
     public Office(TimeProvider clock, params string[] hospitals)
     {
-        Port = SmallFederation.FreePort();
+        Port = FreePorts.Reserve();
         Local = new LocalFederation("demo", PathOf("office"), Folder, Port, clock);
         Local.Enrol([LocalFederation.Hub, .. hospitals]);
     }

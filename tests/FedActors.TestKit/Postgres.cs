@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using FedActors.Actors.Configuration;
+using FedActors.Simulation.Rehearsals;
 using Npgsql;
 
 namespace FedActors.TestKit;
@@ -33,7 +34,7 @@ public sealed class Postgres : IDisposable
             Run("chown", "-R", "postgres", _folder);
         AsServer("initdb", "--no-sync", "-A", "scram-sha-256", "-U", User, $"--pwfile={PasswordFile}", "-D",
             Data).WaitForExit();
-        Port = SmallFederation.FreePort();
+        Port = FreePorts.Reserve();
         _server = Launch();
     }
 

@@ -1,7 +1,4 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
@@ -13,6 +10,7 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Hosting;
 using FedActors.Simulation;
+using FedActors.Simulation.Rehearsals;
 using FedActors.Tabular;
 using FedActors.Tabular.Tables;
 
@@ -103,7 +101,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         // makes these the same node.
         string[] Addresses() =>
         [
-            .. Enumerable.Range(0, count).Select(_ => FreePort()).Order()
+            .. Enumerable.Range(0, count).Select(_ => FreePorts.Reserve()).Order()
                 .Select((port, node) => $"{hosts?[node] ?? "127.0.0.1"}:{port}"),
         ];
 
@@ -216,36 +214,6 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     {
         _nodes.Remove(site, out var node);
         await node!.DisposeAsync();
-    }
-
-    // These ports are below the system's ephemeral range. A node may also use the two ports after its own.
-    private const int FirstPort = 12_000, Ports = 5_000, Apart = 4;
-    private static readonly ConcurrentBag<FileStream> Taken = [];
-    private static int _lastPort = Environment.ProcessId * 613 % Ports;
-
-    /// <summary>A port of this machine that nobody listens at. Neither a connection nor another test process can take it before
-    /// the test does: a file marks the port until this process ends.</summary>
-    public static int FreePort()
-    {
-        while (true)
-        {
-            var port = FirstPort + Interlocked.Increment(ref _lastPort) % Ports * Apart;
-            FileStream? mark = null;
-            try
-            {
-                mark = new FileStream(Path.Combine(Path.GetTempPath(), $"fedactors-port-{port}"), FileMode.OpenOrCreate,
-                    FileAccess.ReadWrite, FileShare.None, bufferSize: 0, FileOptions.DeleteOnClose);
-                using var listener = new TcpListener(IPAddress.Loopback, port);
-                listener.Start();
-                Taken.Add(mark);
-                return port;
-            }
-            catch (Exception e) when (e is SocketException or IOException)
-            {
-                // The port is taken. Try the next one.
-                mark?.Dispose();
-            }
-        }
     }
 
     public async Task<Node> StartAsync(string file)

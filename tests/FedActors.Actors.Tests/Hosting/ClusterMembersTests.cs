@@ -13,6 +13,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Hosting;
+using FedActors.Simulation.Rehearsals;
 using FedActors.Tabular;
 
 namespace FedActors.Actors.Tests.Hosting;
@@ -25,7 +26,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
     private readonly SmallFederation _federation = new();
-    private readonly string _hub = $"127.0.0.1:{SmallFederation.FreePort()}";
+    private readonly string _hub = $"127.0.0.1:{FreePorts.Reserve()}";
     private readonly List<Node> _nodes = [];
 
     public async ValueTask DisposeAsync()
@@ -256,7 +257,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
               role = hub, data = aggregator, hub.management.port = off
               identity { kit = "kit", key = "hub.key" }
               hub.cluster {
-                nodes = ["{{_hub}}"], self = "127.0.0.1:{{SmallFederation.FreePort()}}", roles = [aggregator]
+                nodes = ["{{_hub}}"], self = "127.0.0.1:{{FreePorts.Reserve()}}", roles = [aggregator]
               }
             }
             """);
@@ -271,7 +272,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     }
 
     private string Member() =>
-        $"attachment = member\ncluster {{ nodes = [\"{_hub}\"], self = \"127.0.0.1:{SmallFederation.FreePort()}\" }}";
+        $"attachment = member\ncluster {{ nodes = [\"{_hub}\"], self = \"127.0.0.1:{FreePorts.Reserve()}\" }}";
 
     private async Task EndsWithTheModelOf(string job, Node hub)
     {

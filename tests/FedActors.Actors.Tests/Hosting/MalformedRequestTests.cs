@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Actors.Tests.Hosting;
 
@@ -9,7 +10,7 @@ public sealed class MalformedRequestTests : IAsyncDisposable
     private const string Json = "application/json";
 
     private readonly SmallFederation _federation = new();
-    private readonly int _port = SmallFederation.FreePort();
+    private readonly int _port = FreePorts.Reserve();
 
     [OneTimeSetUp]
     public Task StartHub() => _federation.StartHub($"management.port = {_port}");

@@ -9,6 +9,7 @@ using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using FedActors.Roles;
+using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FedActors.Actors.Tests.Hosting;
@@ -163,7 +164,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         Assert.That(await node.Health.CheckAsync(default), Is.Empty);
     }
 
-    private static string Management(out int port) => $"management {{ port = {port = SmallFederation.FreePort()} }}";
+    private static string Management(out int port) => $"management {{ port = {port = FreePorts.Reserve()} }}";
 
     private static string Locate(int port) => $"http://127.0.0.1:{port}/";
 

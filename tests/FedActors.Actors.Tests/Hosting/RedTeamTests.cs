@@ -15,6 +15,7 @@ using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Actors.Tests.Hosting;
@@ -35,7 +36,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     ];
 
     private readonly SmallFederation _federation = new();
-    private readonly HostPort _cluster = new("127.0.0.1", SmallFederation.FreePort());
+    private readonly HostPort _cluster = new("127.0.0.1", FreePorts.Reserve());
 
     private string WithAllPorts => $$"""
         job = small.conf

@@ -5,6 +5,7 @@ using FedActors.Actors.Operations;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Core.Privacy;
+using FedActors.Simulation.Rehearsals;
 using FedActors.Tabular;
 using Microsoft.Extensions.Time.Testing;
 
@@ -90,7 +91,7 @@ public sealed class DoctorTests : IAsyncDisposable
     {
         using var holder = new TcpListener(IPAddress.Loopback, 0);
         holder.Start();
-        var (taken, self) = (((IPEndPoint)holder.LocalEndpoint).Port, SmallFederation.FreePort());
+        var (taken, self) = (((IPEndPoint)holder.LocalEndpoint).Port, FreePorts.Reserve());
 
         var findings = await Examine(_federation.Office.NodeFile("hub", $$"""
             hub {

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
+using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Operations;
@@ -289,7 +290,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     [Test]
     public async Task The_endpoint_answers_in_JSON_streams_events_and_refuses_requests_from_web_pages()
     {
-        var port = SmallFederation.FreePort();
+        var port = FreePorts.Reserve();
         var file = _federation.WriteJob();
         await _federation.StartHub($"management {{ port = {port} }}");
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}/") };

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Actors.Tests.TestKit;
 
@@ -22,7 +23,7 @@ internal sealed class Link : IDisposable
 
     public Link() => _listener = new Lazy<TcpListener>(() => new TcpListener(IPAddress.Loopback, Port));
 
-    public int Port { get; init; } = SmallFederation.FreePort();
+    public int Port { get; init; } = FreePorts.Reserve();
 
     public string Address => $"127.0.0.1:{Port}";
 

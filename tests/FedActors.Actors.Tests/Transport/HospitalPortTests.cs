@@ -11,6 +11,7 @@ using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
+using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Actors.Tests.Transport;
@@ -193,7 +194,7 @@ public sealed class HospitalPortTests : ActorTest
         using var other = new Office("berlin");
         using var strangersKey = PrivateFile.Read(other.KeyOf("berlin"));
 
-        Assert.That(await FaultOf(kit, key, SmallFederation.FreePort()), Is.EqualTo("FA-7101"));
+        Assert.That(await FaultOf(kit, key, FreePorts.Reserve()), Is.EqualTo("FA-7101"));
         Assert.That(await FaultOf(Kit.Open(other.KitOf("berlin")), strangersKey, _port.Port), Is.EqualTo("FA-7171"));
 
         static async Task<string> FaultOf(Kit kit, ECDsa key, int port)

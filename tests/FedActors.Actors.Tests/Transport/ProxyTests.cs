@@ -11,6 +11,7 @@ using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using FedActors.Hosting;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Actors.Tests.Transport;
 
@@ -24,7 +25,7 @@ public sealed class ProxyTests : IAsyncDisposable
     private const string Program = "/usr/bin/tinyproxy";
 
     private readonly SmallFederation _federation = new();
-    private readonly int _port = SmallFederation.FreePort();
+    private readonly int _port = FreePorts.Reserve();
     private Process? _proxy;
 
     public async ValueTask DisposeAsync()

@@ -5,6 +5,7 @@ using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Core.Jobs;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Cli;
 
@@ -19,7 +20,7 @@ public sealed class OperatorCommandsTests
         var folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
         try
         {
-            var (port, management) = (SmallFederation.FreePort(), SmallFederation.FreePort());
+            var (port, management) = (FreePorts.Reserve(), FreePorts.Reserve());
             string At(string name) => Path.Combine(folder, name);
             Done("provision", "init", "--office", At("office"), "--federation", "demo", "--host", "127.0.0.1",
                 "--port", $"{port}");
@@ -95,7 +96,7 @@ public sealed class OperatorCommandsTests
     public async Task A_job_without_inputs_is_submitted_with_those_of_its_simulation()
     {
         await using var federation = new SmallFederation();
-        var (job, port) = (federation.Office.PathOf("hub", "plain.conf"), SmallFederation.FreePort());
+        var (job, port) = (federation.Office.PathOf("hub", "plain.conf"), FreePorts.Reserve());
         var hub = await federation.StartHub($"management {{ port = {port} }}");
         File.WriteAllText(job, """
             job { name = plain, target = y }
@@ -114,7 +115,7 @@ public sealed class OperatorCommandsTests
     public async Task An_operator_asks_the_hospitals_of_a_federation_to_describe_their_patients()
     {
         await using var federation = new SmallFederation();
-        var (job, port) = (federation.WriteJob(), SmallFederation.FreePort());
+        var (job, port) = (federation.WriteJob(), FreePorts.Reserve());
         await federation.StartHub($"management {{ port = {port} }}");
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital);
@@ -133,7 +134,7 @@ public sealed class OperatorCommandsTests
     public async Task Watching_ends_when_the_reader_stops()
     {
         using var hub = new HttpListener();
-        var at = $"127.0.0.1:{SmallFederation.FreePort()}";
+        var at = $"127.0.0.1:{FreePorts.Reserve()}";
         hub.Prefixes.Add($"http://{at}/");
         hub.Start();
         using var watch = Process.Start(new ProcessStartInfo(

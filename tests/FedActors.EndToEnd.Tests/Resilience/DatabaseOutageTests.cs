@@ -1,4 +1,5 @@
 using System.Runtime.Versioning;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
@@ -14,7 +15,7 @@ public sealed class DatabaseOutageTests
     public async Task A_database_that_is_away_for_a_minute_loses_nothing_and_the_model_is_the_same()
     {
         const int Rounds = 30;
-        var port = SmallFederation.FreePort();
+        var port = FreePorts.Reserve();
         using var server = Postgres.Start();
         await using var federation = new ProcessFederation(server);
         federation.Write(

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
@@ -19,7 +20,7 @@ public sealed class FullDiskTests
         string site, string text, string reason)
     {
         await using var federation = new ProcessFederation();
-        var port = SmallFederation.FreePort();
+        var port = FreePorts.Reserve();
         federation.Write(
             $"training {{ rounds = {Rounds} }}\ncohort {{ minimum = 3, attempts = 1000, deadline = 5s }}",
             $"management.port = {port}");

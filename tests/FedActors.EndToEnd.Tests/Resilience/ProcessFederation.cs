@@ -100,8 +100,8 @@ public sealed class ProcessFederation(
     /// </summary>
     public string WriteAggregator()
     {
-        var hub = $"127.0.0.1:{SmallFederation.FreePort()}";
-        AggregatorAddress = $"127.0.0.1:{SmallFederation.FreePort()}";
+        var hub = $"127.0.0.1:{FreePorts.Reserve()}";
+        AggregatorAddress = $"127.0.0.1:{FreePorts.Reserve()}";
         _nodes[Aggregator] = Office.PathOf("hub", "aggregator.conf");
         File.WriteAllText(_nodes[Aggregator], $$"""
             node {

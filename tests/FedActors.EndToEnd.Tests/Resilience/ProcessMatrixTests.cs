@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
+using FedActors.Simulation.Rehearsals;
 using FedActors.TestNode;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
@@ -287,7 +288,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
     {
         _server = storage == "postgresql" ? Postgres.Start() : null;
         _federation = new ProcessFederation(_server);
-        _management = SmallFederation.FreePort();
+        _management = FreePorts.Reserve();
         _federation.Write(
             $$"""
             training { rounds = {{rounds}} }
