@@ -17,10 +17,10 @@ internal sealed class JobQuestion
 
     public Option<string[]> Set { get; } = SetKey();
 
-    /// <summary>The statistics job that a hub runs before a job without noise; null if it needs none.</summary>
+    /// <summary>The rules of the job's sums without noise; null if it has none.</summary>
     public JobPlan? StatisticsBefore(ParseResult parsed, string job) =>
         JobFile.Open(job, OverridesIn(parsed)).Read([]) is { Privacy.Mode: PrivacyMode.Off } plan
-            ? PreparationStatistics.Needed(plan)
+            ? plan.ForSum(length: 1)
             : null;
 
     /// <returns>The plan. The size is null if the data are not there.</returns>
@@ -31,7 +31,7 @@ internal sealed class JobQuestion
         var (faults, file) = (new List<Fault>(), JobFile.Open(job, overrides));
         var read = file.Read(faults);
         if (faults.Count == 0 && read.Model.Kind == ModelKind.None)
-            return (PreparationStatistics.Needed(read) is null ? PreparationStatistics.Complete(read, []) : read, null);
+            return (read, null);
         try
         {
             if (file.HasData)

@@ -15,7 +15,25 @@ namespace FedActors.Cli;
 internal static class PolicyCommands
 {
     public static Command Create(Terminal terminal, Option<bool> json) =>
-        new("policy", "Checks jobs against a hospital's policy.") { Test(terminal, json), ClearHospitals(terminal) };
+        new("policy", "Checks jobs against a hospital's policy.")
+        {
+            Test(terminal, json), ClearHospitals(terminal), ListEncoders(terminal, json),
+        };
+
+    private static CommandWithExample ListEncoders(Terminal terminal, Option<bool> json)
+    {
+        var policy = Required("--policy", "FILE", "The hospital's policy file.");
+        var command = new CommandWithExample(
+            "encoders",
+            "Prints the hashes of the image encoders that a policy allows, for 'fedactors-images encode'.",
+            "fedactors policy encoders --policy policy.conf") { policy };
+        command.SetAction(parsed =>
+        {
+            var hashes = PolicyFile.Read(parsed.GetValue(policy)!).AllowedEncoders.Select(hash => $"{hash}").ToList();
+            terminal.Answer(parsed.GetValue(json), new { AllowedEncoders = hashes }, string.Join(',', hashes));
+        });
+        return command;
+    }
 
     private static CommandWithExample ClearHospitals(Terminal terminal)
     {
@@ -81,19 +99,18 @@ internal static class PolicyCommands
                 verdicts.Add(weight);
             var statistics = question.StatisticsBefore(parsed, parsed.GetValue(job)!);
             if (statistics is not null)
-                verdicts.AddRange(PolicyRules.Check(rules, statistics, PlanHash.Of(statistics), null, size?.Hospitals)
+                verdicts.AddRange(PolicyRules.Check(rules, statistics, PlanHash.Of(plan), null, size?.Hospitals)
                     .Where(verdict => verdict.Refusal is not null && !verdicts.Contains(verdict))
-                    .Select(verdict => verdict with { Asked = $"{verdict.Asked}, in {statistics.Name}" }).ToList());
+                    .Select(verdict => verdict with { Asked = $"{verdict.Asked}, in the job's sums of counts" }).ToList());
             if (terms is not null)
                 verdicts.Add(
                     Budget(rules, plan, terms, size is not null, parsed.GetValue(ledger), terminal.Clock.GetUtcNow()));
             var isAllowed = verdicts.All(verdict => verdict.Refusal is null);
             terminal.Answer(parsed.GetValue(json), Document(rules, plan, isAllowed, verdicts),
                 () => Print(terminal.OutputText, rules, plan, plan.Patients > 0, isAllowed, verdicts));
-            if (rules.AllowedJobs is not null && (statistics is not null || plan.StartFrom is not null
-                || plan is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off }))
-                terminal.ProgressText.WriteLine("note: The hub completes this job's plan, or adds a second one. That "
-                    + "plan needs its own approval. The hospital declines it with FA-6019, which names its hash.");
+            if (rules.AllowedJobs is not null && (statistics is not null || plan.StartFrom is not null))
+                terminal.ProgressText.WriteLine("note: The submitted plan can differ from that of a simulation. It "
+                    + "then needs its own approval. The hospital declines it with FA-6019, which names its hash.");
             return Task.FromResult((int)(isAllowed ? ExitCode.Done : ExitCode.Refused));
         });
         return command;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Simulation.Rehearsals;
 using FedActors.Simulation.Results;
@@ -99,9 +100,7 @@ internal sealed class Rehearsal : IAsyncDisposable
         await File.WriteAllTextAsync(file, _job.Text, cancel);
         Say($"All hospitals are connected. Submitting {file}.");
         await OperatorCommands.SubmitAsync(Endpoint, file, _terminal, cancel);
-        // The hub can add a job of statistics before the training, and one after it.
-        for (var done = 0; (await ListJobsAsync(cancel)).ElementAtOrDefault(done) is { } next; done++)
-            await WatchAsync(next, cancel);
+        await WatchAsync(_job.Plan.Name, cancel);
         var (model, warnings) = await ExportAsync(cancel);
         var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
             .Select(node => new RehearsalResult.Process(node.Name, node.Id, node.LogFile));
@@ -158,7 +157,7 @@ internal sealed class Rehearsal : IAsyncDisposable
     {
         try
         {
-            var answer = await OperatorCommands.AnswerAsync(Endpoint, "hospitals", "list", [], cancel);
+            var answer = await OperatorCommands.AnswerAsync(Endpoint, new OperatorRequest.ListHospitals(), cancel);
             return answer["hospitals"]!.AsArray()
                 .Where(hospital => (bool)hospital!["attached"]!)
                 .Select(hospital => $"{hospital!["hospital"]}");
@@ -169,15 +168,8 @@ internal sealed class Rehearsal : IAsyncDisposable
         }
     }
 
-    private async Task<IEnumerable<string>> ListJobsAsync(CancellationToken cancel)
-    {
-        var answer = await OperatorCommands.AnswerAsync(Endpoint, "job", "list", [], cancel);
-        return answer["jobs"]!.AsArray().Select(job => $"{job!["job"]}");
-    }
-
     private async Task WatchAsync(string job, CancellationToken cancel)
     {
-        Say($"Job {job}:");
         await foreach (var reply in OperatorCommands.WatchAsync(Endpoint, job, cancel))
         {
             var news = reply.Document;

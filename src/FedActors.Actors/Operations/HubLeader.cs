@@ -8,6 +8,7 @@ using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors.Operations;
 
@@ -47,16 +48,15 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
     /// <summary>The settings of a leader.</summary>
     /// <param name="Gateway">The gateway for hospitals.</param>
     /// <param name="Job">The job to train, or null.</param>
-    /// <param name="Results">Folder for results.</param>
     public sealed record Settings(
         StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, JobScheduler.Submit? Job,
-        string Results, TimeProvider Clock)
+        TimeProvider Clock)
     {
         /// <inheritdoc cref="HubServices.Aggregator"/>
         public Func<RemoteNode?> Aggregator { get; init; } = () => null;
 
-        /// <inheritdoc cref="HubServices.Trainers"/>
-        public TrainerKind? Trainers { get; init; }
+        /// <inheritdoc cref="HubServices.Analyses"/>
+        public AnalysisFactory Analyses { get; init; } = TrainingRounds.Alone;
 
         /// <inheritdoc cref="HubServices.Folder"/>
         public string Folder { get; init; } = Path.GetTempPath();
@@ -230,13 +230,13 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
             Journal = JournalOf(claimed),
             Aggregator = _settings.Aggregator,
             Folder = _settings.Folder,
-            Trainers = _settings.Trainers,
+            Analyses = _settings.Analyses,
         };
         // The job scheduler stops while its journal is full or unreachable. The supervisor restarts it, and it recovers
         // from its events.
         _scheduler = Context.ActorOf(
             BackoffSupervisor.Props(Backoff.OnStop(
-                JobScheduler.Props(services, hospitals, _settings.Results, _settings.Job), "scheduler",
+                JobScheduler.Props(services, hospitals, _settings.Job), "scheduler",
                 TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(15), 0.2, maxNrOfRetries: -1)),
             "scheduler");
         Stash.UnstashAll();

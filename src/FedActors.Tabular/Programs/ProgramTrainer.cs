@@ -319,7 +319,7 @@ public sealed partial class ProgramTrainer : ITrainer
         // A finished task is not done again. So the id covers everything that the result depends on. With declared
         // noise, each attempt draws a new seed, but any seed will do.
         var id = new CanonicalWriter("FA/trainer-task/v2")
-            .Digest(PlanHash.OfUpdates(task.Job, PlanHash.Of(task.Job)))
+            .Digest(PlanHash.Of(task.Job))
             .Int32(task.Round).Int64(task.Job.Privacy.Declared ? 0 : unchecked((long)task.Seed))
             .Digest(task.ModelHash ?? Digest.Of(task.Model.Span)).Digest(_files).Digest(_table.Value)
             .Text($"{only}").Seal().ToString()[..32];

@@ -34,7 +34,7 @@ public sealed class JobSettingsTests
             where !one.Setting!.Meaning.Contains(EnumText.Of(value))
             select value;
 
-        // job.kind = statistics sets these two.
+        // job.analysis = describe sets these two.
         Assert.That(unnamed.Except([ModelKind.None, Algorithm.Sum]), Is.Empty);
     }
 

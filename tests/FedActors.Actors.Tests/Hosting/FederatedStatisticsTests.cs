@@ -1,13 +1,14 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Akka.Actor;
-using FedActors.Actors.Hosting;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Site;
 using FedActors.Actors.Tests.TestKit;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
+using FedActors.Hosting;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
 using FedActors.Tabular.Export;
@@ -58,7 +59,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     {
         var job = WriteSurvivalJob();
         var hub = await _federation.StartHub("job = small.conf");
-        var said = LogLine.Of(hub.Operators!.Value.System, moment);
+        var said = LogLine.Of(hub.System, moment);
         await StartHospitalsWithDays();
         await said;
         await _federation.StopAsync("hub");
@@ -99,8 +100,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     private Task StartHospitalsWithDays() =>
         StartHospitals((_, text) => text.Replace("SELECT x,", "SELECT 30 * nr + 10 AS days, x,", StringComparison.Ordinal));
 
-    private static TrainedModel ExportOf(Node hub) => TrainedModel.Of(OperatorPalette.Find("job", "export")!
-        .Run(new OperatorRequest(hub.Operators!.Value.Palette, new Dictionary<string, string> { ["name"] = "small" }), default)
+    private static TrainedModel ExportOf(Node hub) => TrainedModel.Of(OperatorPalette
+        .RunAsync(hub.Operators!, new OperatorRequest.ExportJob("small"), default)
         .ToBlockingEnumerable().Single().Document);
 
     [TestCase("Job small.statistics begins")]
@@ -110,7 +111,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     {
         var job = WriteJob(Open);
         var hub = await _federation.StartHub("job = small.conf");
-        var said = LogLine.Of(hub.Operators!.Value.System, moment);
+        var said = LogLine.Of(hub.System, moment);
         await StartHospitals();
         await said;
         await _federation.StopAsync("hub");
@@ -147,7 +148,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     [Test]
     public async Task A_federation_describes_its_patients_as_a_simulation_does()
     {
-        var job = WriteJob($"kind = statistics, {Open}");
+        var job = WriteJob($"analysis = describe, {Open}");
         var hub = await _federation.StartHub("job = small.conf");
         await StartHospitals();
 
@@ -167,7 +168,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var hub = await _federation.StartHub("job = small.conf");
         var said = new List<Task>
         {
-            LogLine.Of(hub.Operators!.Value.System, "3 of 24 patients are left out, because they have no usable value in 'y'."),
+            LogLine.Of(hub.System, "3 of 24 patients are left out, because they have no usable value in 'y'."),
         };
         foreach (var hospital in SmallFederation.Hospitals)
         {
@@ -177,7 +178,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             var node = await _federation.StartAsync(file);
             // The job begins when the last hospital is there.
             if (said.Count == 1)
-                said.Add(LogLine.Of(node.Systems[0], "Patients who are left out: 1. The reason: no value in the target 'y'."));
+                said.Add(LogLine.Of(node.System, "Patients who are left out: 1. The reason: no value in the target 'y'."));
         }
 
         var ended = await EndOf(hub);
@@ -191,7 +192,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     public async Task Statistics_do_not_mix_the_words_of_one_hospital_with_the_numbers_of_the_others(
         string column, string number, string told)
     {
-        WriteJob($"kind = statistics, {Open}, cohort {{ minimum = 3, attempts = 1 }}");
+        WriteJob($"analysis = describe, {Open}, cohort {{ minimum = 3, attempts = 1 }}");
         var hub = await _federation.StartHub("job = small.conf");
         await StartHospitals((hospital, text) =>
             hospital == "paris" ? text.Replace(column, $"|| ' mg' {column}", StringComparison.Ordinal)
@@ -208,7 +209,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     {
         const int Patients = 600;
         const string Noisy = """
-            kind = statistics, patients = 0
+            analysis = describe, patients = 0
             inputs { x { minimum = 0, maximum = 20 }, sex { values = [f, m] } }
             privacy { mode = patient-distributed, epsilon = 4, delta = 1e-6 }
             """;

@@ -5,6 +5,7 @@ using FedActors.Actors.Operations;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Core.Privacy;
+using FedActors.Simulation.Rehearsals;
 using FedActors.Tabular;
 using Microsoft.Extensions.Time.Testing;
 
@@ -31,7 +32,7 @@ public sealed class DoctorTests : IAsyncDisposable
         Assert.That(findings, Has.None.Matches<Finding>(finding => finding.Health == Health.Fail));
         Assert.That(Of(findings, "data folder").What, Does.Contain("in use by a running node"));
         Assert.That(Of(findings, "journal").What, Does.Contain("SQLite in WAL mode, every commit is flushed"));
-        Assert.That(node.WhenEnded.IsCompleted, Is.False);
+        Assert.That(node.System.WhenTerminated.IsCompleted, Is.False);
     }
 
     [Test]
@@ -46,7 +47,7 @@ public sealed class DoctorTests : IAsyncDisposable
         await _federation.StopAsync("hub");
 
         var away = Of(await Examine(file), "access to the hub");
-        Assert.That(Code(await new Doctor(new OffClock(TimeSpan.FromMinutes(2)), TabularTrainer.Load).ExamineAsync(file),
+        Assert.That(Code(await new Doctor(new OffClock(TimeSpan.FromMinutes(2)), HospitalTrainers.Load).ExamineAsync(file),
                 "connection to the hub"),
             Is.EqualTo("warn FA-7101"));
 
@@ -90,7 +91,7 @@ public sealed class DoctorTests : IAsyncDisposable
     {
         using var holder = new TcpListener(IPAddress.Loopback, 0);
         holder.Start();
-        var (taken, self) = (((IPEndPoint)holder.LocalEndpoint).Port, SmallFederation.FreePort());
+        var (taken, self) = (((IPEndPoint)holder.LocalEndpoint).Port, FreePorts.Reserve());
 
         var findings = await Examine(_federation.Office.NodeFile("hub", $$"""
             hub {
@@ -124,7 +125,7 @@ public sealed class DoctorTests : IAsyncDisposable
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow().AddDays(days));
 
-        Assert.That(Code(await new Doctor(clock, TabularTrainer.Load).ExamineAsync(Hub()), check), Is.EqualTo(expected));
+        Assert.That(Code(await new Doctor(clock, HospitalTrainers.Load).ExamineAsync(Hub()), check), Is.EqualTo(expected));
     }
 
     [Test]
@@ -144,7 +145,7 @@ public sealed class DoctorTests : IAsyncDisposable
     {
         await _federation.StartHub("");
 
-        var findings = await new Doctor(new OffClock(TimeSpan.FromMinutes(minutes)), TabularTrainer.Load)
+        var findings = await new Doctor(new OffClock(TimeSpan.FromMinutes(minutes)), HospitalTrainers.Load)
             .ExamineAsync(_federation.WriteHospital("berlin"));
 
         Assert.That(Code(findings, "clock against the hub's"), Is.EqualTo(expected));
@@ -193,7 +194,7 @@ public sealed class DoctorTests : IAsyncDisposable
         Assert.That(well.Health, Is.EqualTo(Health.Ok), well.What);
         Assert.That(well.What, Does.StartWith("PostgreSQL ").And.EndWith("database 'hub', every commit is flushed"));
         Assert.That(Code(await Examine(file), "clock against the database's"), Is.EqualTo("ok"));
-        Assert.That(Code(await new Doctor(new OffClock(TimeSpan.FromHours(2)), TabularTrainer.Load).ExamineAsync(file),
+        Assert.That(Code(await new Doctor(new OffClock(TimeSpan.FromHours(2)), HospitalTrainers.Load).ExamineAsync(file),
             "clock against the database's"), Is.EqualTo("fail FA-7099"));
         Assert.That(Code(await Examine(_federation.WriteHub("", server.Section("none"))), "journal"),
             Is.EqualTo("fail FA-7132"));
@@ -224,7 +225,7 @@ public sealed class DoctorTests : IAsyncDisposable
     private string Hub() => _federation.Office.NodeFile("hub", "hub { }");
 
     private static Task<IReadOnlyList<Finding>> Examine(string file, string? mark = null) =>
-        new Doctor(TimeProvider.System, TabularTrainer.Load) { ClockMark = mark ?? "/nowhere" }.ExamineAsync(file);
+        new Doctor(TimeProvider.System, HospitalTrainers.Load) { ClockMark = mark ?? "/nowhere" }.ExamineAsync(file);
 
     private static Finding Of(IEnumerable<Finding> findings, string check) =>
         findings.First(finding => finding.Check == check);

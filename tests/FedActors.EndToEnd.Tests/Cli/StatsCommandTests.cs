@@ -46,7 +46,7 @@ public sealed class StatsCommandTests
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job, $$"""
             job {
-              name = drugs, kind = statistics
+              name = drugs, analysis = describe
               data.query = "SELECT {{hospital}} AS hospital, patient, drug FROM (SELECT range, if(range < 30, 0, range) AS patient, if(range < 30, 'X', if(range < 630, 'A', 'B')) AS drug FROM range(900))"
             }
             """);
@@ -65,16 +65,16 @@ public sealed class StatsCommandTests
     [TestCase("if(range < 3, 2, 1)")]
     [TestCase("if(range < 1, 137.5, 0)")]
     public void A_mean_that_tells_the_values_of_a_few_patients_is_hidden(string x) =>
-        Assert.That(Described("kind = statistics", $"{x} AS x", 200)["columns"]![0]!["mean"], Is.Null);
+        Assert.That(Described("analysis = describe", $"{x} AS x", 200)["columns"]![0]!["mean"], Is.Null);
 
     [Test]
     public void The_percentiles_of_a_small_cohort_do_not_show_its_oldest_patient() =>
-        Assert.That(Described("kind = statistics", "40 + range % 9 * 7 AS x", 12)["columns"]![0]!["quantiles"]!
+        Assert.That(Described("analysis = describe", "40 + range % 9 * 7 AS x", 12)["columns"]![0]!["quantiles"]!
             .AsArray().Select(quantile => quantile is null), Is.EqualTo((bool[])[true, false, false, false, true]));
 
     [Test]
     public void A_value_named_other_stays_apart_from_the_rare_values() =>
-        Assert.That(Described("kind = statistics", "if(range < 20, 'r' || range, if(range < 100, 'other', 'A')) AS x", 300)
+        Assert.That(Described("analysis = describe", "if(range < 20, 'r' || range, if(range < 100, 'other', 'A')) AS x", 300)
             ["columns"]![0]!["words"]!.AsArray().Select(word => (string)word!["word"]!), Is.Unique.And.Exactly(3).Items);
 
     // In each year, 20 patients die and 20 leave.
@@ -111,7 +111,7 @@ public sealed class StatsCommandTests
     public void A_survival_curve_needs_an_event_of_yes_or_no_and_a_time(string columns, string why) =>
         Assert.That(Stats(Survival, columns, 200).Output, Does.Contain(why));
 
-    private const string Survival = "kind = statistics, target { time = years, event = died }";
+    private const string Survival = "analysis = describe, target { time = years, event = died }";
 
     private JsonNode Described(string settings, string columns, int patients)
     {

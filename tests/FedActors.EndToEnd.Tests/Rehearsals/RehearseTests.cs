@@ -72,7 +72,7 @@ public sealed class RehearseTests
     [Test]
     public void Statistics_on_real_nodes_equal_those_of_the_simulation()
     {
-        using var job = new MadeUpJob("kind = statistics");
+        using var job = new MadeUpJob("analysis = describe");
 
         Rehearse(job, exitCode: 0);
 

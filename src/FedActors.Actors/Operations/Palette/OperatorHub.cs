@@ -5,6 +5,7 @@ using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors.Operations.Palette;
 
@@ -26,9 +27,6 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <summary>The current fault of the hub's database, or null.</summary>
     public Func<Fault?> Storage { get; init; } = () => null;
-
-    /// <summary>Completes exported models. Null if the hub has no trainers.</summary>
-    public TrainerKind? Trainers { get; init; }
 
     /// <summary>The hub's jobs and hospitals. If the job scheduler does not answer, the last known state.</summary>
     public async Task<JobScheduler.View> ViewAsync(CancellationToken cancel)
@@ -66,12 +64,21 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     public Task<JobProtocol.JobRecords> RecordsAsync(string job, CancellationToken cancel) =>
         AskAsync<JobProtocol.JobRecords>(new JobScheduler.Ask(job, new JobProtocol.RecordsWanted()), cancel);
 
-    /// <summary>The model of the job's final round. If <paramref name="round"/> is null, the newest model.</summary>
-    public async Task<GlobalModel> ModelAsync(JobScheduler.JobView job, int? round, CancellationToken cancel)
+    /// <summary>The stored result; null unless the job is done.</summary>
+    public async Task<JobResult?> ResultAsync(JobScheduler.JobView job, CancellationToken cancel)
+    {
+        if (job.Stage != JobStage.Done)
+            return null;
+        var found = await AskAsync<BlobStore.Found>(new JobScheduler.ResultWanted(job.Job.Name), cancel);
+        return JobResult.Parse(found.Bytes.AsSpan());
+    }
+
+    /// <summary>The job's newest model. If the job is done, this is its final model.</summary>
+    public async Task<GlobalModel> ModelAsync(JobScheduler.JobView job, CancellationToken cancel)
     {
         var found = await AskAsync<BlobStore.Found>(
-            new JobScheduler.Ask(job.Job.Name, new JobProtocol.ModelWanted(round)), cancel);
-        return JobScheduler.ModelOf(job.Plan!, found.Bytes);
+            new JobScheduler.Ask(job.Job.Name, new JobProtocol.ModelWanted()), cancel);
+        return JobScheduler.ModelOf(job.Job.Prepare(job.Plan!), found.Bytes);
     }
 
     /// <summary>The state of the job's open round, or null if no round is open.</summary>

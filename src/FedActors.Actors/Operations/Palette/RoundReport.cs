@@ -12,7 +12,7 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Operations.Palette;
 
 /// <summary>Describes rounds as text and as JSON.</summary>
-internal static class RoundReport
+public static class RoundReport
 {
     public static string[] Row(RoundRecord record) =>
     [
@@ -30,6 +30,7 @@ internal static class RoundReport
     public static OperatorReply Line(RoundRecord record) => new(
         Document(record),
         $"Round {record.Id.Round} is committed: {record.Included.Length} hospitals in, {record.Dropped.Length} out"
+            + $", step {StepName(record)}"
             + $"{Tail(", ", Failed(record))}{Tail(", loss ", Loss(record))}{Tail(", ", Evaluation(record))}, "
             + $"{record.Duration.TotalSeconds.ToString("F1", CultureInfo.InvariantCulture)} s");
 
@@ -124,7 +125,7 @@ internal static class RoundReport
     public static string Evaluation(RoundRecord record) =>
         record.ByHospitals is { Main: { } main } metrics && double.IsFinite(main)
             ? $"{MetricInfo.Of(ModelRules.MetricsOf(metrics.Outcome)[0]).Name} {NumberText.Of(main, 4)} of "
-                + (record.Id.Round == 1 ? "the start model" : $"round {record.Id.Round - 1}'s model")
+                + (record.Iteration == 1 ? "the start model" : $"round {record.Id.Round - 1}'s model")
                 + $" on {metrics.N} test records"
             : "";
 
@@ -147,6 +148,7 @@ internal static class RoundReport
     {
         ["round"] = record.Id.Round,
         ["attempt"] = record.Id.Attempt,
+        ["step"] = record.Step,
         ["included"] = List(record.Included.AsEnumerable()),
         ["dropped"] = new JsonArray([.. record.Dropped.Select(Document)]),
         ["loss"] = HasLoss(record) ? record.Loss : null,
@@ -203,6 +205,9 @@ internal static class RoundReport
         ["reason"] = drop.Reason.ToString(),
         ["detail"] = drop.Detail,
     };
+
+    private static string StepName(RoundRecord record) =>
+        record.Iteration == 0 ? record.Step : $"{record.Step} {record.Iteration}";
 
     // Groups consecutive attempts that failed for the same reason.
     private static IEnumerable<(FederationEvent.AttemptFailed First, FederationEvent.AttemptFailed Last)> Alike(

@@ -1,0 +1,43 @@
+using System.CommandLine;
+using FedActors.Simulation;
+
+namespace FedActors.Cli;
+
+/// <summary>Trains a job in simulation. Tests replace <c>SimulationRun.RunAsync</c>.</summary>
+internal delegate Task<RunOutcome> Simulate(
+    SimulationOptions options, IRunObserver observer, CancellationToken cancellation);
+
+/// <summary>The commands of <c>fedactors</c>.</summary>
+internal sealed class AllCommands
+{
+    private readonly CommandShell _shell;
+
+    public AllCommands(Terminal terminal, Simulate simulate, IReadOnlyList<Benchmark> benchmarks)
+    {
+        var json = CommandShell.Json();
+        var root = new RootCommand(
+            "Trains one medical model across hospitals. Each hospital keeps its records, and sends updates.")
+        {
+            json,
+            SimulateCommand.Create(terminal, simulate, json),
+            RehearseCommand.Create(terminal, json),
+            DataCommands.Data(terminal, json),
+            DataCommands.Predict(terminal, json),
+            StatsCommand.Create(terminal, json),
+            PrivacyCommands.Create(terminal, json),
+            ProvisionCommands.Create(terminal, json),
+            PolicyCommands.Create(terminal, json),
+            ConfigCommands.Config(terminal, json),
+            ConfigCommands.Doctor(terminal, json),
+        };
+        foreach (var group in OperatorCommands.Create(terminal, json))
+            root.Add(group);
+        if (benchmarks.Count > 0)
+            root.Add(Benchmark.Group(terminal, benchmarks, json));
+        _shell = new CommandShell(terminal, root, "fedactors", "Committed rounds are kept.");
+    }
+
+    /// <inheritdoc cref="CommandShell.RunAsync"/>
+    public Task<int> RunAsync(IReadOnlyList<string> args, CancellationToken cancellation = default) =>
+        _shell.RunAsync(args, cancellation);
+}
