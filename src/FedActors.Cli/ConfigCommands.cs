@@ -2,7 +2,7 @@ using System.CommandLine;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Core.Faults;
-using FedActors.Tabular;
+using FedActors.Data;
 using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;

@@ -3,14 +3,16 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Data.Drafting;
+using FedActors.Data.Queries;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Tables;
 using Spectre.Console;
 using static FedActors.Cli.CommandOptions;
 
@@ -119,7 +121,7 @@ internal static partial class DataCommands
 
     private static void Write(
         Terminal terminal, string path, string[] files, List<string> marks, PatientSource source,
-        Tabular.Tables.Table table, List<ColumnProfile> profiles)
+        Analyses.Tables.Table table, List<ColumnProfile> profiles)
     {
         if (File.Exists(path))
             throw new FaultException(new Fault(FaultNumber.OutputUnwritable, "The file exists already.", path,
@@ -268,10 +270,10 @@ internal static partial class DataCommands
 
             bool AreRead(string reader) => files.Length > 0 && files.All(file => PatientQuery.ReaderOf(file) == reader);
 
-            Tabular.Tables.Table ReadWith(string options) =>
+            Analyses.Tables.Table ReadWith(string options) =>
                 Read(SourceOf([], $"SELECT * FROM {Reading(files.Select(Path.GetFullPath), [], options)}"));
 
-            Tabular.Tables.Table Read(PatientSource source) => PatientQuery.ReadAny(source,
+            Analyses.Tables.Table Read(PatientSource source) => PatientQuery.ReadAny(source,
                 name => !preparation.Inputs.Select(input => input.Column)
                     .Concat(page is null ? [] : preparation.Target.Columns)
                     .Contains(name, StringComparer.OrdinalIgnoreCase),
@@ -281,7 +283,7 @@ internal static partial class DataCommands
     }
 
     // The model knows its inputs only as the job's query returned them.
-    private static IEnumerable<string> UnitsIn(Tabular.Tables.Table table, Preparation preparation) =>
+    private static IEnumerable<string> UnitsIn(Analyses.Tables.Table table, Preparation preparation) =>
         from input in preparation.Inputs
         where input.Kind == ColumnKind.Number
         let column = table.Find(input.Column)
@@ -330,7 +332,7 @@ internal static partial class DataCommands
         }
     }
 
-    private static void WriteCsv(TextWriter writer, Tabular.Tables.Table table, object?[] answers)
+    private static void WriteCsv(TextWriter writer, Analyses.Tables.Table table, object?[] answers)
     {
         // The table can be the result of an earlier prediction.
         var columns = table.Columns.RemoveAll(column =>

@@ -1,8 +1,10 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
-using FedActors.Tabular.Programs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Drafting;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 
 namespace FedActors.Cli;
 

@@ -5,7 +5,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
-using FedActors.Tabular.Statistics;
 using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;

@@ -3,14 +3,15 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Programs;
-using FedActors.Tabular.Tables;
 using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;

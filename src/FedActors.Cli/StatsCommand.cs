@@ -2,13 +2,13 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Analyses.Describe;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Statistics;
 using Spectre.Console;
 using static FedActors.Cli.CommandOptions;
 

@@ -2,8 +2,8 @@ using System.CommandLine;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Logs;
 using FedActors.Core.Faults;
+using FedActors.Data;
 using FedActors.Hosting;
-using FedActors.Tabular;
 using Microsoft.Extensions.Logging;
 
 var config = new Option<string>("--config")

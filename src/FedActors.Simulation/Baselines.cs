@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Data.Queries;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Simulation;
 

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Programs;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Simulation;
 

@@ -1,7 +1,8 @@
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Programs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 
 namespace FedActors.Simulation;
 

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Data.Queries;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Simulation;
 

@@ -4,7 +4,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Programs;
+using FedActors.Data.Programs;
 
 namespace FedActors.Simulation;
 

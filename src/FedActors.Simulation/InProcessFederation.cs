@@ -7,13 +7,14 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Logs;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
-using FedActors.Tabular;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 using Microsoft.Extensions.Logging;
 
 namespace FedActors.Simulation;

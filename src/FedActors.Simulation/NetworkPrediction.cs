@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Programs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Programs;
 
 namespace FedActors.Simulation;
 

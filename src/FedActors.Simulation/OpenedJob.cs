@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Simulation;
 

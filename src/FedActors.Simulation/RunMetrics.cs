@@ -1,14 +1,15 @@
 using System.Collections.Immutable;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Programs;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Simulation;
 
@@ -32,7 +33,7 @@ internal static class RunMetrics
             : MetricsOf(data, answers, baselines, threshold);
         var difference = baselines.Pooled is null
             ? double.NaN
-            : model.Parameters.Zip(baselines.PooledParameters, (a, b) => Math.Abs(a - b)).Max();
+            : file.Parameters.Zip(baselines.PooledParameters, (a, b) => Math.Abs(a - b)).Max();
         var hospitals = data.Hospitals.Select(hospital => hospital.Hospital).ToArray();
         var alone = baselines.Alone.Select(one => ComparedMetrics.Of(one.Metrics, federated.N, one.Failed) with
         {
@@ -41,10 +42,10 @@ internal static class RunMetrics
         });
         // The record of a round holds the hospitals' evaluation of the previous model.
         var evaluated = records.LastOrDefault(record =>
-            record.ByHospitals is not null && record.Id.Round <= model.Round + 1);
+            record.ByHospitals is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
         return new RunSummary(
             plan.Name, plan.Seed, Names.Of(plan.Training.Algorithm), hospitals.Length, records.Length,
-            model.Parameters.Length,
+            file.Parameters.Length,
             records.Sum(record => record.Duration.TotalSeconds),
             federated,
             ComparedMetrics.Of(baselines.Pooled, federated.N, baselines.PooledFailed) with
@@ -60,7 +61,7 @@ internal static class RunMetrics
             model.Model.ToString(),
             new TestSummary(data.Test.Rows, data.Test.Positives),
             PeakMemoryMb(),
-            model.Round,
+            (model.Result.KeptRound ?? records.Length),
             StoppedEarly: records.Length < plan.LastRound,
             evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.ByHospitals!))
         {

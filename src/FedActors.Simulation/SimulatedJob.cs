@@ -1,18 +1,20 @@
 using System.Collections.Immutable;
 using System.Numerics;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 using FedActors.Simulation.Results;
-using FedActors.Tabular;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Programs;
-using FedActors.Tabular.Statistics;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Simulation;
 

@@ -2,18 +2,19 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Survival;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Data.Queries;
 using FedActors.Simulation.Results;
-using FedActors.Tabular;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Statistics;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Simulation;
 

@@ -4,6 +4,8 @@ using Akka.TestKit;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Tests.TestKit;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -11,8 +13,6 @@ using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
-using FedActors.Tabular;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Actors.Tests;
 

@@ -1,5 +1,6 @@
 using FedActors.Actors.Site;
 using FedActors.Actors.Tests.TestKit;
+using FedActors.Analyses.Models;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -7,7 +8,6 @@ using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
-using FedActors.Tabular.Models;
 
 namespace FedActors.Actors.Tests;
 

@@ -1,13 +1,12 @@
 using FedActors.Actors.Site;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
-using FedActors.Tabular;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Actors.Tests;
 

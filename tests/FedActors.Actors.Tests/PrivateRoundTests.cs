@@ -1,5 +1,6 @@
 using FedActors.Actors.Site;
 using FedActors.Actors.Tests.TestKit;
+using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
@@ -9,7 +10,6 @@ using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
-using FedActors.Tabular;
 
 namespace FedActors.Actors.Tests;
 

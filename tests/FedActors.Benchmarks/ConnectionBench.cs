@@ -12,14 +12,14 @@ using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
-using FedActors.Tabular;
-using FedActors.Tabular.Tables;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
 namespace FedActors.Benchmarks;

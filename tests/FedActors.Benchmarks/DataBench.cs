@@ -1,11 +1,11 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using DuckDB.NET.Data;
+using FedActors.Analyses.Describe;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Tabular;
-using FedActors.Tabular.Statistics;
+using FedActors.Data;
 
 namespace FedActors.Benchmarks;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Simulation;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Benchmarks;
 

@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Tabular.Programs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Programs;
 
 namespace FedActors.Benchmarks;
 

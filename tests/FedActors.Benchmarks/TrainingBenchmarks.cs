@@ -1,9 +1,10 @@
 using BenchmarkDotNet.Attributes;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 
 namespace FedActors.Benchmarks;
 

@@ -1,5 +1,5 @@
+using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests;
 

@@ -1,10 +1,10 @@
 using System.Numerics.Tensors;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.TestKit;
 

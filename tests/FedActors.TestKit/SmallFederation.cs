@@ -4,15 +4,16 @@ using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Data;
 using FedActors.Hosting;
 using FedActors.Simulation;
 using FedActors.Simulation.Rehearsals;
-using FedActors.Tabular;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.TestKit;
 

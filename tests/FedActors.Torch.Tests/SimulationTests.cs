@@ -1,6 +1,6 @@
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Tables;
 using FedActors.Simulation;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Torch.Tests;
 

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
-using FedActors.Tabular;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
+using FedActors.Data.Queries;
 
 namespace FedActors.Simulation.Benchmarks;
 

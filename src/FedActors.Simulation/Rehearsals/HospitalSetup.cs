@@ -1,11 +1,12 @@
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
-using FedActors.Tabular.Programs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 
 namespace FedActors.Simulation.Rehearsals;
 

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using FedActors.Actors.Provisioning;
-using FedActors.Tabular.Programs;
+using FedActors.Data.Programs;
 
 namespace FedActors.Simulation.Rehearsals;
 

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 
 namespace FedActors.Simulation.Results;
 

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 using MathNet.Numerics.Distributions;
 
 namespace FedActors.Simulation.Results;

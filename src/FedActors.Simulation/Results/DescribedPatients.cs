@@ -1,5 +1,5 @@
+using FedActors.Analyses.Describe;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Statistics;
 
 namespace FedActors.Simulation.Results;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Programs;
+using FedActors.Data.Programs;
 
 namespace FedActors.Simulation.Results;
 

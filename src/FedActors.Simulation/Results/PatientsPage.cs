@@ -1,6 +1,6 @@
+using FedActors.Analyses.Describe;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Statistics;
 
 namespace FedActors.Simulation.Results;
 

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 using static FedActors.Simulation.Results.ResultText;
 
 namespace FedActors.Simulation.Results;

@@ -1,6 +1,6 @@
+using FedActors.Analyses.Export;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Export;
 
 namespace FedActors.Simulation.Results;
 

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses.Models;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Tabular.Models;
 
 namespace FedActors.Actors.Tests.Configuration;
 

@@ -2,8 +2,8 @@ using FedActors.Actors.Configuration;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Data.Programs;
 using FedActors.Simulation;
-using FedActors.Tabular.Programs;
 
 namespace FedActors.Actors.Tests.Configuration;
 

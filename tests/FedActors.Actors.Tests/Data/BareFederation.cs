@@ -1,10 +1,10 @@
 using System.Numerics.Tensors;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Simulation;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Actors.Tests.Data;
 

@@ -1,10 +1,10 @@
 using System.Globalization;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Simulation;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Actors.Tests.Data;
 

@@ -1,6 +1,6 @@
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Simulation;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Actors.Tests.Data;
 

@@ -1,7 +1,7 @@
+using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
 using FedActors.Simulation;
-using FedActors.Tabular.Tables;
 using MathNet.Numerics.Random;
 using MathNet.Numerics.Statistics;
 

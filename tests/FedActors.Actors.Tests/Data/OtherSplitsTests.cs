@@ -1,7 +1,7 @@
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Numerics;
 using FedActors.Simulation;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Actors.Tests.Data;
 

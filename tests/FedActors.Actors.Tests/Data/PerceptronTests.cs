@@ -1,9 +1,9 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Simulation;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 using MathNet.Numerics.Statistics;
 
 namespace FedActors.Actors.Tests.Data;

@@ -1,7 +1,8 @@
 using System.Runtime.Versioning;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 
 namespace FedActors.Actors.Tests.Data;
 

@@ -1,13 +1,13 @@
 using System.Runtime.InteropServices;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Actors.Tests.Data;
 

@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 
 namespace FedActors.Actors.Tests.Data;
 

@@ -12,9 +12,9 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Data;
 using FedActors.Hosting;
 using FedActors.Simulation.Rehearsals;
-using FedActors.Tabular;
 
 namespace FedActors.Actors.Tests.Hosting;
 

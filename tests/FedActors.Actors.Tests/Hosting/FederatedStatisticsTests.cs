@@ -5,14 +5,15 @@ using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Site;
 using FedActors.Actors.Tests.TestKit;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Survival;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using FedActors.Hosting;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Statistics;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Hosting;

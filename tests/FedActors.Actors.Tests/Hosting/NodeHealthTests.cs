@@ -122,7 +122,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         Assert.That(Reasons, Does.Contain(Advice).After(60_000, 100));
         var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromMinutes(1));
         Assert.That(view.Hospitals.Single(one => $"{one.Hospital}" == "bonn").OtherKit, Does.Contain(Advice));
-        var findings = await new Doctor(TimeProvider.System, Tabular.HospitalTrainers.Load)
+        var findings = await new Doctor(TimeProvider.System, FedActors.Data.HospitalTrainers.Load)
             .ExamineAsync(office.PathOf("bonn", "node.conf"));
         Assert.That(findings.Single(one => one.Code == "FA-7040").Fix, Does.Contain(Advice));
 

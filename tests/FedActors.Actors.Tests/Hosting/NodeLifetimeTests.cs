@@ -2,8 +2,8 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using FedActors.Actors.Configuration;
+using FedActors.Data;
 using FedActors.Hosting;
-using FedActors.Tabular;
 
 namespace FedActors.Actors.Tests.Hosting;
 

@@ -5,8 +5,8 @@ using FedActors.Actors.Operations;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Core.Privacy;
+using FedActors.Data;
 using FedActors.Simulation.Rehearsals;
-using FedActors.Tabular;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Actors.Tests.Operations;

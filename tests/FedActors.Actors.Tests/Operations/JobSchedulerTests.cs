@@ -9,7 +9,7 @@ using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
-using FedActors.Tabular;
+using FedActors.Data;
 
 namespace FedActors.Actors.Tests.Operations;
 

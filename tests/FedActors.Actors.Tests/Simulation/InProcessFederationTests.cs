@@ -1,4 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
@@ -6,9 +9,6 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Actors.Tests.Simulation;
 

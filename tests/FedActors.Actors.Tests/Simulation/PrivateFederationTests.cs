@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Actors.Site;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Actors.Tests.Simulation;
 

@@ -5,12 +5,12 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
+using FedActors.Analyses.Models;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
-using FedActors.Tabular.Models;
 
 namespace FedActors.Actors.Tests.Transport;
 

@@ -1,7 +1,7 @@
+using FedActors.Analyses.Models;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
-using FedActors.Tabular.Models;
 
 namespace FedActors.Core.Tests.Aggregation;
 

@@ -1,11 +1,11 @@
 using System.Reflection;
+using FedActors.Analyses.Models;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
-using FedActors.Tabular.Models;
 
 namespace FedActors.Core.Tests.Aggregation;
 

@@ -1,9 +1,9 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Core.Tests.Aggregation;
 

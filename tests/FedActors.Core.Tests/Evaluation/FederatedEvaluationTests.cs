@@ -1,11 +1,11 @@
 using CsCheck;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Evaluation;
 

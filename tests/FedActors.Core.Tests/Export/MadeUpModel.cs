@@ -1,9 +1,10 @@
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Survival;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Tests.Tables;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Statistics;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 
 namespace FedActors.Core.Tests.Export;
 

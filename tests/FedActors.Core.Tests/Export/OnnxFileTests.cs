@@ -1,6 +1,7 @@
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 using Microsoft.ML.OnnxRuntime;
 using Microsoft.ML.OnnxRuntime.Tensors;
 

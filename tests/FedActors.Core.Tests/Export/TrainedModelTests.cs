@@ -1,10 +1,11 @@
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Survival;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Tests.Tables;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Statistics;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 
 namespace FedActors.Core.Tests.Export;
 

@@ -1,10 +1,10 @@
 using System.Numerics.Tensors;
 using CsCheck;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Models;
 

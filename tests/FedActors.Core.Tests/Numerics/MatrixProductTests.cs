@@ -1,8 +1,8 @@
 using System.Runtime.Intrinsics;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Numerics;
 using MathNet.Numerics.LinearAlgebra;
 
 namespace FedActors.Core.Tests.Numerics;

@@ -1,10 +1,10 @@
 using CsCheck;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Numerics;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Privacy;
 

@@ -1,10 +1,10 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Tests.Training;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Core.Tests.Privacy;
 

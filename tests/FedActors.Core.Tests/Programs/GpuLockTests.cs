@@ -1,5 +1,5 @@
 using FedActors.Core.Tests.Tables;
-using FedActors.Tabular.Programs;
+using FedActors.Data.Programs;
 
 namespace FedActors.Core.Tests.Programs;
 

@@ -1,10 +1,11 @@
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Tests.Tables;
-using FedActors.Tabular.Programs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 
 namespace FedActors.Core.Tests.Programs;
 

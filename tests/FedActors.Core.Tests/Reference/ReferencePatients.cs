@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Reference;
 

@@ -1,10 +1,10 @@
+using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.Tests.Training;
-using FedActors.Tabular;
 
 namespace FedActors.Core.Tests.Rounds;
 

@@ -1,9 +1,9 @@
 using CsCheck;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Tabular;
-using FedActors.Tabular.Statistics;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Statistics;
 

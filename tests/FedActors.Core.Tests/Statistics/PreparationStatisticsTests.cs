@@ -1,12 +1,13 @@
 using System.Text.Json.Nodes;
 using CsCheck;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Survival;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Tests.Tables;
-using FedActors.Tabular;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Statistics;
-using FedActors.Tabular.Tables;
 using MathNet.Numerics.Distributions;
 
 namespace FedActors.Core.Tests.Statistics;

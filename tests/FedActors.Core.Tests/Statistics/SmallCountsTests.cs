@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using CsCheck;
-using FedActors.Tabular.Statistics;
+using FedActors.Analyses.Describe;
 
 namespace FedActors.Core.Tests.Statistics;
 

@@ -1,7 +1,7 @@
 using CsCheck;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Tables;
 

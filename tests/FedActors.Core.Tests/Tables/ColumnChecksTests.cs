@@ -1,6 +1,7 @@
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Statistics;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Drafting;
 
 namespace FedActors.Core.Tests.Tables;
 

@@ -1,5 +1,5 @@
 using CsCheck;
-using FedActors.Tabular.Tables;
+using FedActors.Analyses.Tables;
 
 namespace FedActors.Core.Tests.Tables;
 

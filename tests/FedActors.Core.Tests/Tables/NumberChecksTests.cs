@@ -1,4 +1,4 @@
-using FedActors.Tabular.Tables;
+using FedActors.Analyses.Tables;
 
 namespace FedActors.Core.Tests.Tables;
 

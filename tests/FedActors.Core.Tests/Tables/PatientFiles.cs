@@ -1,6 +1,7 @@
 using System.Text;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 
 namespace FedActors.Core.Tests.Tables;
 

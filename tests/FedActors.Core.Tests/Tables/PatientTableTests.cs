@@ -1,5 +1,5 @@
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Tables;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Tables;
 

@@ -2,10 +2,11 @@ using System.Collections.Immutable;
 using System.IO.Compression;
 using System.Text;
 using DuckDB.NET.Data;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 
 namespace FedActors.Core.Tests.Tables;
 

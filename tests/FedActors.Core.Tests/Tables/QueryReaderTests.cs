@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 
 namespace FedActors.Core.Tests.Tables;
 

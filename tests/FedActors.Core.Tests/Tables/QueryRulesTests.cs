@@ -1,7 +1,8 @@
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Tests.Training;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Queries;
 
 namespace FedActors.Core.Tests.Tables;
 
@@ -246,7 +247,7 @@ public sealed class QueryRulesTests
         {
             var records = new Records(
                 new Table([new Column("age", [50, age]), new Column("stage", [1, 2]), new Column("y", [0, 1])], 2), [0, 1], [0, 1]);
-            return (await new Tabular.TabularTrainer(records, records).PrepareAsync(job, default)).Fault;
+            return (await new Analyses.Training.TabularTrainer(records, records).PrepareAsync(job, default)).Fault;
         }
 
         Assert.That(await AnswerWith(97), Is.EqualTo(await AnswerWith(60)));

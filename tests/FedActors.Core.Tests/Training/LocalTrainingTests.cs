@@ -1,12 +1,13 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Core.Tests.Training;
 

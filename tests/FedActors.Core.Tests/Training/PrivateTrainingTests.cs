@@ -1,12 +1,12 @@
 using CsCheck;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.Tests.Privacy;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.Core.Tests.Training;
 

@@ -1,10 +1,10 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
+using FedActors.Analyses.Survival;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Tests.Reference;
-using FedActors.Tabular.Models;
-using FedActors.Tabular.Statistics;
-using FedActors.Tabular.Tables;
-using FedActors.Tabular.Training;
 
 namespace FedActors.Core.Tests.Training;
 

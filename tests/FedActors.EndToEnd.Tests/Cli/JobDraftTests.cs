@@ -1,6 +1,7 @@
+using FedActors.Analyses.Tables;
 using FedActors.Cli;
 using FedActors.Core.Faults;
-using FedActors.Tabular.Tables;
+using FedActors.Data.Drafting;
 
 namespace FedActors.EndToEnd.Tests.Cli;
 

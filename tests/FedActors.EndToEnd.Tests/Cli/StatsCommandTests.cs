@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Tabular.Statistics;
+using FedActors.Analyses.Describe;
 
 namespace FedActors.EndToEnd.Tests.Cli;
 

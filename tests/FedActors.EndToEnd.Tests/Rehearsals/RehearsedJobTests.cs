@@ -1,11 +1,12 @@
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Data.Queries;
 using FedActors.Simulation;
 using FedActors.Simulation.Rehearsals;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;
 

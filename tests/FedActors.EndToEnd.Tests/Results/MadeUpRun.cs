@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.EndToEnd.Tests.Results;
 

@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses.Describe;
 using FedActors.Core.Jobs;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Statistics;
 
 namespace FedActors.EndToEnd.Tests.Results;
 

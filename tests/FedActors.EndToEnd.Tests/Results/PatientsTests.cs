@@ -1,8 +1,8 @@
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Export;
-using FedActors.Tabular.Tables;
 
 namespace FedActors.EndToEnd.Tests.Results;
 

@@ -2,10 +2,10 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Export;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Simulation.Results;
-using FedActors.Tabular.Export;
 
 namespace FedActors.EndToEnd.Tests.Results;
 

@@ -1,0 +1,32 @@
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Survival;
+using FedActors.Analyses.Training;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses;
+
+/// <summary>All analyses, by the names that jobs use.</summary>
+public static class AnalysisCatalog
+{
+    /// <inheritdoc cref="AnalysisFactory"/>
+    public static IAnalysis Create(JobPlan job) => job.Analysis switch
+    {
+        JobPlan.Train => new Sequence(ListTrainingParts(job)),
+        DescribePatients.Name => new Sequence(new DescribePatients(job)),
+        _ => throw new FaultException(new Fault(FaultNumber.UnknownName,
+            $"'{PeerText.Safe(job.Analysis)}' is not a known analysis.", "job.analysis", "Write train or describe.")),
+    };
+
+    private static IEnumerable<IAnalysis> ListTrainingParts(JobPlan job)
+    {
+        var inputs = new PrepareInputs(job);
+        yield return inputs;
+        yield return new TrainingRounds(job, inputs.PlanIn);
+        // Exact sums would reveal more than the epsilon of a job with noise says.
+        if (job is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off })
+            yield return new CoxBaseline(inputs.PlanIn);
+    }
+}

@@ -1,0 +1,98 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Describe;
+
+/// <summary>Plans the second sum of <see cref="PatientStatistics"/> from the result of the first.</summary>
+public static class CountingJob
+{
+    /// <summary>The questions that count records in groups.</summary>
+    /// <param name="job">A statistics job with the columns that it describes.</param>
+    /// <param name="sums">The result of <see cref="PreparationStatistics.Before"/>.</param>
+    /// <exception cref="FaultException">FA-2005: hospitals disagree about the kind of the target, or no time is above
+    /// 0. FA-2007: the event is not yes or no.</exception>
+    public static Questionnaire Of(JobPlan job, ReadOnlySpan<double> sums)
+    {
+        var (_, patients, records) = PatientsQuestion.Read(sums);
+        var hasSeveralRecords = patients < records;
+        var preparation = Preparation.Of(job.Model);
+        var summaries = PreparationStatistics.SummariesOf(preparation, sums);
+        if (summaries.GetValueOrDefault(preparation.Target.Column) is { Texts: > 0, Numbers: > 0 } mixed
+            && preparation.Target.Classes.IsEmpty)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"The target '{mixed.Column}' holds words at {mixed.Texts:#,0} of the hospitals, and numbers at "
+                + $"{mixed.Numbers:#,0}.", "job.target",
+                "Let the query of every hospital return the same kind of value."));
+        // All hospitals must read a column in the same way, or a mean would leave some of them out.
+        preparation = preparation with
+        {
+            Inputs = [.. preparation.Inputs.Select(input => summaries[input.Column] is { Texts: > 0, Numbers: > 0 } both
+                ? AxisOf(input, both).Input
+                : input)],
+        };
+        var target = TargetAxis(preparation.Target, summaries);
+        // A target that does not divide the patients into groups is described like an input.
+        var described = preparation.Target is { Column.Length: > 0 } own && target is null
+            ? preparation.Inputs.Insert(0, new InputPlan(own.Column))
+            : preparation.Inputs;
+        var questions = ImmutableArray.CreateBuilder<Question>();
+        questions.Add(PatientsQuestion.Everybody);
+        // Counts how many of those patients have a target.
+        questions.Add(new PatientsQuestion(preparation)
+        {
+            Pooled = PooledOf(described, preparation.Target, summaries),
+            PooledRecords = records,
+        });
+        foreach (var question in PreparationStatistics.ColumnsOf(preparation))
+            questions.Add(question);
+        foreach (var input in described)
+        {
+            var axis = AxisOf(input, summaries[input.Column]);
+            questions.Add(new GroupsQuestion(target is null ? [axis] : [target, axis]));
+            if (hasSeveralRecords)
+                questions.Add(new CrossTableQuestion(target,
+                    axis.Edges.Length <= 1 ? axis : axis with { Edges = Histogram.UsualOf(summaries[input.Column]) }));
+        }
+        if (preparation.Target is { Time.Length: > 0 } survival)
+            questions.Add(summaries[survival.Event] is { IsBinary: true, Known: > 0 } || patients == 0
+                ? new GroupsQuestion(
+                    [Axis.YesOrNo(survival.Event), Histogram.TimeAxis(survival.Time, summaries[survival.Time])])
+                {
+                    IsSurvival = hasSeveralRecords,
+                }
+                : throw new FaultException(PreparationStatistics.EventFault(survival.Event)));
+        return new Questionnaire(questions.ToImmutable());
+    }
+
+    private static Preparation PooledOf(
+        ImmutableArray<InputPlan> inputs, TargetPlan target, Dictionary<string, ColumnSummary> summaries) => new(
+        [
+            .. from input in target.Time.Length == 0 ? inputs : inputs.Add(new InputPlan(target.Time))
+               let summary = summaries[input.Column]
+               where summary is { IsBinary: false, Deviation: > 0 } && !AxisOf(input, summary).Edges.IsEmpty
+               select input with { Kind = ColumnKind.Number, Centre = summary.Mean, Scale = summary.Deviation },
+        ],
+        target.Kind == OutcomeKind.Real ? new TargetPlan() : target);
+
+    private static Axis? TargetAxis(TargetPlan target, Dictionary<string, ColumnSummary> summaries) =>
+        summaries.GetValueOrDefault(target.Column) switch
+        {
+            not null when !target.Classes.IsEmpty => Axis.OfWords(target.Column, target.Classes),
+            { IsBinary: true, Numbers: > 0, Texts: 0 } => Axis.YesOrNo(target.Column),
+            { Numbers: 0, Words.Length: >= 2 and <= PatientStatistics.MostClasses } summary =>
+                Axis.OfWords(target.Column, [.. summary.Words.Select(one => one.Word).Order(StringComparer.Ordinal)]),
+            _ => null,
+        };
+
+    private static Axis AxisOf(InputPlan input, ColumnSummary summary)
+    {
+        if (summary.Texts > summary.Numbers || input.Kind == ColumnKind.Category)
+            return new Axis(input with
+            {
+                Kind = ColumnKind.Category,
+                Values = input.Values.IsEmpty ? [.. summary.Words.Select(one => one.Word)] : input.Values,
+            }, []);
+        return new Axis(input with { Kind = ColumnKind.Number }, summary.IsBinary ? [0.5] : Histogram.EdgesOf(summary));
+    }
+}

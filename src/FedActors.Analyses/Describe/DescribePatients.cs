@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Describe;
+
+/// <summary>
+/// The analysis <c>describe</c>. The first sum gives means and deviations. The second counts patients in ranges that
+/// follow from them. With noise, the ranges are public, so one sum is enough.
+/// </summary>
+public sealed class DescribePatients(JobPlan job) : IAnalysis
+{
+    public const string Name = "describe";
+
+    public Disclosure Limits => new(HasNoise ? 1 : 2)
+    {
+        Columns = [.. Preparation.Of(job.Model).ListColumns()],
+        IsExact = !HasNoise,
+    };
+
+    private bool HasNoise => job.Privacy.Mode != PrivacyMode.Off;
+
+    /// <summary>The name of the job that describes the columns of <paramref name="other"/>.</summary>
+    public static string NameFor(JobPlan other) => other.Analysis == Name ? other.Name : $"{other.Name}.patients";
+
+    public Step? NextStep(State state)
+    {
+        if (state.Find<Counts>() is not null)
+            return null;
+        if (!HasNoise && state.Sums == 0)
+            return new SumStep("summarise", job, PreparationStatistics.Before(job));
+        return PlanCounts(state);
+    }
+
+    public State Fold(State state, OpenSum sum) =>
+        !HasNoise && state.Sums == 0 ? state.With(new Moments(sum.Totals)) : state.With(new Counts(sum.Totals));
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var step = PlanCounts(state);
+        var noise = HasNoise ? JobPrivacy.LeastNoise(step.Plan) : 0;
+        var sums = new DescribedSums(((Questionnaire)step.Question).Questions, state.Find<Counts>()!.Totals, noise);
+        return result with { Description = JsonSerializer.SerializeToNode(sums) };
+    }
+
+    /// <summary>Reads the description in a result.</summary>
+    public static PatientStatistics Read(JobResult result)
+    {
+        var sums = result.Description.Deserialize<DescribedSums>()!;
+        return PatientStatistics.Of(sums.Questions, sums.Totals.AsSpan(), sums.LeastNoise);
+    }
+
+    private SumStep PlanCounts(State state)
+    {
+        if (!HasNoise)
+            return new SumStep("count", job, CountingJob.Of(job, state.Find<Moments>()!.Totals.AsSpan()));
+        // A patient adds 1 to each question.
+        var counts = NoisyStatistics.Plan(job);
+        var privacy = job.Privacy with { Clip = Math.Sqrt(counts.Questions.Length) };
+        return new SumStep("count", job with { Privacy = privacy }, counts);
+    }
+
+    private sealed record Moments(ImmutableArray<double> Totals);
+
+    private sealed record Counts(ImmutableArray<double> Totals);
+
+    private sealed record DescribedSums(
+        ImmutableArray<Question> Questions, ImmutableArray<double> Totals, double LeastNoise);
+}

@@ -1,0 +1,245 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Text.Json.Serialization;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Describe;
+
+/// <summary>
+/// Something that every hospital counts among its patients. The answers are whole numbers, which a secure sum adds.
+/// </summary>
+[JsonPolymorphic(TypeDiscriminatorPropertyName = "ask")]
+[JsonDerivedType(typeof(PatientsQuestion), "patients")]
+[JsonDerivedType(typeof(ColumnQuestion), "column")]
+[JsonDerivedType(typeof(GroupsQuestion), "groups")]
+[JsonDerivedType(typeof(CrossTableQuestion), "cross-table")]
+public abstract record Question
+{
+    /// <summary>How many numbers answer the question.</summary>
+    [JsonIgnore]
+    public abstract int Length { get; }
+
+    /// <summary>The columns that a hospital's table needs.</summary>
+    internal abstract IEnumerable<string> Columns { get; }
+
+    /// <summary>Counts a hospital's patients.</summary>
+    /// <param name="records">The patients that count.</param>
+    /// <param name="into">Length <see cref="Length"/>, all zeros; overwritten.</param>
+    public abstract void Count(Records records, Span<double> into);
+
+    /// <summary>Answers all questions of a plan.</summary>
+    /// <param name="records">The patients that train.</param>
+    /// <param name="answers">As long as the plan says; overwritten.</param>
+    /// <param name="tests">The patients that only test; null if there are none.</param>
+    public static void Answer(
+        ImmutableArray<Question> questions, Records records, Span<double> answers, Records? tests = null)
+    {
+        var (asked, train) = (new List<(Question Question, Records Records)>(), records);
+        foreach (var question in questions)
+        {
+            if (question is PatientsQuestion { GapsIn: null } who)
+                records = (!who.AlsoTests ? records : tests is null ? train : Records.All([train, tests]))
+                    .Usable(who.Who);
+            asked.Add((question, records));
+        }
+        var counts = asked.ConvertAll(one => new double[one.Question.Length]);
+        // Some questions take much longer than others, so a thread takes only one at a time.
+        Parallel.ForEach(Partitioner.Create(asked, EnumerablePartitionerOptions.NoBuffering), (one, _, k) =>
+            one.Question.Count(one.Records, counts[(int)k]));
+        var at = 0;
+        foreach (var count in counts)
+        {
+            count.CopyTo(answers[at..]);
+            at += count.Length;
+        }
+    }
+}
+
+/// <summary>
+/// How many hospitals, patients and records take part. The questions after it count the same records.
+/// </summary>
+/// <param name="Who">Records without the target, or without an input that may not be missing, do not count.</param>
+/// <param name="AlsoTests">Whether patients that only test count too. A description needs everybody. What a model
+/// learns from must not depend on those who test it.</param>
+public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) : Question
+{
+    /// <summary>Counts all patients, also those without a target.</summary>
+    internal static PatientsQuestion Everybody { get; } = new(new Preparation([], new TargetPlan()), AlsoTests: true);
+
+    /// <summary>If given, the question asks how many records without this input repeat a patient: the records minus
+    /// the patients of its answer. The questions after it count the same records as before.</summary>
+    /// <remarks>A hospital whose version does not know this member counts all its records. So the answer is never too
+    /// small.</remarks>
+    public InputPlan? GapsIn { get; init; }
+
+    /// <summary>The columns of numbers, with the means and deviations that an earlier sum has shown. Each hospital
+    /// compares its own values with them, for its log. They change no answer.</summary>
+    public Preparation? Pooled { get; init; }
+
+    /// <summary>The number of records behind <see cref="Pooled"/>.</summary>
+    public long PooledRecords { get; init; }
+
+    public override int Length => 1 + 2 * Digits.OfCount;
+
+    internal override IEnumerable<string> Columns =>
+        [.. Who.Inputs.Select(input => input.Column), .. Who.Target.Columns];
+
+    public override void Count(Records records, Span<double> into)
+    {
+        if (GapsIn is not null && !records.HasSeveralRows)
+            return;
+        if (GapsIn is not null)
+            records = records.Where(new ColumnQuestion(GapsIn).GapsIn(records.Table));
+        into[0] = Math.Min(1, records.Count);
+        Digits.AddCount(into[1..], records.Count);
+        Digits.AddCount(into[(1 + Digits.OfCount)..], records.Rows.Length);
+    }
+
+    public static (int Hospitals, long Patients, long Rows) Read(ReadOnlySpan<double> sums) =>
+        ((int)sums[0], Digits.Count(sums[1..]), Digits.Count(sums[(1 + Digits.OfCount)..]));
+}
+
+/// <summary>A summary of a column: how many values are known, their sums, and the frequent words.</summary>
+/// <param name="Input">The column, its range and its transform.</param>
+public sealed record ColumnQuestion(InputPlan Input) : Question
+{
+    private const int TextsAt = 0, NumbersAt = 1, KnownAt = 2;
+    private const int OthersAt = KnownAt + Digits.OfCount;          // numbers other than 0 and 1; patients of words
+    private const int SumAt = OthersAt + Digits.OfCount;
+    private const int SquaresAt = SumAt + Digits.OfReal;
+    private const int WordsAt = SquaresAt + Digits.OfReal;
+
+    // This many numbers fit into the processor's first-level cache.
+    private const int RowsAtOnce = 1024;
+
+    // A column of numbers has no words, which saves most of the answer.
+    public override int Length => Input.Kind == ColumnKind.Number ? WordsAt : WordsAt + WordSums.Length;
+
+    internal override IEnumerable<string> Columns => [Input.Column];
+
+    public override void Count(Records records, Span<double> into)
+    {
+        var column = records.Table.Find(Input.Column)!;
+        var asNumber = IsNumber(column);
+        var (rows, numbers) = (records.InTableOrder.Rows, new double[RowsAtOnce]);
+        var sums = new NumberSums { Known = asNumber ? 0 : rows.Count(row => !column.IsMissing(row)) };
+        for (var first = 0; asNumber && first < rows.Length; first += numbers.Length)
+        {
+            var part = rows.AsSpan(first, Math.Min(numbers.Length, rows.Length - first));
+            PreparedTable.NumbersOf(Input, column, part, numbers.AsSpan(0, part.Length));
+            sums = sums.With(numbers.AsSpan(0, part.Length));
+        }
+        var (known, others, sum, squares) = sums;
+        List<(string Word, int Patients)> words = asNumber ? [] : [.. WordsOf(records, column)];
+        others += words.Sum(one => (long)one.Patients);
+        // An empty column holds neither words nor numbers.
+        into[asNumber ? NumbersAt : TextsAt] = Math.Min(1, known);
+        Digits.AddCount(into[KnownAt..], known);
+        Digits.AddCount(into[OthersAt..], others);
+        Digits.AddReal(into[SumAt..], sum);
+        Digits.AddReal(into[SquaresAt..], squares);
+        if (!asNumber && into.Length > WordsAt)
+            WordSums.AddFrequent(words, into[WordsAt..]);
+    }
+
+    /// <summary>The summary over all hospitals.</summary>
+    public ColumnSummary Read(ReadOnlySpan<double> sums)
+    {
+        var known = Digits.Count(sums[KnownAt..]);
+        var mean = known == 0 ? 0 : Digits.Real(sums[SumAt..]) / known;
+        var variance = known == 0 ? 0 : Digits.Variance(known, sums[SumAt..], sums[SquaresAt..]);
+        var others = Digits.Count(sums[OthersAt..]);
+        var words = sums.Length > WordsAt ? WordSums.Read(sums[WordsAt..]) : [];
+        var isFull = sums.Length > WordsAt && WordSums.IsFull(sums[WordsAt..], words);
+        return new ColumnSummary(
+            Input.Column, (int)sums[TextsAt], (int)sums[NumbersAt], known, others == 0, mean,
+            Math.Sqrt(Math.Max(0, variance)), isFull ? [] : [.. words])
+        {
+            PatientsOfWords = others,
+            HasTooManyWords = isFull,
+        };
+    }
+
+    /// <summary>The summary of one hospital.</summary>
+    internal ColumnSummary SummaryOf(Records records)
+    {
+        var sums = new double[Length];
+        Count(records, sums);
+        return Read(sums);
+    }
+
+    /// <summary>Finds the rows that the summary does not count as known.</summary>
+    internal Func<int, bool> GapsIn(Table table) => table.Find(Input.Column) is var column && IsNumber(column!)
+        ? row => double.IsNaN(PreparedTable.NumberOf(Input, column!, row))
+        : column!.IsMissing;
+
+    private bool IsNumber(Column column) =>
+        Input.Kind == ColumnKind.Number || Input.Kind == ColumnKind.Auto && !column.HoldsWords;
+
+    private static IEnumerable<(string, int)> WordsOf(Records records, Column column)
+    {
+        var counts = new Dictionary<string, (int Patients, int Last)>();
+        var rows = records.HasSeveralRows ? records.Rows : records.InTableOrder.Rows;
+        for (var i = 0; i < rows.Length; i++)
+        {
+            if (column.Text(rows[i]) is not { } word)
+                continue;
+            // A patient with several records counts once for each of their words.
+            ref var count = ref CollectionsMarshal.GetValueRefOrAddDefault(counts, word, out var isKnown);
+            if (!isKnown || count.Last != records.Patients[i])
+                count = (count.Patients + 1, records.Patients[i]);
+        }
+        return counts.Select(pair => (pair.Key, pair.Value.Patients));
+    }
+
+    // Others: the numbers other than 0 and 1.
+    private readonly record struct NumberSums(long Known, long Others, LongSum Sum, LongSum Squares)
+    {
+        // Code that is compiled ahead has no instruction for a fused multiply-add.
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+        public NumberSums With(ReadOnlySpan<double> numbers)
+        {
+            var (known, others, sum, squares) = (Known, Others, Sum, Squares);
+            foreach (var value in numbers)
+            {
+                if (double.IsNaN(value))
+                    continue;
+                known++;
+                // The product is 0 only for 0 and 1. One comparison needs no branch.
+                others += value * (value - 1) != 0 ? 1 : 0;
+                sum.Add(value);
+                squares.AddSquare(value);
+            }
+            return new NumberSums(known, others, sum, squares);
+        }
+    }
+}
+
+/// <param name="Texts">Hospitals where the column holds words.</param>
+/// <param name="Numbers">Hospitals where it holds numbers.</param>
+/// <param name="Known">Records with a value.</param>
+/// <param name="IsBinary">Whether all numbers are 0 or 1.</param>
+/// <param name="Deviation">The standard deviation of the numbers.</param>
+/// <param name="Words">Words that enough patients have, the most frequent first.</param>
+public sealed record ColumnSummary(
+    string Column, int Texts, int Numbers, long Known, bool IsBinary, double Mean, double Deviation,
+    ImmutableArray<(string Word, int Hospitals, long Patients)> Words)
+{
+    /// <summary>For words: the patients of all words together, also of those that are not listed. A patient with
+    /// several words counts once for each.</summary>
+    public long PatientsOfWords { get; init; }
+
+    /// <summary>Whether the hospitals have more frequent words than the sum has room for. No word is listed then.
+    /// </summary>
+    public bool HasTooManyWords { get; init; }
+
+    /// <summary>What to do about a column with too many words.</summary>
+    public static string TooManyAdvice(string column) =>
+        $"Group the values in the query, for example left({Sql.Name(column)}, 3). Or list the important ones: "
+        + ListAdvice(column);
+
+    internal static string ListAdvice(string column) => $"inputs {{ \"*\" {{}}, \"{column}\" {{ values = [...] }} }}.";
+}

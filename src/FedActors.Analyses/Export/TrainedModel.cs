@@ -1,0 +1,263 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Survival;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+
+namespace FedActors.Analyses.Export;
+
+/// <summary>
+/// A trained model with everything that a prediction needs: the preparation of the columns, the weights, and the scale
+/// or the baseline of the target.
+/// </summary>
+/// <param name="Job">The name of the job.</param>
+/// <param name="Parameters">In the order of the model's layout.</param>
+/// <param name="Sha256">Identifies the parameters.</param>
+public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<double> Parameters, string Sha256)
+{
+    private const string Schema = "fedactors.model/2";
+    private const string WeightsFile = "model.safetensors";
+
+    private static readonly JsonSerializerOptions Json = new()
+    {
+        WriteIndented = true,
+        NewLine = "\n",
+        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
+
+    /// <summary>Null for a model that predicts no time.</summary>
+    public Baseline? Baseline { get; init; }
+
+    /// <summary>The probability from which a case counts as positive; null if the model has no single
+    /// probability.</summary>
+    public double? Threshold { get; init; }
+
+    /// <summary>The horizon that the job asked for; null if it left the choice open.</summary>
+    public double? WantedHorizon { get; init; }
+
+    /// <summary>A hub's warning about the training, such as FA-4030; null if there is none.</summary>
+    public string? Warning { get; init; }
+
+    /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
+    public string? Caveat => Model.Outcome == OutcomeKind.Survival && Baseline is null
+        ? "This model has no baseline hazard, so it predicts relative hazards instead of risks. "
+            + "A job computes the baseline in its last rounds, unless it has noise."
+        : WantedHorizon > Baseline?.Horizon
+        ? $"The job asks for the risk until time {NumberText.Of(WantedHorizon.Value)}, but no patient was observed for "
+            + $"so long. The model predicts the risk until time {NumberText.Of(Baseline.Horizon)} instead."
+        : null;
+
+    /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
+    public IEnumerable<string> Notes => new[] { Warning, Caveat }.OfType<string>();
+
+    public Preparation Preparation => Preparation.Of(Model);
+
+    /// <summary>The parameters by tensor.</summary>
+    public IEnumerable<(ModelTensor Tensor, ImmutableArray<double> Values)> Tensors =>
+        Model.Layout.Tensors.Select(tensor => (tensor, Parameters.Slice(tensor.Offset, tensor.Length)));
+
+    /// <summary>The content of <c>model.json</c>.</summary>
+    public byte[] ToJson()
+    {
+        var isExternal = Model.Kind == ModelKind.External;
+        var inputs = new JsonArray([.. Model.Meaning[..^1].Select(line => JsonNode.Parse(line))]);
+        var file = new JsonObject
+        {
+            ["schema"] = Schema,
+            ["job"] = Job,
+            ["kind"] = EnumText.Of(Model.Kind),
+            ["formula"] = Formula,
+            ["preparation"] = isExternal ? "" : "number: (value - centre) / scale, with fill for a missing value; "
+                + "with transform log, of the logarithm. A number outside minimum and maximum, or without a logarithm, "
+                + "is missing. category: one input for each value but the first, "
+                + "1 if the column has it, else 0. The inputs stand in the order of the columns.",
+            ["inputs"] = new JsonArray([.. Model.Features.Select(feature => JsonValue.Create(feature))]),
+            ["columns"] = inputs,
+            ["target"] = JsonNode.Parse(Model.Meaning[^1]),
+            ["tensors"] = new JsonArray([.. Tensors.Select(one => new JsonObject
+            {
+                ["name"] = one.Tensor.Name,
+                ["shape"] = new JsonArray([.. one.Tensor.Shape.Select(size => JsonValue.Create(size))]),
+                // The weights of such a model are only in model.safetensors, because there may be millions.
+                ["values"] =
+                    isExternal ? null : new JsonArray([.. one.Values.Select(value => JsonValue.Create(value))]),
+            })]),
+            ["modelSha256"] = Sha256,
+        };
+        ModelSettings.Write(Model, file);
+        if (Threshold is { } threshold)
+            file["threshold"] = threshold;
+        if (WantedHorizon is { } wanted)
+            file["wantedHorizon"] = wanted;
+        if (Warning is not null)
+            file["warning"] = Warning;
+        if (Baseline is { } baseline)
+            file["baseline"] = baseline.ToJson();
+        return JsonSerializer.SerializeToUtf8Bytes(file, Json);
+    }
+
+    /// <summary>Reads a <c>model.json</c>.</summary>
+    /// <param name="path">The file, or the folder of a run.</param>
+    /// <exception cref="FaultException">FA-4008: there is no such file, or it is damaged.</exception>
+    public static TrainedModel Read(string path)
+    {
+        var file = Directory.Exists(path) ? Path.Combine(path, "model.json") : path;
+        return Read(() => JsonNode.Parse(File.ReadAllBytes(file))!, file);
+    }
+
+    /// <summary>Reads the answer of a hub to <c>job export</c>.</summary>
+    /// <exception cref="FaultException">FA-4008: the answer is not a model.</exception>
+    public static TrainedModel Of(JsonNode result) => Read(() => result, file: "");
+
+    private static TrainedModel Read(Func<JsonNode> parse, string file)
+    {
+        try
+        {
+            var json = parse();
+            if ((string?)json["kind"] == "none")
+                throw new FaultException(new Fault(FaultNumber.ResultUnreadable,
+                    "This job made statistics. It has no model.", file,
+                    "To get its report, run 'fedactors stats JOB.conf --node ADDRESS' again. The hub keeps the sums."));
+            if ((string?)json["schema"] != Schema)
+                throw new FormatException();
+            var model = ModelSettings.Read(EnumText.Parse<ModelKind>((string)json["kind"]!), json) with
+            {
+                // A hub's result has all lines in one list.
+                Meaning = json["meaning"] is { } lines
+                    ? Lines(lines)
+                    : [.. Lines(json["columns"]!), json["target"]!.ToJsonString()],
+            };
+            double[]? weights = null;
+            if (json["layout"] is JsonArray layout)
+                model = model with
+                {
+                    Tensors = [.. layout.Select(line => (string)line!)],
+                    Element = EnumText.Parse<ElementType>((string)json["numbers"]!),
+                };
+            else if (model.Kind == ModelKind.External)
+                (model, weights) =
+                    WithWeights(model, Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, WeightsFile));
+            model = Preparation.Of(model).In(model);
+            var parameters = weights ?? (json["parameters"] is { } flat
+                ? Numbers<double>(flat)
+                : json["tensors"]!.AsArray().SelectMany(tensor => Numbers<double>(tensor!["values"])));
+            var trained = new TrainedModel((string)json["job"]!, model, [.. parameters], (string)json["modelSha256"]!)
+            {
+                Threshold = (double?)json["threshold"] ?? Preparation.Of(model).Target.Share,
+                WantedHorizon = (double?)json["wantedHorizon"],
+                Warning = (string?)json["warning"],
+                Baseline = json["baseline"] is { } baseline
+                    ? new Baseline([.. Numbers<double>(baseline["times"])],
+                        [.. Numbers<double>(baseline["cumulativeHazard"])], (double)baseline["horizon"]!)
+                    : null,
+            };
+            return trained.Parameters.Length == model.Layout.Length ? trained : throw new FormatException();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or FormatException
+            or NullReferenceException or InvalidOperationException or ArgumentException)
+        {
+            throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom,
+                File.Exists(file) ? "The file is not a model of this version." : "There is no trained model.", file,
+                "Give the folder of a finished run, for example out/breast-tumour. A run of an older version must be "
+                    + "repeated."));
+        }
+    }
+
+    private static (ModelPlan Model, double[] Weights) WithWeights(ModelPlan model, string file)
+    {
+        using var stream = File.OpenRead(file);
+        var (layout, bytes) = Safetensors.ReadAll(stream);
+        var weights = new double[layout.Length];
+        layout.Element.Read(bytes, weights);
+        return (model with { Tensors = layout.Lines, Element = layout.Element }, weights);
+    }
+
+    private static ImmutableArray<string> Lines(JsonNode array) =>
+        [.. array.AsArray().Select(line => line!.ToJsonString())];
+
+    private static IEnumerable<T> Numbers<T>(JsonNode? array) =>
+        array?.AsArray().Select(value => value!.GetValue<T>()) ?? [];
+
+    /// <summary>The same table with words as the model knows them. The query of the training may have written m for M,
+    /// 1.0 for 1, or 1 for yes.</summary>
+    public Table Known(Table table) => table with
+    {
+        Columns = [.. table.Columns.Select(column => column.IsText && Preparation.Inputs.FirstOrDefault(input =>
+            (input.Kind == ColumnKind.Category || column.HoldsWords)
+            && input.Column.Equals(column.Name, StringComparison.OrdinalIgnoreCase)) is { } input
+            ? column.With(word => KnownWord(input, word))
+            : column)],
+    };
+
+    private static string KnownWord(InputPlan input, string word)
+    {
+        if (input.Kind != ColumnKind.Category)
+            return Table.AnswerOf(word) switch { 1 => "1", 0 => "0", _ => word };
+        if (input.Values.Contains(word))
+            return word;
+        string[] similar = [.. input.Values.Where(value => value.Equals(word, StringComparison.OrdinalIgnoreCase)
+            || value == word + ".0" || value + ".0" == word)];
+        return similar is [var known] ? known : word;
+    }
+
+    /// <summary>
+    /// The prediction for each row of a table: the probability, the number, or the risk until the baseline's horizon.
+    /// For classes, the probability of each class, row after row.
+    /// </summary>
+    /// <exception cref="FaultException">FA-4010: the table lacks a column that the model needs. FA-4050: only a program
+    /// can apply this model.</exception>
+    public double[] Predict(Table table)
+    {
+        if (Model.Kind == ModelKind.External)
+            throw new FaultException(new Fault(
+                FaultNumber.TrainerMissing, $"Only the program '{Model.Trainer}' can apply this model.",
+                "model.json", "Load model.safetensors in that program."));
+        // The new patients have no target.
+        var preparation = Preparation with { Target = new TargetPlan() };
+        if (PreparedTable.Missing(preparation.Inputs.Select(input => input.Column), table) is { } missing)
+            throw new FaultException(missing);
+        if (PreparedTable.Misfit(preparation, table) is { } misfit)
+            throw new FaultException(misfit with
+            {
+                Where = "the new patients",
+                Fix = "If the job's query converts the column, do the same with --query. 'fedactors data describe' "
+                    + "shows the values. Write yes and no as 1 and 0. Say what a comma means: "
+                    + "read_csv('FILE', decimal_separator = ','), or read_csv('FILE', thousands = ',').",
+            });
+        int[] rows = [.. Enumerable.Range(0, table.Rows)];
+        var patients = PreparedTable.InputsOf(preparation, new Records(table, rows, rows), "the new patients");
+        var answers = new double[table.Rows * Model.Layout.Outputs];
+        ModelCatalog.Create(Model).Predict(Parameters.AsSpan(), patients, answers);
+        var target = Preparation.Target;
+        for (var i = 0; i < answers.Length; i++)
+            answers[i] = Model.Outcome switch
+            {
+                OutcomeKind.Real => target.Centre!.Value + target.Scale!.Value * answers[i],
+                OutcomeKind.Survival when Baseline is { } baseline =>
+                    1 - Math.Exp(-baseline.At(baseline.Horizon) * Math.Exp(answers[i])),
+                OutcomeKind.Survival => Math.Exp(answers[i]),
+                OutcomeKind.Binary or OutcomeKind.Class => answers[i],
+                _ => throw new InvalidOperationException($"Unknown kind of outcome: {Model.Outcome}."),
+            };
+        return answers;
+    }
+
+    /// <summary>The content of <c>model.safetensors</c>, in binary64.</summary>
+    public byte[] ToSafetensors()
+    {
+        using var file = new MemoryStream();
+        Safetensors.Write(file, Model.Layout with { Element = ElementType.Float64 },
+            MemoryMarshal.AsBytes(Parameters.AsSpan()),
+            ("format", Schema), ("job", Job), ("kind", EnumText.Of(Model.Kind)), ("modelSha256", Sha256));
+        return file.ToArray();
+    }
+
+    private string Formula => Model.Kind == ModelKind.External
+        ? $"the program {Model.Trainer} knows what the tensors in model.safetensors mean"
+        : ModelCatalog.Create(Model).Formula;
+}

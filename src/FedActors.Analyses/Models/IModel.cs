@@ -1,0 +1,69 @@
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Models;
+
+/// <summary>
+/// A model whose parameters are one flat vector. An instance holds no parameters and no patients, so any number of
+/// hospitals and threads can share it.
+/// </summary>
+public interface IModel
+{
+    /// <summary>The tensors in the flat vector, and what the model predicts.</summary>
+    ModelLayout Layout { get; }
+
+    /// <summary>
+    /// How to compute a prediction from the parameters and the inputs. People read it in <c>model.json</c>.
+    /// </summary>
+    string Formula { get; }
+
+    /// <summary>Mean loss over the batch, in nats. It is not finite if the parameters have diverged.</summary>
+    /// <param name="parameters">As long as the layout says.</param>
+    /// <exception cref="ArgumentException">A length or the table's features do not fit the model,
+    /// or the batch is empty.</exception>
+    double Loss(ReadOnlySpan<double> parameters, PatientBatch batch);
+
+    /// <summary>Mean loss over the batch, in nats, and its gradient.</summary>
+    /// <param name="parameters">As long as the layout says.</param>
+    /// <param name="gradient">As long as the layout says; overwritten with the
+    /// gradient of the mean loss.</param>
+    /// <exception cref="ArgumentException">A length or the table's features do not fit the model,
+    /// or the batch is empty.</exception>
+    double LossAndGradient(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient);
+
+    /// <summary>
+    /// The model's prediction for every patient of a table: the probability of label 1, the probability of each class,
+    /// the expected number, or the log of the relative hazard.
+    /// </summary>
+    /// <param name="parameters">As long as the layout says.</param>
+    /// <param name="answers"><see cref="ModelLayout.Outputs"/> for each row; overwritten.</param>
+    /// <exception cref="ArgumentException">A length or the table's features do not fit the model.</exception>
+    void Predict(ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers);
+
+    /// <summary>Adds the operations of <see cref="Predict"/> to an ONNX graph.</summary>
+    /// <param name="parameters">As long as the layout says.</param>
+    /// <param name="inputs">The graph's name for the prepared inputs, [patients, features].</param>
+    /// <returns>The graph's name for the predictions, [patients, outputs].</returns>
+    string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs);
+}
+
+/// <summary>
+/// A model whose loss is a sum over patients. So the contribution of one patient to a gradient can be clipped, which
+/// differential privacy needs.
+/// </summary>
+public interface IPerPatientModel : IModel
+{
+    /// <summary>
+    /// The sum, not the mean, of the patients' gradients of the loss, each shortened to a length of at most
+    /// <paramref name="clip"/>, biases included. The rows of one patient in the batch give one gradient, shortened
+    /// once. A patient whose gradient is not finite adds nothing. Only the sum depends on the patients.
+    /// </summary>
+    /// <param name="parameters">As long as <see cref="IModel.Layout"/>.</param>
+    /// <param name="batch">Rows in ascending order, as <see cref="PatientBatch.All"/> and
+    /// <see cref="PatientBatch.OfUnits"/> give them; if there are none, the sum is 0.</param>
+    /// <param name="clip">Above 0, finite, in the gradient's units.</param>
+    /// <param name="sum">As long as <see cref="IModel.Layout"/>; overwritten.</param>
+    /// <exception cref="ArgumentException">A length or the table's features do not fit the model, rows are not in
+    /// ascending order, or the clip is not such a number.</exception>
+    void ClippedGradientSum(ReadOnlySpan<double> parameters, PatientBatch batch, double clip, Span<double> sum);
+}

@@ -1,0 +1,16 @@
+using FedActors.Analyses.Tables;
+using FedActors.Core.Evaluation;
+
+namespace FedActors.Analyses.Models;
+
+/// <summary>Computes a model's predictions for all patients of a table.</summary>
+public static class ModelPredictions
+{
+    /// <exception cref="ArgumentException">The parameters or the table's features do not fit the model.</exception>
+    public static Predictions Predict(this IModel model, ReadOnlySpan<double> parameters, PatientTable patients)
+    {
+        var answers = new double[patients.Rows * model.Layout.Outputs];
+        model.Predict(parameters, patients, answers);
+        return new Predictions(answers, patients.Outcomes) { Patients = patients.UnitOfRow };
+    }
+}

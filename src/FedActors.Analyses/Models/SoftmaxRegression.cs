@@ -1,0 +1,134 @@
+//  Softmax regression
+//      P(class k | x) = exp(z_k) / sum_j exp(z_j), z_k = w_k·x + b_k.
+//      Parameters: the rows w_0 to w_(K-1), then the biases.
+//  Loss:     log sum_j exp(z_j) - z_y, taken from the largest score so that nothing overflows.
+//  Source:   Bishop, "Pattern Recognition and Machine Learning", 2006, 4.3.4: gradient of w_k is (p_k - [y = k]) x.
+//  Repeats:  rows in order, dot products over eight lanes: the bits do not depend on vector widths or threads.
+
+using System.Buffers;
+using System.Numerics.Tensors;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+using FedActors.Core.Privacy;
+
+namespace FedActors.Analyses.Models;
+
+/// <summary>Softmax regression over a fixed number of features and classes.</summary>
+public sealed class SoftmaxRegression : CheckedModel, IPerPatientModel
+{
+    private readonly int _classes;
+
+    /// <param name="features">At least 1.</param>
+    /// <param name="classes">At least 2, at most <see cref="MostClasses"/>.</param>
+    /// <exception cref="ArgumentOutOfRangeException">Too few or too many of either.</exception>
+    public SoftmaxRegression(int features, int classes)
+        : base(features, ModelLayout.Linear([classes, features], "biases", classes, OutcomeKind.Class))
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(classes, 2);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(classes, MostClasses);
+        _classes = classes;
+    }
+
+    /// <summary>The limit exists because the scores of a row are on the stack.</summary>
+    public const int MostClasses = 1_000;
+
+    /// <inheritdoc />
+    public override string Formula =>
+        "probability of class k = exp(z_k) / sum of exp(z), with z = biases + weights * input";
+
+    /// <inheritdoc />
+    public override string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) =>
+        graph.Add("Softmax", graph.Linear(inputs, parameters, Features, _classes));
+
+    private protected override void Answer(
+        ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers)
+    {
+        for (var row = 0; row < patients.Rows; row++)
+        {
+            var own = answers.Slice(row * _classes, _classes);
+            Score(parameters, patients.Row(row), own);
+            StableMath.Softmax(own);
+        }
+    }
+
+    /// <inheritdoc />
+    /// <remarks>A row's gradient is r (x, 1)^T, r its residuals, so its length is |r| sqrt(|x|² + 1).</remarks>
+    public void ClippedGradientSum(ReadOnlySpan<double> parameters, PatientBatch batch, double clip, Span<double> sum)
+    {
+        CheckClippedSum(parameters, batch, sum);
+        sum.Clear();
+        Span<double> residuals = stackalloc double[_classes];
+        for (int at = 0, count; at < batch.Count; at += count)
+        {
+            count = batch.UnitLength(at);
+            if (count > 1)
+            {
+                AddUnit(parameters, batch.Slice(at, count), clip, sum);
+                continue;
+            }
+            var row = batch.RowAt(at);
+            LossAndResidual(parameters, batch.Patients, row, residuals);
+            var norm = Math.Sqrt(EightLanes.Dot(residuals, residuals) * (batch.Patients.SquaredNorms[row] + 1));
+            var factor = NormClipping.Factor(norm, clip, Layout.Length);
+            for (var k = 0; k < _classes; k++)
+                residuals[k] = ClippedUnit.Scaled(residuals[k], factor);
+            AddGradient(batch.Patients.Row(row), residuals, sum);
+        }
+    }
+
+    private void AddUnit(ReadOnlySpan<double> parameters, PatientBatch unit, double clip, Span<double> sum)
+    {
+        var rented = ArrayPool<double>.Shared.Rent(unit.Count * _classes);
+        var residuals = rented.AsSpan(0, unit.Count * _classes);
+        for (var i = 0; i < unit.Count; i++)
+            LossAndResidual(parameters, unit.Patients, unit.RowAt(i), residuals.Slice(i * _classes, _classes));
+        ClippedUnit.Add(unit, residuals, clip, sum);
+        ArrayPool<double>.Shared.Return(rented, clearArray: true);
+    }
+
+    private protected override double Pass(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
+    {
+        gradient.Clear();
+        var loss = 0.0;
+        Span<double> residuals = stackalloc double[_classes];
+        for (var i = 0; i < batch.Count; i++)
+        {
+            var row = batch.RowAt(i);
+            loss += LossAndResidual(parameters, batch.Patients, row, residuals);
+            if (!gradient.IsEmpty)
+                AddGradient(batch.Patients.Row(row), residuals, gradient);
+        }
+        TensorPrimitives.Multiply(gradient, 1.0 / batch.Count, gradient);
+        return loss / batch.Count;
+    }
+
+    private double LossAndResidual(ReadOnlySpan<double> parameters, PatientTable patients, int row,
+        Span<double> residuals)
+    {
+        var truth = (int)patients.Labels[row];
+        Score(parameters, patients.Row(row), residuals);
+        var score = residuals[truth];
+        var loss = StableMath.Softmax(residuals) - score;
+        residuals[truth] -= 1;
+        return loss;
+    }
+
+    private void Score(ReadOnlySpan<double> parameters, ReadOnlySpan<double> row, Span<double> scores)
+    {
+        var biases = parameters[(_classes * Features)..];
+        for (var k = 0; k < _classes; k++)
+            scores[k] = EightLanes.Dot(parameters.Slice(k * Features, Features), row) + biases[k];
+    }
+
+    private void AddGradient(ReadOnlySpan<double> row, ReadOnlySpan<double> residuals, Span<double> gradient)
+    {
+        for (var k = 0; k < _classes; k++)
+        {
+            var into = gradient.Slice(k * Features, Features);
+            TensorPrimitives.MultiplyAdd(row, residuals[k], into, into);
+        }
+        var biases = gradient[(_classes * Features)..];
+        TensorPrimitives.Add(biases, residuals, biases);
+    }
+}

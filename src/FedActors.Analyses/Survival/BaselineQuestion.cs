@@ -1,0 +1,135 @@
+//  The baseline of a survival model
+//      Time is cut into intervals. The hazard of an interval is the number of its events, divided by the relative
+//      hazards that patients spent in it. Hospitals share only sums for each interval, never the time of an event. All
+//      hospitals have one baseline, although the weights were trained without comparing hospitals.
+//  Intervals: nobody knows the unit of time. So the ends are round numbers from 0.01 to 90 million, 15 for each power
+//            of ten.
+//  Source:   Breslow, Biometrics 1974;30:89, with a constant hazard within each interval.
+
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Survival;
+
+/// <summary>The baseline of a survival model: the risk of a patient whose inputs are all 0.</summary>
+/// <param name="Times">Ascending. Between two times, the hazard stays the same.</param>
+/// <param name="CumulativeHazard">The sum of the hazard until each time.</param>
+/// <param name="Horizon">The time for which <c>predict</c> gives the risk.</param>
+public sealed record Baseline(ImmutableArray<double> Times, ImmutableArray<double> CumulativeHazard, double Horizon)
+{
+    /// <summary>The cumulative hazard until a time.</summary>
+    public double At(double time)
+    {
+        var place = Times.BinarySearch(time);
+        var (before, after) = (~place - 1, ~place);
+        return place >= 0 ? CumulativeHazard[place]
+            : before < 0 ? 0
+            : after == Times.Length ? CumulativeHazard[before]
+            : double.Lerp(CumulativeHazard[before], CumulativeHazard[after],
+                (time - Times[before]) / (Times[after] - Times[before]));
+    }
+
+    /// <summary>The value of the key <c>baseline</c> in <c>model.json</c>.</summary>
+    public JsonObject ToJson() => new()
+    {
+        ["horizon"] = Horizon,
+        ["times"] = new JsonArray([.. Times.Select(time => JsonValue.Create(time))]),
+        ["cumulativeHazard"] = new JsonArray([.. CumulativeHazard.Select(sum => JsonValue.Create(sum))]),
+    };
+}
+
+/// <summary>The sums from which the baseline of a trained survival model follows.</summary>
+/// <param name="Model">The model's inputs and target.</param>
+/// <param name="Weights">One for each input.</param>
+public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> Weights) : Question
+{
+    private const int EventsAt = 0, LeavingAt = Digits.OfCount, SpentAt = 2 * Digits.OfCount;
+    private const int Width = SpentAt + Digits.OfReal;
+
+    // A row with a larger score is left out. No real patient has e^30 times the usual hazard, and such a row would make
+    // the risks of all other patients nearly 0. The hospital must not refuse instead: the hub chooses the weights, so a
+    // refusal would tell the hub about one patient.
+    private const double LargestScore = 30;
+
+    private static readonly double[] Ends =
+    [
+        .. from power in Enumerable.Range(-3, 10)
+           from digits in (int[])[10, 12, 14, 16, 18, 20, 25, 30, 35, 40, 50, 60, 70, 80, 90]
+           select double.Parse($"{digits}e{power}", CultureInfo.InvariantCulture),
+    ];
+
+    public override int Length => Ends.Length * Width;
+
+    internal override IEnumerable<string> Columns => new PatientsQuestion(Model).Columns;
+
+    public override void Count(Records records, Span<double> into) =>
+        Count(PreparedTable.Of(Model, records.Usable(Model), "the hospital's query"), into);
+
+    /// <summary>Counts patients that are prepared already.</summary>
+    /// <param name="into">Length <see cref="Length"/>; increased.</param>
+    public void Count(PatientTable patients, Span<double> into)
+    {
+        var scores = new CoxRegression(patients.Features).Predict(Weights.AsSpan(), patients).Answers.Span;
+        var (events, leaving) = (new long[Ends.Length], new long[Ends.Length]);
+        var (spent, ending) = (new double[Ends.Length], new double[Ends.Length]);
+        for (var row = 0; row < patients.Rows; row++)
+        {
+            if (scores[row] > LargestScore)
+                continue;
+            var time = Math.Clamp(patients.Outcomes.Times[row], Ends[0], Ends[^1]);
+            var relative = Math.Exp(scores[row]);
+            // An event at the end of an interval belongs to the interval. Time 0 counts as the first end.
+            var at = Array.BinarySearch(Ends, time) is var found && found >= 0 ? found : ~found;
+            var start = at == 0 ? 0 : Ends[at - 1];
+            // Times such as whole years are rounded up. If all their events counted until the end, risks would be low.
+            var isRounded = found >= 0 && patients.Labels[row] == 1;
+            spent[at] += isRounded ? relative / 2 : relative * (time - start) / (Ends[at] - start);
+            ending[at] += relative;
+            events[at] += (long)patients.Labels[row];
+            leaving[at]++;
+        }
+        // A patient who leaves in a later interval was at risk during all of this one.
+        for (var (at, later) = (Ends.Length - 1, 0.0); at >= 0; later += ending[at--])
+        {
+            Digits.AddCount(into[(at * Width + EventsAt)..], events[at]);
+            Digits.AddCount(into[(at * Width + LeavingAt)..], leaving[at]);
+            Digits.AddReal(into[(at * Width + SpentAt)..], spent[at] + later);
+        }
+    }
+
+    /// <summary>The baseline over all hospitals.</summary>
+    /// <param name="wanted">The horizon that the job asks for. The horizon is at most the end of the last interval with
+    /// patients. If the job asks for none, the horizon is a round number near the median time.</param>
+    public static Baseline Read(ReadOnlySpan<double> sums, double? wanted = null)
+    {
+        var (times, hazards, left) = (new List<double>(), new List<double>(), new List<long>());
+        var (hazard, patients, exposures) = (0.0, 0L, new List<double>());
+        for (var at = 0; at < Ends.Length && Digits.Real(sums[(at * Width + SpentAt)..]) is > 0 and var spent; at++)
+        {
+            times.Add(Ends[at]);
+            exposures.Add(spent);
+            hazards.Add(hazard += Digits.Count(sums[(at * Width + EventsAt)..]) / spent);
+            left.Add(patients += Digits.Count(sums[(at * Width + LeavingAt)..]));
+        }
+        if (times.Count == 0)
+            return new Baseline([], [], 1);
+        var median = Round(times[left.FindIndex(count => 2 * count >= patients)]);
+        // If all follow-up ends at day 365, nobody was observed until day 400. The patients then spend only a small
+        // part of the last interval at risk. If it ends at day 30, they spend all of it.
+        double SpentByOne(int at) => exposures[at] / (patients - (at == 0 ? 0 : left[at - 1]));
+        var horizon = times.Where((time, at) => time <= median && time == Round(time)
+            && (left[at] < patients || at > 0 && SpentByOne(at) > 0.75 * SpentByOne(at - 1))).LastOrDefault(median);
+        // The intervals before the first event say nothing.
+        var first = Math.Max(0, hazards.FindIndex(sum => sum > 0) - 1);
+        return new Baseline([.. times[first..]], [.. hazards[first..]], Math.Min(wanted ?? horizon, times[^1]));
+    }
+
+    // Keeps the first digit only.
+    private static double Round(double time) =>
+        double.Parse(time.ToString("E0", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
+}

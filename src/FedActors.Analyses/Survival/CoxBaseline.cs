@@ -1,0 +1,27 @@
+using FedActors.Analyses.Describe;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Survival;
+
+/// <summary>One sum after the fit of a Cox model gives its <see cref="Baseline"/>, so that it can predict risks.</summary>
+/// <param name="planIn">The job with its inputs decided.</param>
+public sealed class CoxBaseline(Func<State, JobPlan> planIn) : IAnalysis
+{
+    public Disclosure Limits { get; } = new(MostRounds: 1);
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums > 0)
+            return null;
+        var plan = planIn(state);
+        var weights = state.Weights.As(plan.Model.Layout).Parameters;
+        var question = new BaselineQuestion(Preparation.Of(plan.Model), [.. weights]);
+        return new SumStep("baseline", plan, new Questionnaire([question]));
+    }
+
+    public State Fold(State state, OpenSum sum) =>
+        state.With(BaselineQuestion.Read(sum.Totals.AsSpan(), planIn(state).Evaluation.Horizon));
+
+    public JobResult Finish(State state, JobResult result) => result with { Model = state.Find<Baseline>()!.ToJson() };
+}

@@ -1,0 +1,308 @@
+//  From the columns of a query to the inputs of a model
+//      number:    (transform(value) - centre) / scale. A missing value becomes the fill, and a further input marks it.
+//      category:  one input for each value but the first: 1 if the row has it, else 0.
+
+using System.Runtime.CompilerServices;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Tables;
+
+/// <summary>Applies a job's preparation to records.</summary>
+public static class PreparedTable
+{
+    // This many rows with a few dozen inputs fit into the processor's second-level cache.
+    private const int RowsInPart = 256;
+
+    // No input is larger. Its square is far from the limits of binary64.
+    private const double Largest = 1e30;
+
+    // Writes one column's inputs for some rows. "inputs" has all inputs of these rows, row after row, and begins with
+    // zeros. Returns whether a value is missing.
+    private delegate bool Fill(ReadOnlySpan<int> rows, Span<double> inputs);
+
+    /// <summary>Why these columns cannot be prepared; null if they can.</summary>
+    /// <param name="isPrivate">Whether the job has noise. The answer then depends on the names only, because it leaves
+    /// the hospital, and the values of one patient can change the kind of a column.</param>
+    public static Fault? Misfit(Preparation preparation, Table table, bool isPrivate = false)
+    {
+        var wanted = preparation.Inputs.Select(input => input.Column).Concat(preparation.Target.Columns);
+        if (Missing(wanted, table) is { } missing)
+            return missing;
+        if (isPrivate)
+            return null;
+        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number))
+        {
+            if (table.Find(input.Column) is { IsText: true } text && text.NumbersOfWords.All(double.IsNaN)
+                && !text.Words.All(ColumnChecks.IsGapAmongNumbers))
+                return new Fault(FaultNumber.HospitalUnfit, $"'{input.Column}' is a number in the job and a word here.",
+                    "job.inputs", "Let the query of every hospital return the same kind of value.");
+        }
+        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Category))
+        {
+            if (table.Find(input.Column) is { IsText: false }
+                && input.Values.CountBy(Column.NumberOf).Any(same => !double.IsNaN(same.Key) && same.Value > 1))
+                return new Fault(FaultNumber.HospitalUnfit,
+                    $"'{input.Column}' is read as numbers here, so two of the job's values would be one.", "job.inputs",
+                    $"Read it as text: read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}}).");
+            if (table.Find(input.Column) is { IsText: false }
+                && input.Values.All(value => double.IsNaN(Column.NumberOf(value))))
+                return new Fault(FaultNumber.HospitalUnfit, $"'{input.Column}' is a word in the job and a number here.",
+                    "job.inputs", "Let the query of every hospital return the same kind of value. Words such as F can "
+                    + $"be read as false: read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}}).");
+        }
+        return null;
+    }
+
+    /// <summary>The fault of the columns that the table lacks, or of one that holds dates; else null.</summary>
+    public static Fault? Missing(IEnumerable<string> columns, Table table)
+    {
+        if (columns.Where(name => table.Find(name) is null).Distinct().ToList() is not [var missing, .. var others])
+            return ColumnChecks.DateFault(columns.Select(name => table.Find(name)!), "job.inputs");
+        var nearest = Core.Numerics.NearestName.Of(
+            missing, table.Columns.Select(column => column.Name).Except(columns, StringComparer.OrdinalIgnoreCase));
+        return new Fault(FaultNumber.HospitalUnfit,
+            $"The job needs a column '{missing}', which the query does not return."
+                + (others is [] ? "" : $" Also missing: {HospitalChecks.Some([.. others.Select(one => $"'{one}'")])}."),
+            "job.inputs",
+            nearest is not null ? $"Did you mean '{nearest}'?"
+                : $"Add the {(others is [] ? "column" : "columns")} to the query.");
+    }
+
+    /// <summary>The inputs and outcomes of all records.</summary>
+    /// <param name="records">As <see cref="Records.Usable"/> returns them.</param>
+    /// <param name="where">The query, for faults.</param>
+    /// <exception cref="FaultException">FA-2004, FA-2005: a value of the target cannot be used, or a value is missing
+    /// that the job needs.</exception>
+    public static PatientTable Of(Preparation preparation, Records records, string where) =>
+        Of(preparation, [records], where)[0];
+
+    /// <summary>The inputs and outcomes of several sets of records. The tables share one array, so
+    /// <see cref="PatientTable.Concat"/> joins them without a copy.</summary>
+    /// <inheritdoc cref="Of(Preparation, Records, string)"/>
+    public static PatientTable[] Of(Preparation preparation, IReadOnlyList<Records> records, string where)
+    {
+        var width = WidthOf(preparation);
+        ArraySegment<double> free = new double[records.Sum(one => (long)one.Rows.Length) * width];
+        var tables = new PatientTable[records.Count];
+        foreach (var (k, one) in records.Index())
+        {
+            var length = one.Rows.Length * width;
+            tables[k] = Of(preparation, one, OutcomesOf(preparation.Target, one, where), free[..length], where);
+            free = free[length..];
+        }
+        return tables;
+    }
+
+    /// <summary>The inputs of patients whose outcome is not known. The outcomes of the table mean nothing.</summary>
+    public static PatientTable InputsOf(Preparation preparation, Records records, string where) => Of(
+        preparation, records, Outcomes.Real(new double[records.Rows.Length]),
+        new double[(long)records.Rows.Length * WidthOf(preparation)], where);
+
+    private static int WidthOf(Preparation preparation) => preparation.Inputs.Sum(input => input.Inputs.Length);
+
+    private static PatientTable Of(
+        Preparation preparation, Records records, Outcomes outcomes, ArraySegment<double> values, string where)
+    {
+        var names = preparation.Inputs.SelectMany(input => input.Inputs).ToArray();
+        var (rows, places, width) = (records.InTableOrder.Rows, records.InTableOrder.Places, names.Length);
+        var (fills, shares, at) = (new List<Fill>(), new List<(int, double)>(), 0);
+        foreach (var input in preparation.Inputs)
+        {
+            shares.AddRange(input.Shares.Take(input.Inputs.Length).Select((share, k) => (at + k, share)));
+            var (column, first) = (records.Table.Find(input.Column)!, at);
+            fills.Add(input.Kind == ColumnKind.Number
+                ? (some, inputs) => FillNumbers(input, column, first, width, some, inputs)
+                : CategoryFillOf(input, column, first, width));
+            at += input.Inputs.Length;
+        }
+        var isMissing = new bool[fills.Count];
+        // A thread fills the rows of one part in a small buffer. Then it copies each whole row to its place.
+        var (step, parts) = (Math.Min(RowsInPart, rows.Length), (rows.Length + RowsInPart - 1) / RowsInPart);
+        Parallel.For(0, parts, () => new double[step * width], (part, _, inputs) =>
+        {
+            var some = rows.AsSpan(part * step, Math.Min(step, rows.Length - part * step));
+            Array.Clear(inputs);
+            for (var k = 0; k < isMissing.Length; k++)
+            {
+                if (fills[k](some, inputs))
+                    isMissing[k] = true;
+            }
+            for (var i = 0; i < some.Length; i++)
+                inputs.AsSpan(i * width, width).CopyTo(values.AsSpan(places[part * step + i] * width));
+            return inputs;
+        }, _ => { });
+        if (preparation.Inputs.Where((input, k) => isMissing[k] && input.Missing == MissingRule.Refuse).FirstOrDefault()
+            is { } refused)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"A value of '{refused.Column}' is missing.", where,
+                "Fill it in, leave the patient out (missing = drop), or let the mean stand for it (missing = mean)."));
+        return new PatientTable([.. names], outcomes, values, records.HasSeveralRows ? records.Patients : null)
+        {
+            Shares = [.. shares],
+            OutcomeShare = preparation.Target.Share,
+        };
+    }
+
+    /// <summary>The number of a row after the transform; NaN if it is missing, or outside the column's range.</summary>
+    public static double NumberOf(InputPlan input, Column column, int row) => Transformed(input, column.Number(row));
+
+    /// <summary>Whether a row has no value that this input can use.</summary>
+    internal static bool IsMissing(InputPlan input, Column column, int row) =>
+        column.IsMissing(row) || input.Kind == ColumnKind.Number && double.IsNaN(NumberOf(input, column, row));
+
+    /// <summary>The numbers of some rows, as <see cref="NumberOf"/> gives them.</summary>
+    /// <param name="into">As long as <paramref name="rows"/>; overwritten.</param>
+    internal static void NumbersOf(InputPlan input, Column column, ReadOnlySpan<int> rows, Span<double> into)
+    {
+        column.Numbers(rows, into);
+        if (input is { Minimum: null, Maximum: null, Transform: Transform.None })
+            return;
+        foreach (ref var value in into)
+            value = Transformed(input, value);
+    }
+
+    private static double Transformed(InputPlan input, double value) =>
+        value < input.Minimum || value > input.Maximum ? double.NaN
+        : input.Transform == Transform.None ? value
+        : value > 0 ? Math.Log(value)
+        : double.NaN;
+
+    // Code that is compiled ahead calls a method for each small step, such as Math.Abs.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static bool FillNumbers(
+        InputPlan input, Column column, int at, int width, ReadOnlySpan<int> rows, Span<double> inputs)
+    {
+        var (centre, scale, isAnyMissing) = (input.Centre!.Value, input.Scale!.Value, false);
+        Span<double> numbers = stackalloc double[RowsInPart];
+        NumbersOf(input, column, rows, numbers[..rows.Length]);
+        for (var i = 0; i < rows.Length; i++)
+        {
+            var (number, place) = (numbers[i], i * width + at);
+            if (double.IsNaN(number))
+            {
+                (number, isAnyMissing) = (input.Fill, true);
+                if (input.MarksMissing)
+                    inputs[place + 1] = 1;
+            }
+            inputs[place] = Scaled(number, centre, scale);
+        }
+        return isAnyMissing;
+    }
+
+    // The hub chooses centre and scale. If one patient's value could overflow, the refusal would reveal this patient.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static double Scaled(double number, double centre, double scale) =>
+        (number - centre) / scale is var value && Math.Abs(value) <= Largest ? value
+        : double.IsNaN(value) ? 0
+        : Math.CopySign(Largest, value);
+
+    private static Fill CategoryFillOf(InputPlan input, Column column, int at, int width)
+    {
+        var (codes, length) = (CodesOf(input, column), input.Inputs.Length);
+        return (rows, inputs) =>
+        {
+            var isAnyMissing = false;
+            for (var i = 0; i < rows.Length; i++)
+            {
+                var row = rows[i];
+                var into = inputs.Slice(i * width + at, length);
+                var isMissing = column.IsMissing(row);
+                var value = isMissing ? 0 : column.IsText ? codes[column.Code(row)]
+                    : IndexOf(input, column.Number(row));
+                if (value == input.Values.Length && input.HasOthers)
+                    into[value - 1] = 1;
+                else if (value == input.Values.Length)
+                    isMissing = true;
+                else if (value > 0)
+                    into[value - 1] = 1;
+                if (isMissing && input.MarksMissing)
+                    into[^1] = 1;
+                isAnyMissing |= isMissing;
+            }
+            return isAnyMissing;
+        };
+    }
+
+    /// <summary>Finds the rows with a value that the input does not list.</summary>
+    internal static Func<int, bool> IsUnlisted(InputPlan input, Column column)
+    {
+        var codes = CodesOf(input, column);
+        return row => !column.IsMissing(row)
+            && (column.IsText ? codes[column.Code(row)] : IndexOf(input, column.Number(row))) == input.Values.Length;
+    }
+
+    // For each word of the column, its place among the input's values. Another word gets the place after the last one.
+    private static int[] CodesOf(InputPlan input, Column column) =>
+    [
+        .. column.Words.Select(word => input.Values.IndexOf(word) is >= 0 and var place ? place : input.Values.Length),
+    ];
+
+    private static int IndexOf(InputPlan input, double number)
+    {
+        for (var k = 0; k < input.Values.Length; k++)
+        {
+            if (Column.NumberOf(input.Values[k]) == number)
+                return k;
+        }
+        return input.Values.Length;
+    }
+
+    /// <summary>Whether a model can learn from the target of this row. It is not missing.</summary>
+    internal static bool IsLearnable(TargetPlan target, Column column, int row) => target.Kind switch
+    {
+        OutcomeKind.Real => double.IsFinite(column.Number(row)),
+        OutcomeKind.Class => target.Classes.Contains(column.Text(row)!),
+        // A job with a network may leave the kind open. A network learns yes or no.
+        null or OutcomeKind.Binary or OutcomeKind.Survival => column.Number(row) is 0 or 1,
+        _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),
+    };
+
+    private static Outcomes OutcomesOf(TargetPlan target, Records records, string where)
+    {
+        var column = records.Table.Find(target.Column.Length > 0 ? target.Column : target.Event)!;
+        var labels = new double[records.Rows.Length];
+        var (rows, places) = (records.InTableOrder.Rows, records.InTableOrder.Places);
+        for (var i = 0; i < rows.Length; i++)
+            labels[places[i]] = target.Kind switch
+            {
+                _ when !IsLearnable(target, column, rows[i]) =>
+                    throw new FaultException(TargetFault(target.Kind!.Value, column, where)),
+                OutcomeKind.Real => Scaled(column.Number(rows[i]), target.Centre!.Value, target.Scale!.Value),
+                OutcomeKind.Class => target.Classes.IndexOf(column.Text(rows[i])!),
+                OutcomeKind.Binary or OutcomeKind.Survival => column.Number(rows[i]),
+                _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),
+            };
+        return target.Kind switch
+        {
+            OutcomeKind.Binary => Outcomes.Binary(labels),
+            OutcomeKind.Class => Outcomes.Class(labels, target.Classes.Length),
+            OutcomeKind.Real => Outcomes.Real(labels, target.Scale!.Value),
+            OutcomeKind.Survival => Outcomes.Survival(
+                Array.ConvertAll(records.Rows, records.Table.Find(target.Time)!.Number), labels),
+            _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),
+        };
+    }
+
+    /// <summary>The target's column has values that a model of this kind cannot learn.</summary>
+    public static Fault TargetFault(OutcomeKind kind, Column column, string where) => kind switch
+    {
+        OutcomeKind.Real =>
+            new Fault(FaultNumber.NotANumber, $"The target '{column.Name}' is not a number in every row.",
+                where, "'fedactors data describe' shows the words. To leave their rows out, write: "
+                    + $"{Sql.Replacing(column.Name, $"TRY_CAST({Sql.Name(column.Name)} AS DOUBLE)")}. "
+                    + "If the words are classes, choose the model softmax."),
+        OutcomeKind.Class => new Fault(FaultNumber.ValueNotAllowed,
+            $"The target '{column.Name}' has a value that is not one of the job's classes. If the job lists no "
+                + $"classes, a value needs {Describe.WordSums.SmallestGroup} training patients at one hospital to "
+                + "become a class.", where,
+            "'fedactors data describe' shows the values. In the query, correct misspelt ones, and make NULL of those "
+                + "that mean unknown. If a rare or very long value is a class, list all classes: "
+                + "target { column = ..., classes = [...] }."),
+        OutcomeKind.Binary or OutcomeKind.Survival => new Fault(FaultNumber.ValueNotAllowed,
+            $"The target '{column.Name}' has other values than true and false, or 1 and 0.", where,
+            $"Write a condition in the query: {Sql.Replacing(column.Name, $"{Sql.Name(column.Name)} = VALUE")}."),
+        _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "A model cannot learn this kind of target."),
+    };
+}

@@ -1,0 +1,168 @@
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+
+namespace FedActors.Analyses.Tables;
+
+/// <summary>Some rows of a table, patient after patient. Their order depends on their content only.</summary>
+/// <param name="Rows">Numbers of rows in the table.</param>
+/// <param name="Patients">The patient of each of these rows, numbered 0, 1, 2, ... in the order of the rows.</param>
+public sealed record Records(Table Table, int[] Rows, int[] Patients)
+{
+    private Ordered? _inTableOrder;
+
+    /// <summary>The same rows in the order of the table. A column is read from front to back in this order, which is
+    /// several times as fast.</summary>
+    internal Ordered InTableOrder =>
+        _inTableOrder?.Of == Rows ? _inTableOrder : _inTableOrder = new Ordered(Rows, Table.Rows);
+
+    /// <summary>The number of patients. Privacy protects patients, not rows.</summary>
+    public int Count => Patients.Length == 0 ? 0 : Patients[^1] + 1;
+
+    /// <summary>Whether a patient has several rows.</summary>
+    public bool HasSeveralRows => Count < Rows.Length;
+
+    /// <summary>One row of each patient.</summary>
+    public int[] FirstRows =>
+        HasSeveralRows ? [.. Rows.Where((_, i) => i == 0 || Patients[i] != Patients[i - 1])] : Rows;
+
+    /// <param name="rows">Patient after patient.</param>
+    /// <param name="patientOf">The patient of each row of the table.</param>
+    internal static Records Of(Table table, int[] rows, int[] patientOf)
+    {
+        var patients = new int[rows.Length];
+        for (var i = 1; i < rows.Length; i++)
+            patients[i] = patients[i - 1] + (patientOf[rows[i]] == patientOf[rows[i - 1]] ? 0 : 1);
+        return new Records(table, rows, patients);
+    }
+
+    /// <summary>Several records of the same table, one after another.</summary>
+    public static Records All(IEnumerable<Records> parts)
+    {
+        var all = parts.ToList();
+        int[] rows = [.. all.SelectMany(one => one.Rows)];
+        var (patients, next, before) = (new int[rows.Length], 0, 0);
+        foreach (var one in all)
+        {
+            foreach (var patient in one.Patients)
+                patients[next++] = before + patient;
+            before += one.Count;
+        }
+        return new Records(all[0].Table, rows, patients);
+    }
+
+    /// <summary>The patients of one group. A patient's group depends on this patient alone.</summary>
+    /// <param name="group">From 0.</param>
+    public Records GroupOf(int group, int groups)
+    {
+        var lots = Table.Lots?.Value ?? throw new InvalidOperationException("The rows are not assigned to patients.");
+        return Where(row => KeyedHoldout.PartOf(lots[row], groups) == group);
+    }
+
+    /// <summary>The records whose row of the table is kept.</summary>
+    internal Records Where(Func<int, bool> isKept)
+    {
+        var own = Enumerable.Range(0, Rows.Length).Where(i => isKept(Rows[i])).ToArray();
+        var (patients, number) = (new int[own.Length], -1);
+        for (var i = 0; i < own.Length; i++)
+            patients[i] = i > 0 && Patients[own[i]] == Patients[own[i - 1]] ? number : ++number;
+        return new Records(Table, Array.ConvertAll(own, i => Rows[i]), patients);
+    }
+
+    /// <summary>The records that this preparation can use.</summary>
+    /// <param name="leftOut">Receives the patients without any usable record, by reason.</param>
+    /// <param name="isPrivate">Whether the job has noise. A record with a value that the job does not expect is then
+    /// left out. Without noise, the hospital refuses the job and names the value's column.</param>
+    /// <param name="keepsWords">Whether words such as NA in the target stay as they are.</param>
+    public Records Usable(
+        Preparation preparation, IDictionary<string, int>? leftOut = null, bool isPrivate = false,
+        bool keepsWords = false)
+    {
+        if (!keepsWords && Table.WithTarget(preparation.Target, isPrivate) is var table
+            && !ReferenceEquals(table, Table))
+            return (this with { Table = table }).Usable(preparation, leftOut, isPrivate);
+        if (!keepsWords && isPrivate && Table.WithSpellingsOf(preparation) is var spelled
+            && !ReferenceEquals(spelled, Table))
+            return (this with { Table = spelled }).Usable(preparation, leftOut, isPrivate, keepsWords: true);
+        var target = preparation.Target.Columns.Select(name => Table.Find(name)!).ToArray();
+        var needed = preparation.Inputs
+            .Where(input => input.Missing == MissingRule.Drop || isPrivate && input.Missing == MissingRule.Refuse)
+            .Select(input => (Input: input, Column: Table.Find(input.Column)!)).ToArray();
+        var time = preparation.Target.Time.Length > 0 ? Table.Find(preparation.Target.Time) : null;
+        if (Array.TrueForAll(InTableOrder.Rows, row => WhyNot(row).Length == 0))
+            return this;
+        var (rows, patients) = (new List<int>(Rows.Length), new List<int>(Rows.Length));
+        var (last, number) = (-1, -1);
+        for (int i = 0, next; i < Rows.Length; i = next)
+        {
+            var reason = "";
+            for (next = i; next < Rows.Length && Patients[next] == Patients[i]; next++)
+            {
+                var why = WhyNot(Rows[next]);
+                if (why.Length > 0)
+                {
+                    reason = why;
+                    continue;
+                }
+                number += Patients[i] == last ? 0 : 1;
+                last = Patients[i];
+                rows.Add(Rows[next]);
+                patients.Add(number);
+            }
+            if (last != Patients[i] && leftOut is not null)
+                leftOut[reason] = (leftOut.TryGetValue(reason, out var before) ? before : 0) + 1;
+        }
+        return new Records(Table, [.. rows], [.. patients]);
+
+        string WhyNot(int row)
+        {
+            if (Table.RowsWithoutImage?.Contains(row) == true)
+                return "no readable image";
+            foreach (var column in target)
+            {
+                if (column.IsMissing(row))
+                    return $"no value in the target '{column.Name}'";
+            }
+            if (isPrivate && target.Length > 0 && !PreparedTable.IsLearnable(preparation.Target, target[^1], row))
+                return $"another value in the target '{target[^1].Name}'";
+            foreach (var (input, column) in needed)
+            {
+                if (PreparedTable.IsMissing(input, column, row))
+                    return $"no value in '{column.Name}'";
+            }
+            return time is null || time.Number(row) >= 0 ? ""
+                : $"'{time.Name}' is {(time.Number(row) < 0 ? "below 0" : "not a number")}";
+        }
+    }
+
+    /// <summary>Sorted rows.</summary>
+    internal sealed class Ordered
+    {
+        /// <param name="rows">All different.</param>
+        /// <param name="all">The number of rows in the table.</param>
+        public Ordered(int[] rows, int all)
+        {
+            (Of, Rows, Places) = (rows, [.. rows], [.. Enumerable.Range(0, rows.Length)]);
+            if (rows.Length < all / 16)
+            {
+                Array.Sort(Rows, Places);
+                return;
+            }
+            // For a large selection, one scan is faster than sorting. 0 marks rows that are not selected.
+            var placeOf = new int[all];
+            for (var i = 0; i < rows.Length; i++)
+                placeOf[rows[i]] = i + 1;
+            for (int row = 0, next = 0; row < all; row++)
+            {
+                if (placeOf[row] > 0)
+                    (Rows[next], Places[next++]) = (row, placeOf[row] - 1);
+            }
+        }
+
+        public int[] Of { get; }
+
+        public int[] Rows { get; }
+
+        /// <summary>The place of each of these rows in <see cref="Of"/>.</summary>
+        public int[] Places { get; }
+    }
+}

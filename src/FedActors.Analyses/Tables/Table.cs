@@ -1,0 +1,370 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+
+namespace FedActors.Analyses.Tables;
+
+/// <summary>The result of a query, column by column.</summary>
+/// <param name="Columns">In the order of the query. Their names differ, also without upper and lower case.</param>
+public sealed record Table(ImmutableArray<Column> Columns, int Rows)
+{
+    /// <summary>For each row, its patient's <see cref="KeyedHoldout.LotsOf(IReadOnlyList{string})">lot</see>. Null if
+    /// the rows have not been assigned to patients.</summary>
+    public Lazy<ulong[]>? Lots { get; init; }
+
+    /// <summary>Rows whose image cannot be read. Null if nobody has checked.</summary>
+    public IReadOnlySet<int>? RowsWithoutImage { get; init; }
+
+    /// <summary>What the user should know about the query's files.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+
+    /// <summary>The column that names a file for each row, such as an image; null if there is none.</summary>
+    public Column? Files => Columns.FirstOrDefault(column => column.NamesFiles);
+
+    /// <summary>The column with this name, in upper or lower case; null if there is none.</summary>
+    public Column? Find(string name) =>
+        Columns.FirstOrDefault(column => string.Equals(column.Name, name, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>The table with a change to some of its columns of text.</summary>
+    internal Table WithTexts(Func<Column, bool> which, Func<Column, Column> change) => this with
+    {
+        Columns = [.. Columns.Select(column => column.IsText && which(column) ? change(column) : column)],
+    };
+
+    /// <summary>The table with the job's spelling of numbers in its categories: 1 becomes 1.0 if the job lists 1.0. A
+    /// column of numbers is read in this way too. So one patient's word in such a column moves no other patient.
+    /// </summary>
+    /// <returns>This table if no word changes.</returns>
+    internal Table WithSpellingsOf(Preparation preparation)
+    {
+        var columns = Columns;
+        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Category))
+        {
+            var values = input.Values.ToLookup(Column.NumberOf);
+            string Spelled(string word) =>
+                Column.IsShortestNumber(word) ? values[Column.NumberOf(word)].FirstOrDefault(word) : word;
+            if (Find(input.Column) is { } column && column.Words.Any(word => Spelled(word) != word))
+                columns = columns.SetItem(Columns.IndexOf(column), column.With(Spelled));
+        }
+        return columns == Columns ? this : this with { Columns = columns };
+    }
+
+    /// <summary>The table with a target of 0 and 1, if this column has only words for yes and no, and marks such as ?
+    /// or NA. Such marks become missing values in every target, unless the job lists them as classes.</summary>
+    /// <returns>This table if nothing changes.</returns>
+    /// <param name="target">The job's target.</param>
+    /// <param name="isPrivate">Whether the job has noise. The word of one patient must then not decide how those of
+    /// the others are read. So every other word than yes or no becomes a missing value.</param>
+    public Table WithTarget(TargetPlan target, bool isPrivate = false)
+    {
+        if (Find(target.Name) is not { IsText: true } column)
+            return this;
+        var hasClasses = target.Kind == OutcomeKind.Class || !target.Classes.IsEmpty;
+        if (!hasClasses && (isPrivate ? target.Kind is OutcomeKind.Binary or OutcomeKind.Survival
+            : column.Words.All(word => IsMark(word) || !double.IsNaN(AnswerOf(word)))))
+            return WithNumbers(row => AnswerOf(column.Text(row) ?? ""));
+        // A job with noise leaves out all rows with a value that it does not expect.
+        if (isPrivate || !column.Words.Any(IsMark))
+            return this;
+        return !hasClasses && !column.HoldsWords
+            && column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).All(IsMark)
+            ? WithNumbers(column.Number)
+            : With(column.With(word => IsMark(word) ? null : word));
+
+        bool IsMark(string word) => ColumnChecks.IsMissingMark(word) && !target.Classes.Contains(word);
+
+        Table WithNumbers(Func<int, double> numberAt) =>
+            With(new Column(column.Name, [.. Enumerable.Range(0, Rows).Select(numberAt)]));
+
+        Table With(Column other) => this with { Columns = Columns.Replace(column, other) };
+    }
+
+    /// <summary>1 for a word that means yes, 0 for one that means no, else NaN.</summary>
+    internal static double AnswerOf(string word) => word.ToUpperInvariant() switch
+    {
+        "TRUE" or "YES" => 1,
+        "FALSE" or "NO" => 0,
+        _ => Column.NumberOf(word) is var number and (0 or 1) ? number : double.NaN,
+    };
+}
+
+/// <summary>A column of numbers, or of words. Immutable.</summary>
+public sealed partial class Column
+{
+    // Codes with so few values can contain a letter. So many different numbers with a comma before three digits are not
+    // chance: the commas separate thousands.
+    private const int FewWords = 20;
+
+    private const int ShortScale = 6;
+
+    private const int RowsInSample = 10_000;
+
+    // Making one long array longer would copy it, which takes about as long as reading the values.
+    private const int BlockBits = 16;
+
+    // Swiss and French thousands: an apostrophe, or a space that does not break.
+    private const string OtherMark = @"['\u2019\u00A0\u202F\u2009]";
+
+    private readonly double[][]? _numbers;
+    private readonly int[] _codes = [];
+    private double[]? _numbersOfWords;
+    private bool _hasDecimalCommas;
+    private bool _isGuessedText;
+    private Tuple<double, double>? _range;
+
+    [GeneratedRegex(@"^[+-]?[1-9]\d{0,2}(,\d{3})+(\.\d+)?$")]
+    private static partial Regex EnglishThousands();
+
+    [GeneratedRegex(@"^[+-]?[1-9]\d{0,2}(\.\d{3})+,\d+$")]
+    private static partial Regex GermanThousands();
+
+    [GeneratedRegex(@"(?<=^[+-]?[1-9]\d{0,2}(" + OtherMark + @"\d{3})*)" + OtherMark + @"(?=\d{3}(\D|$))")]
+    private static partial Regex OtherThousands();
+
+    /// <param name="numbers">One for each row; NaN if it is missing.</param>
+    public Column(string name, double[] numbers)
+        : this([.. numbers.Chunk(RowsInBlock)], name)
+    {
+    }
+
+    /// <param name="blocks">One number for each row, and then anything; NaN if it is missing. Each block but the last
+    /// has <see cref="RowsInBlock"/> rows. Owned by the column from now on.</param>
+    internal Column(double[][] blocks, string name) => (Name, _numbers, Words) = (name, blocks, []);
+
+    /// <param name="codes">The index of each row's word; -1 if it is missing. Owned by the column from now on.</param>
+    /// <param name="words">All different words.</param>
+    public Column(string name, int[] codes, ImmutableArray<string> words) =>
+        (Name, _codes, Words) = (name, codes, words);
+
+    internal static int RowsInBlock => 1 << BlockBits;
+
+    public string Name { get; }
+
+    /// <summary>Whether the database read numbers with a point, even if they are whole.</summary>
+    internal bool HadPoints { get; init; }
+
+    /// <summary>The first rows whose word had spaces around it. The database may take such a word for
+    /// text.</summary>
+    internal IReadOnlyList<int> PaddedRows { get; init; } = [];
+
+    /// <summary>Whether the words are dates or times of day. No model can use them as they are.</summary>
+    public bool HoldsDates { get; init; }
+
+    /// <summary>Whether this is the column <see cref="PatientSource.FileColumn"/>. It is never an input.</summary>
+    public bool NamesFiles => IsText && Name.Equals(PatientSource.FileColumn, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Whether the database returned text.</summary>
+    public bool IsText => _numbers is null;
+
+    /// <summary>
+    /// Whether the values count as words. Text counts as numbers if it has decimal commas, or if nearly all of many
+    /// different words are numbers. If all words are numbers with a point, the query made them text on purpose. But the
+    /// database also makes text of numbers because of spaces, or of marks for missing values. These count as numbers.
+    /// </summary>
+    public bool HoldsWords
+    {
+        get
+        {
+            if (!IsText)
+                return false;
+            var words = NumbersOfWords.Count(double.IsNaN);
+            if (_isGuessedText && (words > 0 || PaddedRows.Count > 0) && words < Words.Length && HasOnlyNumbersAndGaps)
+                return false;
+            return words > 0
+                ? words > Words.Length / 10 || Words.Length <= FewWords
+                : !Words.Any(word => word.Contains(',', StringComparison.Ordinal) || HasOtherThousands(word));
+        }
+    }
+
+    // Beside a short scale, a dash can mean no. Zeros at the front, or a few large numbers, suggest codes.
+    private bool HasOnlyNumbersAndGaps => Words.Zip(NumbersOfWords).All(one => double.IsNaN(one.Second)
+        ? ColumnChecks.IsMissingMark(one.First)
+            || ColumnChecks.IsGapAmongNumbers(one.First) && Words.Length > ShortScale
+        : !HasZeroInFront(one.First) && (Words.Length > FewWords || Math.Abs(one.Second) <= 100));
+
+    /// <summary>Whether each word spells another number, and none has a zero at the front.</summary>
+    internal bool HasOnlyPlainNumbers =>
+        NumbersOfWords.Where(double.IsFinite).Distinct().Count() == Words.Length && !Words.Any(HasZeroInFront);
+
+    private static bool HasZeroInFront(string word) => word is ['0', >= '0' and <= '9', ..];
+
+    /// <summary>The different words of a text column.</summary>
+    public ImmutableArray<string> Words { get; }
+
+    /// <summary>The number that each of <see cref="Words"/> spells; NaN if it spells none.</summary>
+    public IReadOnlyList<double> NumbersOfWords => _numbersOfWords ??= NumbersOf(Words, _hasDecimalCommas);
+
+    /// <summary>
+    /// Whether some words are numbers with a decimal comma that cannot separate thousands, such as 37,9.
+    /// </summary>
+    internal bool HasDecimalCommas => Words.Any(word =>
+        word.Contains(',', StringComparison.Ordinal) && !EnglishThousands().IsMatch(word)
+        && !double.IsNaN(NumberOf(word)));
+
+    /// <summary>Whether there are many numbers, and each has one comma and no point, as in 3,090 and 2,680. Whole
+    /// numbers below 100 may lack the comma.</summary>
+    internal bool HasOnlyDecimalCommas => Words.Count(word => word.Contains(',', StringComparison.Ordinal)) >= FewWords
+        && Words.All(word => word.AsSpan().Count(',') switch
+        {
+            0 => !(Math.Abs(NumberOf(word)) >= 100),
+            1 => !word.Contains('.', StringComparison.Ordinal),
+            _ => false,
+        });
+
+    /// <summary>The same column in a table where commas are decimal.</summary>
+    internal Column WithDecimalCommas() => Copy(hasDecimalCommas: true, _isGuessedText);
+
+    /// <summary>The same column, if the database and not the query made text of it.</summary>
+    internal Column AsGuessedText() => Copy(_hasDecimalCommas, isGuessedText: true);
+
+    private Column Copy(bool hasDecimalCommas, bool isGuessedText) => new(Name, _codes, Words)
+    {
+        _hasDecimalCommas = hasDecimalCommas,
+        _isGuessedText = isGuessedText,
+        HoldsDates = HoldsDates,
+        PaddedRows = PaddedRows,
+    };
+
+    /// <summary>The index of a row's word in <see cref="Words"/>; -1 if it is missing. Only for text.</summary>
+    public int Code(int row) => _codes[row];
+
+    /// <summary>The number in a row; NaN if it is missing. A word counts as the number that it spells.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public double Number(int row) =>
+        _numbers is not null ? _numbers[row >> BlockBits][row & (RowsInBlock - 1)] : NumberOfWord(row);
+
+    private double NumberOfWord(int row) => _codes[row] < 0 ? double.NaN : NumbersOfWords[_codes[row]];
+
+    /// <summary>The numbers in some rows, as <see cref="Number"/> gives them.</summary>
+    /// <param name="into">As long as <paramref name="rows"/>; overwritten.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    internal void Numbers(ReadOnlySpan<int> rows, Span<double> into)
+    {
+        for (var i = 0; i < rows.Length; i++)
+            into[i] = Number(rows[i]);
+    }
+
+    /// <summary>The smallest and the largest number; NaN if there is none.</summary>
+    /// <param name="all">The number of rows in the table.</param>
+    internal Tuple<double, double> Range(int all)
+    {
+        if (_range is not null)
+            return _range;
+        var (least, most) = (double.NaN, double.NaN);
+        foreach (var (k, block) in (_numbers ?? [[.. NumbersOfWords]]).Index())
+        {
+            var numbers = block.AsSpan(0, Math.Min(block.Length, all - k * RowsInBlock));
+            foreach (var value in numbers)
+            {
+                // False for nearly all values, so that the processor can work ahead.
+                if (!(value >= least && value <= most))
+                    (least, most) = (double.MinNumber(least, value), double.MaxNumber(most, value));
+            }
+        }
+        return _range = Tuple.Create(least, most);
+    }
+
+    /// <summary>The numbers of some thousand rows from all over the table, the smallest first.</summary>
+    /// <param name="all">The number of rows in the table.</param>
+    internal List<double> SortedSample(int all)
+    {
+        var values = new List<double>();
+        for (var row = 0; row < all; row += 1 + all / RowsInSample)
+        {
+            if (!double.IsNaN(Number(row)))
+                values.Add(Number(row));
+        }
+        values.Sort();
+        return values;
+    }
+
+    /// <summary>The value of a row as text; null if it is missing.</summary>
+    public string? Text(int row) =>
+        _numbers is null ? _codes[row] < 0 ? null : Words[_codes[row]]
+        : IsMissing(row) ? null
+        : Number(row).ToString("R", CultureInfo.InvariantCulture);
+
+    public bool IsMissing(int row) => _numbers is null ? _codes[row] < 0 : double.IsNaN(Number(row));
+
+    /// <summary>The same column with other words.</summary>
+    /// <param name="wordFor">Two words can become one. Null stands for a missing value.</param>
+    internal Column With(Func<string, string?> wordFor)
+    {
+        var different = new OrderedDictionary<string, int>();
+        int[] codes = [.. Words.Select(wordFor).Select(word =>
+            word is null ? -1 : different.TryAdd(word, different.Count) ? different.Count - 1 : different[word])];
+        return new Column(Name, Array.ConvertAll(_codes, code => code < 0 ? code : codes[code]), [.. different.Keys]);
+    }
+
+    /// <summary>The same column of numbers without some values.</summary>
+    /// <param name="count">Raised for each value that becomes missing.</param>
+    internal Column Without(int all, int[] rows, Func<double, bool> isOut, ref int count)
+    {
+        var numbers = new double[all];
+        for (var row = 0; row < all; row++)
+            numbers[row] = Number(row);
+        foreach (var row in rows.Where(row => isOut(numbers[row])))
+        {
+            numbers[row] = double.NaN;
+            count++;
+        }
+        return new Column(Name, numbers);
+    }
+
+    /// <summary>
+    /// The number that a word spells, with a decimal point or a decimal comma; else NaN. A comma before exactly three
+    /// digits may separate thousands, so such a word alone is not a number. The rest of its column decides.
+    /// </summary>
+    public static double NumberOf(string word)
+    {
+        if (double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+            return double.IsFinite(number) ? number : double.NaN;
+        if (word is ['\u2212', .. var rest])                                     // the minus sign of typesetters
+            return -NumberOf(rest);
+        if (HasOtherThousands(word))
+            return NumberOf(OtherThousands().Replace(word, "").Replace(',', '.'));
+        if (!word.Contains(',', StringComparison.Ordinal))
+            return double.NaN;
+        if (GermanThousands().IsMatch(word))
+            return NumberOf(word.Replace(".", "", StringComparison.Ordinal).Replace(',', '.'));
+        return !EnglishThousands().IsMatch(word) && !word.Contains('.', StringComparison.Ordinal)
+            ? NumberOf(word.Replace(',', '.'))
+            : double.NaN;
+    }
+
+    /// <summary>Whether a word is a number as <see cref="Text"/> spells it: 1, but not 1.0 or 01.</summary>
+    internal static bool IsShortestNumber(string word) =>
+        NumberOf(word) is var number && !double.IsNaN(number)
+        && number.ToString("R", CultureInfo.InvariantCulture) == word;
+
+    private static bool HasOtherThousands(string word) =>
+        word is [>= '+' and <= '9', ..] && OtherThousands().IsMatch(word);
+
+    // Commas mean the same in all words of a column: 2,125 beside 2,5 has a decimal comma.
+    private static double[] NumbersOf(ImmutableArray<string> words, bool areDecimal)
+    {
+        double[] numbers = [.. words.Select(NumberOf)];
+        int[] unclear = [.. Enumerable.Range(0, numbers.Length).Where(k =>
+            double.IsNaN(numbers[k]) && words[k].Contains(',', StringComparison.Ordinal)
+            && EnglishThousands().IsMatch(words[k]))];
+        if (unclear.Length == 0)
+            return numbers;
+        areDecimal |= Enumerable.Range(0, numbers.Length)
+            .Any(k => !double.IsNaN(numbers[k]) && words[k].Contains(',', StringComparison.Ordinal));
+        // 950 beside 1,194: only numbers from 1000 on have a comma.
+        var known = numbers.Where(number => !double.IsNaN(number)).ToArray();
+        // 7,411 beside 6.8: the files of one hospital have decimal commas, and those of another have points.
+        areDecimal |= unclear.Length >= FewWords && known.Any(number => number != Math.Floor(number))
+            && unclear.All(k =>
+                Math.Abs(NumberOf(words[k].Replace(",", "", StringComparison.Ordinal))) > 10 * known.Max(Math.Abs));
+        var areWhole = known.Length > 0 && known.All(number => number == Math.Floor(number) && Math.Abs(number) < 1000)
+            && known.Max() >= 100;
+        if (areDecimal || areWhole || unclear.Length >= FewWords)
+            foreach (var k in unclear)
+                numbers[k] = NumberOf(words[k].Replace(",", areDecimal ? "." : "", StringComparison.Ordinal));
+        return numbers;
+    }
+}

@@ -1,0 +1,63 @@
+//  A fit to one table of patients
+//      A model with a Hessian is fitted with Newton's method, to the minimum. Any other model takes as many full-batch
+//      steps as a hospital in the whole federated job (rounds × local-steps), with the job's learning rate and initial
+//      weights. There is no randomness: the same patients and plan give the same bits.
+
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Training;
+
+/// <summary>Fits a job's model to pooled data or to one hospital alone.</summary>
+public static class LocalFit
+{
+    /// <summary>The parameters.</summary>
+    /// <exception cref="FaultException">FA-4005 or FA-4004: the objective has no single finite minimum, or the steps
+    /// diverge.</exception>
+    public static double[] Run(IModel model, PatientTable patients, JobPlan plan)
+    {
+        if (OneClass(model, patients) is { } constant)
+            return constant;
+        if (model is SecondOrderModel secondOrder)
+            return NewtonFit.Run(secondOrder, patients, plan.Training.L2);
+        double[] parameters = [.. model.Layout.Start(plan.Seed)];
+        var update = new double[model.Layout.Length];
+        var whole = plan.Training with
+        {
+            Algorithm = Algorithm.FedAvg,
+            LocalSteps = checked(plan.Training.Rounds * plan.Training.LocalSteps),
+            BatchSize = null,
+        };
+        var outcome =
+            LocalTraining.Run(whole, patients.Rows, model, parameters, patients, batchSeed: 0, update,
+                new TrainingScratch());
+        if (outcome.HasFailed)
+            throw new FaultException(
+                ExitCode.Failed,
+                Divergence.Fault("The training of a model for the comparison diverged: its weights are not finite."));
+        System.Numerics.Tensors.TensorPrimitives.Add(parameters, update, parameters);
+        return parameters;
+    }
+
+    // If all patients have the same label, there is no finite fit, because the bias has no penalty. The model then only
+    // predicts the frequency of the labels, (k + 1/2)/(n + classes/2), as Krichevsky and Trofimov (1981) estimate it.
+    private static double[]? OneClass(IModel model, PatientTable patients)
+    {
+        if (patients.Outcomes.Kind is not (OutcomeKind.Binary or OutcomeKind.Class)
+            || patients.Labels.IndexOfAnyExcept(patients.Labels[0]) >= 0
+            || model is not (LogisticRegression or SoftmaxRegression))
+            return null;
+        var constant = new double[model.Layout.Length];
+        var biases = model.Layout.Tensors.Single(view => !view.IsRegularized);
+        if (biases.Length == 1)
+            constant[biases.Offset] = Math.Log((patients.Positives + 0.5) / (patients.Rows - patients.Positives + 0.5));
+        else
+            for (var k = 0; k < biases.Length; k++)
+                constant[biases.Offset + k] = Math.Log(patients.Labels.Count((double)k) + 0.5);
+        return constant;
+    }
+}

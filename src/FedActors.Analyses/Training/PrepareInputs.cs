@@ -1,0 +1,58 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Analyses.Describe;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Training;
+
+/// <summary>
+/// The first part of a training: one sum decides the scales and categories that the job leaves open. Later parts get
+/// the completed job from <see cref="PlanIn"/>.
+/// </summary>
+public sealed class PrepareInputs(JobPlan job) : IAnalysis
+{
+    private readonly bool _isNeeded = !job.Model.IsDecided;
+    private readonly ConditionalWeakTable<PreparedInputs, JobPlan> _plans = [];
+
+    public Disclosure Limits => new(_isNeeded ? 1 : 0) { Columns = [.. Preparation.Of(job.Model).ListColumns()] };
+
+    /// <summary>The job with its inputs decided. The same findings give the same object.</summary>
+    public JobPlan PlanIn(State state) => _isNeeded ? _plans.GetValue(state.Find<PreparedInputs>()!, Complete) : job;
+
+    public Step? NextStep(State state)
+    {
+        if (!_isNeeded || state.Sums > 0)
+            return null;
+        if (job.Privacy.Mode != PrivacyMode.Off)
+            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+                "The job has noise, but does not say how to scale its inputs.", "job.inputs", "Give public constants."));
+        return new SumStep("prepare", job, PreparationStatistics.Before(job, countsLeftOut: true));
+    }
+
+    public State Fold(State state, OpenSum sum)
+    {
+        var notes = new List<string>();
+        var plan = PreparationStatistics.Complete(job, sum.Totals.AsSpan(), notes);
+        // Only now are the inputs, the classes and the length of an update known.
+        if (ModelRules.Faults(plan, job.Name).Concat(PlanCheck.LayerFaults(plan, job.Name)).ToList() is [_, ..] faults)
+            throw new FaultException(faults);
+        return state.With(new PreparedInputs(plan.Model.Meaning, plan.Patients, plan.DistinctPatients, [.. notes]));
+    }
+
+    public JobResult Finish(State state, JobResult result) => (state.Find<PreparedInputs>()?.Notes ?? [])
+        .Aggregate(result, (soFar, note) => soFar.Warn(FaultNumber.InputsChanged, note));
+
+    private JobPlan Complete(PreparedInputs found)
+    {
+        var plan = job.With(Preparation.Of(job.Model with { Meaning = found.Meaning }));
+        return plan with { Patients = found.Patients, DistinctPatients = found.DistinctPatients };
+    }
+}
+
+/// <summary>The finding of <see cref="PrepareInputs"/>. Its first three values are those of the plan.</summary>
+/// <param name="Notes">One sentence for each column that is left out, and one for patients.</param>
+public sealed record PreparedInputs(
+    ImmutableArray<string> Meaning, long Patients, long DistinctPatients, ImmutableArray<string> Notes);

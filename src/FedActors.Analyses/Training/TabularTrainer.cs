@@ -1,0 +1,223 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Numerics;
+using System.Runtime.InteropServices;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Analyses.Training;
+
+/// <summary>
+/// Trains regressions, survival models and perceptrons on a table of patients, in this process.
+/// The same job, round and patients give the same bits.
+/// </summary>
+public sealed class TabularTrainer : ITrainer, IClipsPatients
+{
+    private const int RoundOfCheck = 5;
+
+    // Thousands of hospitals share a few processors, so they also share the buffers. There are only as many buffers as
+    // hospitals that trained at the same time.
+    private static readonly ConcurrentBag<TrainingScratch> Idle = [];
+
+    private readonly Records? _records;
+    private readonly Records? _testRecords;
+    private PatientTable _table = null!;
+    private PatientTable? _heldOut;
+    private IReadOnlyList<string>? _preparedFor;
+    private bool _preparedWithNoise;
+    private SortedDictionary<string, int> _leftOut = [];                        // patients, by reason
+    private IModel? _model;
+    private ElementType _element;
+    private Action<string>? _log;                                               // null in a simulation
+    private string _query = "";
+
+    /// <param name="records">The patients that the hospital trains on.</param>
+    /// <param name="heldOut">The patients that it evaluates on. If there are none, it uses the training
+    /// patients.</param>
+    public TabularTrainer(Records records, Records heldOut) =>
+        (_records, _testRecords) = (records, heldOut.Rows.Length > 0 ? heldOut : null);
+
+    /// <param name="table">The patients that the hospital trains on, already prepared for every job.</param>
+    /// <param name="heldOut">The patients that it evaluates on; null to evaluate on the training patients.</param>
+    public TabularTrainer(PatientTable table, PatientTable? heldOut = null) => (_table, _heldOut) = (table, heldOut);
+
+    /// <summary>For a hospital's node, which has a log and a query.</summary>
+    internal TabularTrainer(Records records, Records heldOut, Action<string> log, string query) : this(records, heldOut)
+    {
+        _log = log;
+        _query = query;
+    }
+
+    /// <inheritdoc />
+    public int Patients => _table.Units;
+
+    /// <inheritdoc />
+    public ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
+    {
+        _model = null;
+        _element = job.Model.Element;
+        var misfit = Misfit(job.Model, job.Privacy.Mode != PrivacyMode.Off);
+        if (misfit is not null)
+            return ValueTask.FromResult(new Readiness(misfit, 0));
+        _model = ModelCatalog.Create(job.Model);
+        return ValueTask.FromResult(new Readiness(null, _table.Rows)
+        {
+            Notes = _log is not null ? [.. NotesOn(Preparation.Of(job.Model), job.Patients)] : [],
+        });
+    }
+
+    private IEnumerable<string> NotesOn(Preparation preparation, long patients) =>
+        PreparationStatistics.Differences(preparation, _records!, patients)
+            .Append(ColumnChecks.WithoutTarget(preparation.Target, _records!.Table, mayQuote: false))
+            .Append(ColumnChecks.CensoredEvent(preparation.Target, _query)).OfType<string>()
+            .Concat(_leftOut.Select(one => $"Patients who are left out: {one.Value:#,0}. The reason: {one.Key}."))
+            .Concat(ColumnChecks.OutOfRange(preparation, _records!.Table))
+            .Concat(ColumnChecks.UnknownWords(preparation, _records!))
+            .Concat(PreparationStatistics.Suspicions(preparation, _records!));
+
+    /// <summary>The refusal of a job whose program this hospital does not have.</summary>
+    internal static Fault NoProgram(ModelPlan plan) => new(FaultNumber.HospitalUnfit,
+        $"This hospital has no trainer '{plan.Trainer}'.", "job.model.trainer",
+        "Add it to node.hospital.trainers in the hospital's node file.");
+
+    private Fault? Misfit(ModelPlan plan, bool isPrivate)
+    {
+        if (plan.Kind == ModelKind.External)
+            return NoProgram(plan);
+        if (_records is null)
+            return _table.Misfit(plan);
+        if (_preparedFor?.SequenceEqual(plan.Meaning) == true && _preparedWithNoise == isPrivate)
+            return null;
+        var preparation = Preparation.Of(plan);
+        if (!preparation.IsDecided)
+            return new Fault(FaultNumber.HospitalUnfit, "The job does not say how to prepare its inputs.", "job.inputs",
+                "The hub must decide the inputs before the first round.");
+        if (PreparedTable.Misfit(preparation, _records.Table, isPrivate) is { } misfit)
+            return misfit;
+        if (isPrivate && IsTooWide(preparation))
+            return new Fault(FaultNumber.HospitalUnfit, "The job has too many inputs for this hospital's memory.",
+                "job.inputs", "Use fewer inputs, or categories with fewer values.");
+        // A refusal would reveal the patient who lacks a value.
+        if (isPrivate)
+            preparation = preparation with
+            {
+                Inputs = [.. preparation.Inputs.Select(input =>
+                    input.Missing == MissingRule.Refuse ? input with { Missing = MissingRule.Drop } : input)],
+            };
+        var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
+        var usable = _records.Usable(preparation, leftOut, isPrivate);
+        if (usable.Rows.Length == 0 && !isPrivate)
+            return new Fault(FaultNumber.HospitalUnfit,
+                "No patient of this hospital has the job's target.", "job.target",
+                "Let the hospital's query return the target.");
+        // If this fails halfway, the tables belong to no job.
+        _preparedFor = null;
+        try
+        {
+            _table = PreparedTable.Of(preparation, usable, "the hospital's query");
+            _heldOut = _testRecords?.Usable(preparation, leftOut, isPrivate) is { Rows.Length: > 0 } tests
+                ? PreparedTable.Of(preparation, tests, "the hospital's query")
+                : null;
+        }
+        catch (FaultException e)
+        {
+            return e.Faults[0] with { Number = FaultNumber.HospitalUnfit };
+        }
+        (_preparedFor, _preparedWithNoise, _leftOut) = (plan.Meaning, isPrivate, leftOut);
+        return null;
+    }
+
+    // Counts all rows, rounded up. If only the job's rows counted, a lack of memory would tell the hub their number.
+    private bool IsTooWide(Preparation preparation) =>
+        BitOperations.RoundUpToPowerOf2((uint)_records!.Table.Rows)
+        * preparation.Inputs.Sum(one => (long)one.Inputs.Length)
+        > Math.Min(1 << 30, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / (3 * sizeof(double)));
+
+    /// <inheritdoc />
+    public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    {
+        var (job, model, scratch) = (task.Job, Model, Idle.TryTake(out var idle) ? idle : new());
+        try
+        {
+            var element = job.Model.Element;
+            var numbers = element == ElementType.Float64
+                ? MemoryMarshal.Cast<byte, double>(update.Span)
+                : new double[LocalTraining.LengthOf(job.Training, model)];
+            if (_log is not null)
+                CheckTarget(task);
+            var steps = 0;
+            var trained = LocalTraining.RunToLastFinite(
+                job.Training, job.Patients, model, NumbersOf(task.Model, element), _table, task.Seed, numbers,
+                scratch, task.Correction.Span, OnStep);
+            if (element != ElementType.Float64)
+                element.Write(numbers, update.Span);
+            return ValueTask.FromResult(trained);
+
+            void OnStep()
+            {
+                stop.ThrowIfCancellationRequested();
+                task.Progress?.Report(new TrainingProgress(steps++, job.Training.LocalSteps));
+            }
+        }
+        finally
+        {
+            Idle.Add(scratch);
+        }
+    }
+
+    // Warns if this hospital may have swapped yes and no in its target. After a few rounds, the model follows the other
+    // hospitals. It then predicts worse than chance at this hospital.
+    private void CheckTarget(TrainingTask task)
+    {
+        var job = task.Job;
+        if (job.Privacy.Mode == PrivacyMode.Off && task.Round == Math.Min(RoundOfCheck, job.Training.Rounds)
+            && HospitalChecks.IsWorseThanChance(Model.Predict(NumbersOf(task.Model, _element), _table)))
+            _log!($"Job {job.Name}: {HospitalChecks.SwappedTarget}");
+    }
+
+    /// <inheritdoc />
+    public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        ValueTask.FromResult(Model.Predict(NumbersOf(model, _element), _heldOut ?? _table));
+
+    /// <inheritdoc />
+    public ValueTask ClippedSumAsync(
+        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
+        CancellationToken stop)
+    {
+        stop.ThrowIfCancellationRequested();
+        var scratch = Idle.TryTake(out var idle) ? idle : new();
+        try
+        {
+            var batch = patients.Length == _table.Units
+                ? PatientBatch.All(_table)
+                : PatientBatch.OfUnits(_table, patients.Span, scratch.Rows(_table.Rows));
+            ((IPerPatientModel)Model).ClippedGradientSum(model.Span, batch, clip, sum.Span);
+            return ValueTask.CompletedTask;
+        }
+        finally
+        {
+            Idle.Add(scratch);
+        }
+    }
+
+    /// <inheritdoc />
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    private IModel Model => _model ?? throw new InvalidOperationException("The trainer was not prepared for a job.");
+
+    private static ReadOnlySpan<double> NumbersOf(ReadOnlyMemory<byte> model, ElementType element)
+    {
+        if (element == ElementType.Float64)
+            return MemoryMarshal.Cast<byte, double>(model.Span);
+        var numbers = new double[model.Length / element.Size()];
+        element.Read(model.Span, numbers);
+        return numbers;
+    }
+}

@@ -1,0 +1,161 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Numerics;
+using FedActors.Data.Queries;
+
+namespace FedActors.Data.Drafting;
+
+/// <summary>What a person should know of a column before it becomes an input.</summary>
+/// <param name="Kind">number, whole number, yes or no, category, text, or date.</param>
+/// <param name="Missing">Rows without a value.</param>
+/// <param name="Values">The range of numbers, or the most frequent words.</param>
+/// <param name="Remark">Anything suspicious, with what to do; empty if the column is fine.</param>
+public sealed partial record ColumnProfile(string Name, string Kind, int Missing, string Values, string Remark)
+{
+    private const int Shown = 4;
+
+    // From here on, a double cannot hold every whole number.
+    private const double Rounded = 1L << 53;
+
+    private const string LikeAnId = "Its name looks like that of an id.";
+
+    // Appointments can lie a year ahead.
+    private static readonly string InAYear =
+        DateTime.UtcNow.AddYears(1).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
+
+    [GeneratedRegex(@"^\d{1,4}[-./]\d{1,2}[-./]\d{1,4}([ T]\d{1,2}:\d{2}.*)?$")]
+    private static partial Regex Date();
+
+    /// <summary>Whether the column can be an input as it is.</summary>
+    public bool IsInput => Kind is "number" or "whole number" or "yes or no" or "category";
+
+    /// <param name="type">The database's type if it is neither a number nor a word; else null.</param>
+    public static ColumnProfile Of(Column column, int rows, string? type)
+    {
+        int[] all = [.. Enumerable.Range(0, rows)];
+        var missing = all.Count(column.IsMissing);
+        if (type is not null)
+            return OfOther(column, all, missing, type);
+        return column.HoldsWords ? OfWords(column, all, missing) : OfNumbers(column, all, missing);
+    }
+
+    private static ColumnProfile OfOther(Column column, int[] rows, int missing, string type)
+    {
+        var (kind, remark) = type.StartsWith("DATE", StringComparison.Ordinal)
+            || type.StartsWith("TIMESTAMP", StringComparison.Ordinal)
+                ? ("date", column.Words.Any(date => string.CompareOrdinal(date, InAYear) > 0)
+                    ? "Some dates lie in the future, because their years have two digits. Write: "
+                        + $"if({Sql.Name(column.Name)} > current_date, {Sql.Name(column.Name)} - INTERVAL 100 YEARS, "
+                        + $"{Sql.Name(column.Name)})."
+                    : $"Make it a number, for example date_diff('day', \"{column.Name}\", another_date).")
+            : type.StartsWith("TIME", StringComparison.Ordinal)
+                ? ("time", $"Make it a number, for example hour(\"{column.Name}\").")
+            : ("structure", "Leave it out, or select a part of it.");
+        return new ColumnProfile(column.Name, kind, missing, Frequent(column, rows), remark);
+    }
+
+    private static ColumnProfile OfNumbers(Column column, int[] rows, int missing)
+    {
+        var numbers = rows.Select(column.Number).Where(number => !double.IsNaN(number)).ToList();
+        missing = rows.Length - numbers.Count;
+        if (numbers.Count == 0)
+            return new ColumnProfile(column.Name, "number", missing, "", "It has no value.");
+        var (least, most, isWhole) = (numbers.Min(), numbers.Max(), numbers.TrueForAll(n => n == Math.Floor(n)));
+        var isBinary = numbers.TrueForAll(number => number is 0 or 1);
+        var remark = most >= Rounded
+                ? "Such long numbers are rounded. If they are ids, read them as text: "
+                    + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}})."
+            : least == most ? SingleValue(column, missing)
+            : Placeholders.Find(column, rows, rows.Length) is { } placeholder
+                ? $"{NumberText.Of(placeholder)} lies far from all other values. It probably means a missing value."
+            : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)
+                ? "Every row has a different value, so the column looks like a patient id."
+            : isWhole && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
+            : !column.IsText
+                ? NumberChecks.FarValuesOrDoubt(column, rows.Length) ?? ""
+            : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList()
+                is { Count: > 0 } others
+                ? $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. "
+                    + "They count as missing."
+                : "The numbers have commas. The range shows how they are read.";
+        var share = numbers.Average();
+        return new ColumnProfile(
+            column.Name, isBinary ? "yes or no" : isWhole ? "whole number" : "number", missing,
+            isBinary ? string.Create(CultureInfo.InvariantCulture, $"{100 * share:0.#} % yes")
+                : $"{Text(least)} to {Text(most)}, mean {Text(share)}", remark);
+    }
+
+    private static ColumnProfile OfWords(Column column, int[] rows, int missing)
+    {
+        var words = column.Words;
+        var known = rows.Length - missing;
+        if (words.Length > 0 && words.Count(word => Date().IsMatch(word)) >= 0.9 * words.Length
+            || ColumnChecks.LooksLikeDates(column))
+            return new ColumnProfile(column.Name, "date", missing, Frequent(column, rows),
+                FormatOf(words) is { } format
+                    ? $"The dates are text. Convert them: {(words.All(Date().IsMatch) ? "" : "try_")}"
+                        + $"strptime({Sql.Name(column.Name)}, {format})."
+                    : "The dates are text. "
+                        + "Some begin with the day and others with the month, so convert them hospital by hospital.");
+        var isUnique = known >= 20 && words.Length >= 0.9 * known;
+        return new ColumnProfile(
+            column.Name, isUnique || words.Length > 0.5 * known && known >= 20 ? "text" : "category", missing,
+            $"{words.Length:#,0} value{(words.Length == 1 ? "" : "s")}: {Frequent(column, rows)}",
+            Units.Advice(column) is { } advice ? advice
+                : isUnique && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
+                : isUnique ? "Nearly every row has another value, so it looks like a name or a free text."
+                : words.Length == 1 ? SingleValue(column, missing)
+                : NumberChecks.Doubt(column, rows.Length) ?? ColumnChecks.SpellingAdvice(column.Name, words) ?? "");
+    }
+
+    private static string SingleValue(Column column, int missing) =>
+        $"It has a single value.{(missing > 0 ? $" {ColumnChecks.TickAdvice(column.Name)}" : "")}";
+
+    // How strptime writes these dates: one form, or a list of forms. Null if some begin with the month and others with
+    // the day.
+    private static string? FormatOf(IEnumerable<string> dates)
+    {
+        var forms = dates.Where(date => Date().IsMatch(date))
+            .GroupBy(date => (Mark: date.First(c => !char.IsAsciiDigit(c)),
+                IsYearFirst: date.AsSpan(0, 4).IndexOfAnyExceptInRange('0', '9') < 0,
+                Colons: date.Count(c => c == ':')))
+            .OrderByDescending(group => group.Count()).Select(group => FormatOf([.. group])).Distinct().ToList();
+        // The only other form is that of SAS: 02JAN2015.
+        if (forms.Count == 0)
+            return "'%d%b%Y'";
+        return forms.Contains(null) ? null : forms.Count == 1 ? forms[0] : $"[{string.Join(", ", forms)}]";
+    }
+
+    // The day comes first, unless a second number is too large for a month.
+    private static string? FormatOf(string[] dates)
+    {
+        var parts = Array.ConvertAll(dates, date => date.Split('.', '-', '/', ' ', 'T'));
+        var (first, text) = (parts[0], dates[0]);
+        var isMonthFirst = Array.Exists(parts, part => int.Parse(part[1], CultureInfo.InvariantCulture) > 12);
+        if (isMonthFirst && first[0].Length < 4
+            && Array.Exists(parts, part => int.Parse(part[0], CultureInfo.InvariantCulture) > 12))
+            return null;
+        string[] order = first[0].Length == 4 ? ["%Y", "%m", "%d"]
+            : [isMonthFirst ? "%m" : "%d", isMonthFirst ? "%d" : "%m", first[2].Length == 4 ? "%Y" : "%y"];
+        var time = text.Count(c => c == ':') switch { 0 => "", 1 => "%H:%M", _ => "%H:%M:%S" };
+        return $"'{string.Join(text.First(c => !char.IsAsciiDigit(c)), order)}"
+            + (time.Length == 0 ? "'" : text.Contains('T', StringComparison.Ordinal) ? $"T{time}'" : $" {time}'");
+    }
+
+    private static string Frequent(Column column, int[] rows) => string.Join(", ", rows
+        .Where(row => !column.IsMissing(row)).CountBy(column.Code)
+        .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Take(Shown)
+        .Select(pair =>
+            string.Create(CultureInfo.InvariantCulture, $"{Short(column.Words[pair.Key])} ({pair.Value:#,0})")));
+
+    private static string Short(string word)
+    {
+        var line = word.ReplaceLineEndings(" ");
+        return line.Length <= 24 ? line : line[..23] + "…";
+    }
+
+    private static string Text(double value) => Math.Abs(value) is >= 1e5 and < 1e15
+        ? value.ToString("0", CultureInfo.InvariantCulture)
+        : NumberText.Of(value, 5);
+}

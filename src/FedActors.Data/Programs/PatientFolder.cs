@@ -1,0 +1,314 @@
+//  Patients as a training program reads them
+//      patients.csv: all columns of the hospital's query but hospital and patient, then held_out (0 or 1). Missing
+//      values are empty. If the query has a column 'file', the folder also has these files, under the same relative
+//      names.
+//  Size:     each file is a hard link if the file system allows it. Otherwise the file is a copy.
+
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Data.Queries;
+
+namespace FedActors.Data.Programs;
+
+/// <summary>A hospital's patients for a training program.</summary>
+public sealed class PatientFolder
+{
+    private const string TableFile = "patients.csv";
+
+    // A node or a simulation links the patients' files into this folder for its programs.
+    private const string WorkFolder = "trainers";
+
+    private readonly Records _train;
+    private readonly Records _heldOut;
+    private readonly PatientSource _source;
+    private readonly bool _isGroup;
+    private (string Name, string? Path)[]? _files;                              // without a path if the file is missing
+
+    /// <param name="train">The patients to train on.</param>
+    /// <param name="heldOut">The patients to evaluate on; of the same table.</param>
+    /// <param name="source">Its folders contain the files that the column 'file' names.</param>
+    /// <exception cref="FaultException">FA-2005: the name of a file leaves the folder.</exception>
+    public PatientFolder(Records train, Records heldOut, PatientSource source)
+        : this(train, heldOut, source, isGroup: false)
+    {
+        foreach (var name in Names)
+            CheckName(source, name);
+    }
+
+    private PatientFolder(Records train, Records heldOut, PatientSource source, bool isGroup) =>
+        (_train, _heldOut, _source, _isGroup) = (train, heldOut, source, isGroup);
+
+    /// <summary>The usual endings of image files, in lower case.</summary>
+    public static ImmutableArray<string> ImageEndings { get; } =
+        [".jpg", ".jpeg", ".png", ".tif", ".tiff", ".dcm", ".pgm", ".bmp"];
+
+    /// <inheritdoc cref="PatientSource.MayQuote"/>
+    public bool MayQuote => _source.MayQuote;
+
+    /// <summary>The relative names of the patients' files.</summary>
+    public IEnumerable<string> Names => _train.Table.Files is { } column
+        ? _train.Rows.Concat(_heldOut.Rows).Select(column.Text).OfType<string>().Distinct()
+        : [];
+
+    // Each job has its own folder, so each job finds the files that exist when it begins.
+    private (string Name, string? Path)[] Files => _files ??= [.. Names.Select(name => (name, Find(_source, name)))];
+
+    private string[] Missing => [.. Files.Where(file => file.Path is null).Select(file => file.Name)];
+
+    /// <summary>Why this model cannot train with the files that exist; null if it can. A network for images leaves out
+    /// patients without an image. A hospital's own program may not expect gaps. The hub reads a node's fault, so that
+    /// fault has no count.</summary>
+    public Fault? MissingFiles(ModelPlan model) =>
+        Missing.Length == 0 || !model.IsUnknownProgram && Missing.Length < Files.Length ? null : new Fault(
+            FaultNumber.DataFileMissing, MayQuote ? Gaps : "Some files in the column 'file' do not exist.",
+            _source.Where, "A training program gets the files that this column names. "
+            + "Correct the names, or leave these patients out.");
+
+    /// <summary>The same patients without the rows whose file does not exist.</summary>
+    internal PatientFolder WithFiles()
+    {
+        var missing = Missing.ToHashSet();
+        bool HasFile(int row) => !missing.Contains(_train.Table.Files!.Text(row) ?? "");
+        return missing.Count == 0 ? this : new(_train.Where(HasFile), _heldOut.Where(HasFile), _source, _isGroup);
+    }
+
+    /// <summary>How many files do not exist, in a sentence; empty if all do.</summary>
+    // The name of a file can tell who the patient is.
+    public string Gaps => Missing is not [var first, ..] missing ? ""
+        : $"{missing.Length:#,0} of the {Files.Length:#,0} files in the column 'file' "
+            + $"{(missing.Length == 1 ? "does" : "do")} not exist{(MayQuote ? $", for example '{first}'" : "")}.";
+
+    /// <summary>A sentence about files that no row names; none if there are no such files. The search covers the
+    /// smallest folder that holds all named files.</summary>
+    public IEnumerable<string> Unlisted()
+    {
+        var listed = (_train.Table.Files?.Words ?? []).Select(name => Find(_source, name)).OfType<string>()
+            .ToHashSet();
+        var endings = listed.Select(Path.GetExtension).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var folders = listed.Select(file => Path.GetDirectoryName(file)!).ToHashSet();
+        var others = _source.Folders.Select(top => Path.TrimEndingDirectorySeparator(Path.GetFullPath(top)))
+            .SelectMany(Below).Distinct().Where(file => !listed.Contains(file)).ToList();
+        if (others.Count > 0)
+            yield return $"Files without a label: {others.Count:#,0}"
+                + $"{(MayQuote ? $", for example '{Path.GetFileName(others.Min())}'" : "")}. They are not used.";
+
+        IEnumerable<string> Below(string top)
+        {
+            var used = folders.Where(folder => IsIn(folder, top)).ToList();
+            if (used is not [var root, ..])
+                return [];
+            while (!used.TrueForAll(folder => IsIn(folder, root)))
+                root = Path.GetDirectoryName(root)!;
+            // Beside a job file or a node file, there are many files that have nothing to do with patients.
+            return FilesIn(root).Where(file => ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant())
+                || endings.Contains(Path.GetExtension(file))
+                    && (root != top || folders.Contains(Path.GetDirectoryName(file)!)));
+        }
+
+        static bool IsIn(string folder, string outer) =>
+            Path.GetRelativePath(outer, folder).Split(Path.DirectorySeparatorChar)[0] != "..";
+
+        // The search does not follow links to folders, because they can form a circle.
+        static IEnumerable<string> FilesIn(string folder) =>
+            Directory.EnumerateFiles(folder, "*", new EnumerationOptions()).Concat(
+                new DirectoryInfo(folder).EnumerateDirectories("*", new EnumerationOptions())
+                    .Where(inner => inner.Name != WorkFolder && inner.LinkTarget is null)
+                    .SelectMany(inner => FilesIn(inner.FullName)));
+    }
+
+    /// <summary>The patients that have the target of a job, with the files that exist now.</summary>
+    /// <param name="isPrivate">Whether the job has noise.</param>
+    /// <exception cref="FaultException">FA-4010: the query does not return the target, or a network cannot learn its
+    /// values.</exception>
+    public PatientFolder Of(ModelPlan model, bool isPrivate)
+    {
+        var preparation = Preparation.Of(model);
+        if (PreparedTable.Misfit(preparation, _train.Table, isPrivate) is { } misfit)
+            throw new FaultException(misfit);
+        // A hospital's own program may understand other labels than yes and no.
+        var isNetwork = model.Network.Length > 0;
+        if (isNetwork && preparation.Target.Kind is not (null or OutcomeKind.Binary))
+            throw new FaultException(new Fault(FaultNumber.HospitalUnfit, "A network learns only yes or no.",
+                "job.target", "Choose a target with the values 0 and 1."));
+        var (train, heldOut) = (Usable(_train), Usable(_heldOut));
+        if (isNetwork && train.Table.Find(preparation.Target.Column) is { } target
+            && !train.Rows.Concat(heldOut.Rows).All(row => PreparedTable.IsLearnable(preparation.Target, target, row)))
+            throw new FaultException(PreparedTable.TargetFault(OutcomeKind.Binary, target, "job.target") with
+            {
+                Number = FaultNumber.HospitalUnfit,
+            });
+        return new PatientFolder(train, heldOut, _source, _isGroup);
+
+        Records Usable(Records records) =>
+            records.Usable(preparation, isPrivate: isNetwork && isPrivate, keepsWords: !isNetwork);
+    }
+
+    /// <inheritdoc cref="ColumnChecks.WithoutTarget"/>
+    internal string? WithoutTarget(ModelPlan model) =>
+        ColumnChecks.WithoutTarget(Preparation.Of(model).Target, _train.Table, MayQuote);
+
+    /// <summary>One group of these patients, with nothing that depends on the others.</summary>
+    /// <param name="group">From 0.</param>
+    public PatientFolder GroupOf(int group, int groups) =>
+        new(_train.GroupOf(group, groups), _heldOut.GroupOf(group, groups), _source, isGroup: true);
+
+    /// <summary>The number of patients to train on.</summary>
+    public int Trained => _train.Count;
+
+    /// <summary>The rows to train on. A patient can have several.</summary>
+    internal int TrainedRows => _train.Rows.Length;
+
+    /// <summary>The rows of some patients in patients.csv, from 0. The patients to train on stand first.</summary>
+    /// <param name="patients">Numbers below <see cref="Trained"/>, ascending.</param>
+    internal int[][] RowsOf(ReadOnlySpan<int> patients)
+    {
+        var (all, row) = (new int[patients.Length][], 0);
+        for (var i = 0; i < all.Length; i++)
+        {
+            while (_train.Patients[row] < patients[i])
+                row++;
+            var first = row;
+            while (row < _train.Patients.Length && _train.Patients[row] == patients[i])
+                row++;
+            all[i] = [.. Enumerable.Range(first, row - first)];
+        }
+        return all;
+    }
+
+    /// <summary>The rows to evaluate on.</summary>
+    internal int HeldOutRows => _heldOut.Rows.Length;
+
+    /// <summary>The patient of each of these rows.</summary>
+    internal int[] HeldOutPatients => _heldOut.Patients;
+
+    /// <summary>
+    /// Writes the patients. Files that are already there stay, because a program may be reading them.
+    /// </summary>
+    /// <returns>The SHA-256 of the table.</returns>
+    internal Digest WriteTo(string folder)
+    {
+        Directory.CreateDirectory(folder);
+        var files = Files.Where(file => file.Path is not null).ToDictionary();
+        foreach (var old in Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories))
+        {
+            var name = Path.GetRelativePath(folder, old).Replace(Path.DirectorySeparatorChar, '/');
+            if (name != TableFile && !files.ContainsKey(name))
+                File.Delete(old);
+        }
+        LinkFiles(folder);
+        var table = Path.Combine(folder, TableFile);
+        using (var text = new StreamWriter(table + ".part") { NewLine = "\n" })
+            WriteTable(text);
+        File.Move(table + ".part", table, overwrite: true);
+        using var written = File.OpenRead(table);
+        return new Digest(SHA256.HashData(written));
+    }
+
+    /// <summary>Puts the patients' files into a folder, under their relative names.</summary>
+    public void LinkFiles(string folder)
+    {
+        foreach (var (name, path) in Files.Where(file => file.Path is not null))
+            Link(new FileInfo(path!), new FileInfo(Path.Combine(folder, name)));
+    }
+
+    private void WriteTable(StreamWriter text)
+    {
+        var columns = _train.Table.Columns.Select(column => (Column: column, column.HoldsWords)).ToArray();
+        foreach (var (column, _) in columns)
+            text.Write(Field(column.NamesFiles ? PatientSource.FileColumn : column.Name) + ",");
+        text.WriteLine(PatientRoles.HeldOut);
+        foreach (var (records, side) in new[] { (_train, "0"), (_heldOut, "1") })
+        {
+            foreach (var row in records.Rows)
+            {
+                foreach (var (column, holdsWords) in columns)
+                {
+                    text.Write(_isGroup && column.IsText ? Field(AloneText(column, row))
+                        : holdsWords ? Field(column.Text(row) ?? "")
+                        : NumberText(column.Number(row)));
+                    text.Write(',');
+                }
+                text.WriteLine(side);
+            }
+        }
+    }
+
+    // A word of another patient can turn a column of numbers into text. The numbers must still look the same.
+    private static string AloneText(Column column, int row)
+    {
+        var word = column.Text(row) ?? "";
+        var number = column.NamesFiles ? double.NaN : Column.NumberOf(word);
+        return double.IsNaN(number) ? word : NumberText(number);
+    }
+
+    private static string NumberText(double number) =>
+        double.IsNaN(number) ? "" : number.ToString("R", CultureInfo.InvariantCulture);
+
+    // RFC 4180.
+    private static string Field(string value) => value.AsSpan().ContainsAny(",\"\r\n")
+        ? $"\"{value.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
+        : value;
+
+    /// <summary>The full path of a name in the column 'file'; null if the file does not exist.</summary>
+    /// <exception cref="FaultException">FA-2005: the name leaves the folder.</exception>
+    public static string? Find(PatientSource source, string name)
+    {
+        CheckName(source, name);
+        return source.Folders.Select(folder => Path.GetFullPath(Path.Combine(folder, name)))
+            .FirstOrDefault(path => File.Exists(path) && Resolved(new FileInfo(path)) is not null);
+    }
+
+    private static void CheckName(PatientSource source, string name)
+    {
+        var file = source.MayQuote ? $"The file '{name}'" : "A file";
+        if (Path.IsPathRooted(name) || name.Split('/', '\\').Contains(".."))
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"{file} in the column 'file' has a name that leaves the folder.", source.Where,
+                "Use names relative to the folder of the data, without '..'."));
+    }
+
+    // The file at the end of all links; null if there is none.
+    private static FileInfo? Resolved(FileInfo file)
+    {
+        try
+        {
+            return (file.ResolveLinkTarget(returnFinalTarget: true) ?? file) is FileInfo { Exists: true } end
+                ? end
+                : null;
+        }
+        catch (IOException)                                         // the file is gone, or its links form a circle
+        {
+            return null;
+        }
+    }
+
+    // A file that cannot be read is left out. It must not stop the training on all other files.
+    private static void Link(FileInfo file, FileInfo copy)
+    {
+        if (Resolved(file) is not { } original)
+            return;
+        if (copy.Exists && copy.Length == original.Length && copy.LastWriteTimeUtc == original.LastWriteTimeUtc)
+            return;
+        copy.Directory!.Create();
+        copy.Delete();
+        try
+        {
+            if (OperatingSystem.IsWindows() || Link(original.FullName, copy.FullName) != 0)
+                original.CopyTo(copy.FullName);
+        }
+        catch (Exception e) when (e is FileNotFoundException or UnauthorizedAccessException)
+        {
+            // The program finds no file, and says so in its log.
+        }
+    }
+
+    [DllImport("libc", EntryPoint = "link")]
+    private static extern int Link(
+        [MarshalAs(UnmanagedType.LPUTF8Str)] string path, [MarshalAs(UnmanagedType.LPUTF8Str)] string other);
+}

@@ -1,0 +1,78 @@
+using System.Security.Cryptography;
+using System.Text;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Data.Programs;
+
+/// <summary>The files of a training program.</summary>
+public static class ProgramFiles
+{
+    /// <summary>Identifies the program: the SHA-256 of what <c>sha256sum FILE...</c> prints for its files, sorted by
+    /// name.</summary>
+    /// <exception cref="FaultException">FA-4050: a file is missing.</exception>
+    public static Digest DigestOf(TrainerProgram program)
+    {
+        var list = new StringBuilder();
+        foreach (var name in program.Files.Order(StringComparer.Ordinal))
+        {
+            try
+            {
+                using var file = File.OpenRead(Path.Combine(program.Folder, name));
+                list.Append($"{new Digest(SHA256.HashData(file))}  {name}\n");
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                throw new FaultException(new Fault(FaultNumber.TrainerMissing,
+                    $"The training program '{program.Name}' has a file '{name}' that cannot be read.", program.Where,
+                    "Check the names of the program's files. They start at the folder of the file that names them."));
+            }
+        }
+        return Digest.Of(Encoding.UTF8.GetBytes(list.ToString()));
+    }
+
+    /// <summary>
+    /// SHA-256 of the weights from which jobs may start at this hospital; null if the policy decides.
+    /// </summary>
+    /// <exception cref="FaultException">The file cannot be read.</exception>
+    public static Digest? StartOf(TrainerProgram program)
+    {
+        if (program.Start.Length == 0)
+            return null;
+        try
+        {
+            using var file = File.OpenRead(program.Start);
+            return Digest.Of(Safetensors.ReadAll(file).Numbers);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
+        {
+            throw new FaultException(new Fault(FaultNumber.TrainerMissing,
+                $"The start weights of the training program '{program.Name}' cannot be read: {e.Message}",
+                program.Where, "Give the file start.safetensors that came with the program."));
+        }
+    }
+
+    /// <summary>Copies the files, and identifies the copies.</summary>
+    /// <param name="folder">The target folder. It is replaced if it exists.</param>
+    internal static Digest Copy(TrainerProgram program, string folder)
+    {
+        _ = DigestOf(program);                                                  // names a missing file
+        if (Directory.Exists(folder))
+            Directory.Delete(folder, recursive: true);
+        CopyInto(program, folder);
+        return DigestOf(program with { Folder = folder });
+    }
+
+    /// <summary>Adds copies of the files to a folder, under their relative names.</summary>
+    public static void CopyInto(TrainerProgram program, string folder)
+    {
+        Directory.CreateDirectory(folder);
+        foreach (var name in program.Files)
+        {
+            var copy = Path.Combine(folder, name);
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(Path.Combine(program.Folder, name), copy, overwrite: true);
+        }
+    }
+}

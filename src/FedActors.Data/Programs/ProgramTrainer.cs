@@ -1,0 +1,486 @@
+//  A hospital's own program as a trainer
+//      Write the task -> start the program, or wait for it -> follow its progress -> read the result.
+//  Restart:  a task's name follows from its content. So a finished task is not done again, and a program that still
+//            works on the task goes on, whether the node crashed or the hub repeats the round.
+//  Faults:   a program that ends early, hangs or returns nonsense is ended with all of its children. The task gets a
+//            second program. If this one fails too, TrainAsync throws. Only the hospital's log tells why.
+//  Patients: the folder holds a copy of them. It is deleted when another trainer gets a job, or a day after the last
+//            task.
+//  Protocol: docs/trainers.md
+
+using System.Runtime.InteropServices;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Data.Programs;
+
+/// <summary>Trains models with a hospital's own program. One call at a time.</summary>
+public sealed partial class ProgramTrainer : ITrainer
+{
+    private const string PatientsNameFile = "patients-of.txt";
+
+    // A program that is asked to end may still save its own files.
+    private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
+
+    // Until then, a hub that waits for a slow hospital may repeat the round.
+    private static readonly TimeSpan Unused = TimeSpan.FromDays(1);
+
+    private readonly TrainerProgram _program;
+    private readonly PatientFolder _all;
+    private readonly Action<string> _log;
+    private readonly string _folder;
+    private readonly ITimer _idle;
+    private readonly ITimer _unused;
+    private readonly SemaphoreSlim _turn = new(1);                              // for a task, or to delete or close
+    private readonly CancellationTokenSource _closing = new();
+    private PatientFolder _patients;                                            // those of the job
+    private JobPlan? _job;
+    private Digest _files;
+    private Digest? _table;
+    private long _unreadable;                                                   // images, in the last round
+    private ProgramLine? _line;
+    private ProgramProcess? _process;
+    private string? _open;                                                      // the task that the process works on
+    private Task _ending = Task.CompletedTask;
+    private Task _cleaning = Task.CompletedTask;
+    private (WeakReference Model, TaskFiles Files)? _last;                      // a large model is not kept for this
+
+    /// <param name="folder">For the program, its tasks and the patients. No other trainer uses it. Ignored if the
+    /// hospital starts the program itself: then <see cref="TrainerProgram.Meets"/> is the folder.</param>
+    /// <param name="log">Receives log messages about the program. They contain no patient value.</param>
+    /// <param name="clock">Ends an idle program, and later deletes its patients. Null: the system's clock.</param>
+    public ProgramTrainer(
+        TrainerProgram program, PatientFolder patients, string folder, Action<string> log, TimeProvider? clock = null)
+    {
+        clock ??= TimeProvider.System;
+        (_program, _all, _patients, _log) = (program, patients, patients, log);
+        _folder = Path.GetFullPath(IsAttached ? program.Meets : folder);
+        _idle = clock.CreateTimer(
+            _ => End("There is no further task."), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _unused = clock.CreateTimer(_ => _ = RestAsync(), null, TimeLeft(), Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>What this machine does not enforce for the program, one sentence each. Empty if the program is fully
+    /// isolated.</summary>
+    public IReadOnlyList<string> WhatIsNotEnforced() => WhatIsNotEnforced(_program);
+
+    /// <inheritdoc cref="WhatIsNotEnforced()"/>
+    public static IReadOnlyList<string> WhatIsNotEnforced(TrainerProgram program) =>
+        program.Command.IsEmpty
+            ? [$"The hospital itself starts the training program '{program.Name}'. "
+                + "The node does not know which code runs, and does not limit what this code reads, writes or sends."]
+        : !Sandbox.IsHere
+            ? [$"The training program '{program.Name}' is not isolated, because bubblewrap (bwrap) is missing or does "
+                + "not work here. The program can use the network, and can read and change all that the node's user "
+                + "can: keys, privacy ledger, other patients. On Linux, install bubblewrap and allow user namespaces."]
+        : [];
+
+    /// <summary>Called when a task has finally failed. The federation only sees an update of zeros.</summary>
+    public Action<FaultException>? Failed { get; init; }
+
+    /// <summary>Ends the program until there is a task again. Deletes its patients, tasks and results.</summary>
+    public async Task RestAsync()
+    {
+        await _turn.WaitAsync();
+        try
+        {
+            _process ??= IsAttached ? null : ProgramProcess.Find(_folder);
+            End("The job has no further task.");
+            await _ending;
+            (_table, _last) = (null, null);
+            // The hospital may have chosen the folder. If no task has used it, its content is not the node's.
+            if (!File.Exists(Path.Combine(_folder, PatientsNameFile)))
+                return;
+            await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Data));
+            await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Tasks));
+            if (!IsAttached)
+                await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Scratch));
+            await Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Results));
+            File.Delete(Path.Combine(_folder, PatientsNameFile));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log($"{FolderFault(e)}");
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    /// <summary>For tests: the GPUs to use instead of this machine's, and the folder of their locks.</summary>
+    internal (int Cards, string Folder) Gpus { get; init; } = (GpuLock.CardsHere(), Path.GetTempPath());
+
+    private bool IsAttached => _program.Command.IsEmpty;
+
+    /// <summary>Ends the programs that a killed node has left running.</summary>
+    /// <param name="trainers">The folder with one folder for each of the node's trainers. It need not exist.</param>
+    public static async Task EndAbandonedAsync(string trainers)
+    {
+        if (!Directory.Exists(trainers))
+            return;
+        foreach (var folder in Directory.GetDirectories(trainers))
+        {
+            if (ProgramProcess.Find(folder) is { } process)
+                await process.EndAsync(TimeSpan.Zero);
+            await EndAbandonedAsync(Path.Combine(folder, Groups));
+        }
+    }
+
+    /// <inheritdoc />
+    public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
+    {
+        (_job, _table, _unreadable) = (job, null, 0);
+        var misfit = await MisfitAsync(job.Model.Program.Length == 0 ? null : Digest.Parse(job.Model.Program));
+        var isPrivate = job.Privacy.Mode != PrivacyMode.Off;
+        try
+        {
+            _patients = _all.Of(job.Model, isPrivate);
+        }
+        catch (FaultException e)
+        {
+            misfit = e.Faults[0];
+        }
+        // With noise, no refusal may depend on a patient.
+        if (!isPrivate)
+            misfit ??= _patients.MissingFiles(job.Model);
+        if (_patients.Gaps.Length > 0 && KeptLog is null)
+            _log(_patients.Gaps + (misfit is null ? " Training goes on without them." : ""));
+        if (isPrivate && job.Model.IsUnknownProgram)
+            _patients = _patients.WithFiles();
+        // A simulation says this once for all hospitals. The trainer of a group knows only a part of the rows.
+        if (misfit is null && !_all.MayQuote && KeptLog is null && _all.WithoutTarget(job.Model) is { } note)
+            _log(note);
+        return new Readiness(misfit, misfit is null ? _patients.Trained : 0);
+    }
+
+    /// <inheritdoc />
+    public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    {
+        var result = await RunAsync(task, null, files => files.ReadResult(
+            task.Job.Model.Layout, task.Model.Span, update.Span, _patients), stop);
+        var unreadable = task.Job.Model.Network.Length == 0 ? 0 : _patients.TrainedRows - result.Patients;
+        if (unreadable > 0 && unreadable != _unreadable)
+            _log($"{unreadable:#,0} of the {_patients.TrainedRows:#,0} training images cannot be read. "
+                + $"They are left out. The program's log names them: {LogFile}.");
+        _unreadable = unreadable;
+        // Otherwise the hub would think that this hospital has trained.
+        return unreadable > 0 && result.Patients == 0
+            ? throw new FaultException(new Fault(FaultNumber.NoImageEncoded, "No training image can be read.",
+                _program.Where, $"The program's log says why: {LogFile}."))
+            : result;
+    }
+
+    /// <inheritdoc />
+    /// <remarks>A script returns the predictions of the model that it received. So the last task usually has
+    /// them.</remarks>
+    public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    {
+        var job = _job ?? throw new InvalidOperationException("The trainer was not prepared for a job.");
+        if (_last is not { } last || last.Model.Target != MemoryOf(model))
+            return await RunAsync(
+                new TrainingTask(job, 0, model, 0), null, files => files.ReadPredictions(job.Model, _patients), stop);
+        try
+        {
+            return last.Files.ReadPredictions(job.Model, _patients);
+        }
+        catch (FormatException e)
+        {
+            var fault = Unfit(e);
+            _log(fault.Message);
+            Failed?.Invoke(fault);
+            throw fault;
+        }
+    }
+
+    /// <inheritdoc />
+    public async ValueTask DisposeAsync()
+    {
+        await _closing.CancelAsync();
+        await _group.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // A running task could start another program.
+        await _turn.WaitAsync();
+        await _idle.DisposeAsync();
+        await _unused.DisposeAsync();
+        End("The node stops.");
+        _turn.Release();
+        await _ending;
+        await _cleaning;
+        _line?.Dispose();
+    }
+
+    // The last task may be older than the node. The hub gets an hour to offer its round again.
+    private TimeSpan TimeLeft() => TimeSpan.FromHours(Math.Clamp(
+        (Directory.GetLastWriteTimeUtc(Path.Combine(_folder, ProgramProcess.Tasks)) + Unused - DateTime.UtcNow)
+            .TotalHours, 1, Unused.TotalHours));
+
+    // The answer reaches the hub. It depends on settings only.
+    private async Task<Fault?> MisfitAsync(Digest? wanted)
+    {
+        if (IsAttached)
+            return null;
+        var copy = Path.Combine(_folder, ProgramProcess.Program);
+        try
+        {
+            Directory.CreateDirectory(_folder);
+            if (!OperatingSystem.IsWindows())
+                File.SetUnixFileMode(
+                    _folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            var files = ProgramFiles.Copy(_program, copy + ".new");
+            if ((_program.Sha256 ?? files) != files)
+                return new Fault(FaultNumber.TrainerChanged,
+                    $"The files of the training program '{_program.Name}' have the SHA-256 {files}, "
+                    + $"but the hospital's settings allow only {_program.Sha256}.",
+                    _program.Where, "Restore the files, or check and allow the new ones.");
+            if ((wanted ?? files) != files)
+                return new Fault(FaultNumber.TrainerChanged,
+                    $"The job needs the training program '{_program.Name}' with the SHA-256 {wanted}. "
+                    + $"This hospital has {files}.",
+                    _program.Where, "Install the job's version of the program, or ask for a job with this one.");
+            if (!Directory.Exists(copy) || ProgramFiles.DigestOf(_program with { Folder = copy }) != files)
+            {
+                _process ??= ProgramProcess.Find(_folder);
+                End("The program has changed.");
+                await _ending;
+                if (Directory.Exists(copy))
+                    Directory.Delete(copy, recursive: true);
+                Directory.Move(copy + ".new", copy);
+            }
+            _files = files;
+        }
+        catch (FaultException e)
+        {
+            return e.Faults[0];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return FolderFault(e);
+        }
+        if (Command() is null)
+            return new Fault(FaultNumber.TrainerMissing,
+                $"The training program '{_program.Name}' needs '{_program.Command[0]}', which is not installed.",
+                _program.Where, "Install it, or write its full path into the command.");
+        return _program.Gpus > Gpus.Cards
+            ? new Fault(FaultNumber.TrainerMissing,
+                $"The training program '{_program.Name}' needs {_program.Gpus} GPUs. This machine has {Gpus.Cards}.",
+                _program.Where, "Lower the number of GPUs, or train on another machine.")
+            : null;
+    }
+
+    // Does a task, unless it is done already, and reads the program's result.
+    private async Task<T> RunAsync<T>(TrainingTask task, PatientTask? only, Func<TaskFiles, T> read,
+        CancellationToken stop)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
+        await _turn.WaitAsync(either.Token);
+        _idle.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _unused.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        try
+        {
+            for (var isFirst = true; ; isFirst = false)
+            {
+                try
+                {
+                    return await TryAsync(task, only, read, either.Token);
+                }
+                catch (FaultException e)
+                {
+                    _log(e.Message);
+                    if (isFirst && !IsAttached && !_closing.IsCancellationRequested)
+                        continue;
+                    Failed?.Invoke(e);
+                    throw;
+                }
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            var fault = new FaultException(FolderFault(e));
+            _log(fault.Message);
+            throw fault;
+        }
+        finally
+        {
+            // The hub may repeat the round, or begin the next one. If no task follows, stop the program.
+            _idle.Change(_program.Patience, Timeout.InfiniteTimeSpan);
+            _unused.Change(Unused, Timeout.InfiniteTimeSpan);
+            _turn.Release();
+        }
+    }
+
+    private async Task<T> TryAsync<T>(TrainingTask task, PatientTask? only, Func<TaskFiles, T> read,
+        CancellationToken stop)
+    {
+        Directory.CreateDirectory(_folder);
+        _table ??= WritePatients();
+        // A finished task is not done again. So the id covers everything that the result depends on. With declared
+        // noise, each attempt draws a new seed, but any seed will do.
+        var id = new CanonicalWriter("FA/trainer-task/v2")
+            .Digest(PlanHash.Of(task.Job))
+            .Int32(task.Round).Int64(task.Job.Privacy.Declared ? 0 : unchecked((long)task.Seed))
+            .Digest(task.ModelHash ?? Digest.Of(task.Model.Span)).Digest(_files).Digest(_table.Value)
+            .Text($"{only}").Seal().ToString()[..32];
+        var files = new TaskFiles(_folder, id);
+        _last = null;
+        if (_process is null && !IsAttached && ProgramProcess.Find(_folder) is { } left)
+            (_process, _open) = (left, files.IsThere ? id : "another");         // an earlier node started it
+        try
+        {
+            if (!files.IsDone)
+                await WorkAsync(task, only, id, files, stop);
+            var result = read(files);
+            _line?.Commit(id);
+            (_last, _open) = ((new WeakReference(MemoryOf(task.Model)), files), null);
+            if (_program.Gpus > 0)
+                End("The task is done.");                                       // the next job may need the GPU
+            return result;
+        }
+        catch (Exception e) when (e is FaultException or FormatException or System.Text.Json.JsonException)
+        {
+            End("The task failed.", isFriendly: false);
+            await _ending;
+            await files.DeleteAsync();
+            if (e is FaultException)
+                throw;
+            throw Unfit(e);
+        }
+    }
+
+    // A program may still work on a task of another job, and then read this job's patients. Its result must never
+    // count, even if that job returns. So each change of the job draws a new name for the patients.
+    private Digest WritePatients()
+    {
+        var (file, plan) = (Path.Combine(_folder, PatientsNameFile), $"{PlanHash.Of(_job!)}");
+        if (!File.Exists(file) || !File.ReadAllText(file).StartsWith(plan, StringComparison.Ordinal))
+            File.WriteAllText(file, $"{plan} {Guid.NewGuid()}");
+        var table = _patients.WriteTo(Path.Combine(_folder, ProgramProcess.Data));
+        return new CanonicalWriter("FA/trainer-patients/v1").Text(File.ReadAllText(file)).Digest(table).Seal();
+    }
+
+    // The array that holds a model. HospitalRound evaluates the very model that it trained on.
+    private static byte[]? MemoryOf(ReadOnlyMemory<byte> model) =>
+        MemoryMarshal.TryGetArray(model, out var part) ? part.Array : null;
+
+    // At a node, the message does not repeat what the program wrote.
+    private FaultException Unfit(Exception e) => new(new Fault(FaultNumber.TrainerResultUnfit,
+        $"The result of the training program '{_program.Name}' does not fit. " + (_patients.MayQuote
+            ? e.Message
+            : "Its weights have other names or shapes than the model, or are not finite, "
+                + "or its predictions do not fit."),
+        _program.Where, "'fedactors simulate' says what does not fit."));
+
+    private async Task WorkAsync(
+        TrainingTask task, PatientTask? only, string id, TaskFiles files, CancellationToken stop)
+    {
+        if (!files.IsThere)
+            files.Write(task.Job.Model.Layout, task.Model.Span, _patients, only);
+        Directory.CreateDirectory(Path.Combine(_folder, ProgramProcess.Results));
+        _line ??= new ProgramLine(_folder, isLocal: !IsAttached);
+        var process = IsAttached ? null : await StartAsync(id, stop);
+        _open = id;
+        _line.Give(id, new
+        {
+            type = "task",
+            task = id,
+            job = task.Job.Name,
+            round = task.Round,
+            seed = (uint)task.Seed,
+            folder = $"{ProgramProcess.Tasks}/{id}",
+            result = $"{ProgramProcess.Results}/{id}",
+            plan = PlanOf(task.Job),
+            clip = only?.Clip,
+            show = only is { Clip: null },
+        });
+        await DeleteOthersAsync(id);                                          // takes time, so the program begins first
+        var (moved, since) = ((ProgramMessage?)null, Environment.TickCount64);
+        while (!files.IsDone)
+        {
+            var hasExited = process?.HasExited == true;                         // before the next look at the result
+            await _line.ChangedAsync(stop);
+            if (hasExited && !files.IsDone)
+                throw new FaultException(new Fault(FaultNumber.TrainerFailed,
+                    $"The training program '{_program.Name}' {process!.End} before it had a result."
+                        + (_patients.MayQuote ? $" Its last words: {process.LastLine}" : ""), _program.Where,
+                    $"Read the program's output: {LogFile}."));
+            if (_line.Progress is { } progress)
+            {
+                if (progress is { Done: { } done, Total: { } total })
+                    task.Progress?.Report(new TrainingProgress(done, total));
+                if (HasMoved(moved, progress))
+                    (moved, since) = (progress, Environment.TickCount64);
+            }
+            // At first the program also needs time to start.
+            if (Environment.TickCount64 - since > (moved is null ? 2 : 1) * _program.Patience.TotalMilliseconds)
+                throw new FaultException(Standstill(hasBegun: moved is not null));
+        }
+    }
+
+    // A program that waits still uses some processor time, for example to say that it is there.
+    private bool HasMoved(ProgramMessage? before, ProgramMessage now) =>
+        before is null || now.Done != before.Done
+        || now.Done is null && now.Cpu - before.Cpu >= _program.Patience.TotalSeconds / 100;
+
+    private Fault Standstill(bool hasBegun) => IsAttached && !hasBegun
+        ? new Fault(FaultNumber.TrainerMissing,
+            $"The training program '{_program.Name}' did not connect.", _program.Where,
+            $"Start it with FEDACTORS_TRAINER={_folder}, or with the name of this folder on the program's machine.")
+        : new Fault(FaultNumber.TrainerHangs,
+            $"The training program '{_program.Name}' made no progress for {_program.Patience.TotalSeconds:0} s.",
+            _program.Where,
+            $"Read the program's output{(IsAttached ? "" : $": {LogFile}")}. "
+            + "If its steps take longer, raise the program's patience.");
+
+    // A program may go on if it is idle, or if it works on this task.
+    private async Task<ProgramProcess> StartAsync(string id, CancellationToken stop)
+    {
+        await _ending;
+        if (_process is { HasExited: false } running && (_open ?? id) == id)
+            return running;
+        End("There is a newer task.", isFriendly: false);
+        await _ending;
+        await DeleteOthersAsync(id);
+        _cleaning = Task.WhenAll(_cleaning, Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Results)),
+            Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Scratch)));
+        var gpus = _program.Gpus == 0 ? null : await GpuLock.TakeAsync(_program.Gpus, Gpus.Cards, Gpus.Folder, stop);
+        _process = ProgramProcess.Start(_program, [Command()!, .. _program.Command[1..]], _folder, gpus);
+        return _process;
+    }
+
+    private void End(string reason, bool isFriendly = true)
+    {
+        var process = Interlocked.Exchange(ref _process, null);
+        if (process is null)
+            return;
+        if (isFriendly)
+            _line?.Stop(reason);
+        _ending = process.EndAsync(isFriendly ? Farewell : TimeSpan.Zero);
+    }
+
+    private async Task DeleteOthersAsync(string id)
+    {
+        var tasks = Directory.CreateDirectory(Path.Combine(_folder, ProgramProcess.Tasks));
+        foreach (var old in tasks.EnumerateDirectories().Where(old => old.Name != id))
+            await new TaskFiles(_folder, old.Name).DeleteAsync();
+    }
+
+    // The program's full path, or its name among its own files; null if there is none.
+    private string? Command()
+    {
+        var name = _program.Command[0];
+        if (Path.GetFileName(name) != name)
+            return File.Exists(Path.Combine(_folder, ProgramProcess.Program, name)) ? name : null;
+        string[] endings = OperatingSystem.IsWindows() ? ["", ".exe"] : [""];
+        return Environment.GetEnvironmentVariable("PATH")?.Split(Path.PathSeparator)
+            .SelectMany(folder => endings.Select(ending => Path.Combine(folder, name + ending)))
+            .FirstOrDefault(File.Exists);
+    }
+
+    private string LogFile => KeptLog ?? Path.Combine(_folder, ProgramProcess.LogFile);
+
+    private Fault FolderFault(Exception e) => new(FaultNumber.TrainerFolderUnusable,
+        $"The folder of the training program '{_program.Name}' cannot be used: {e.Message}", _folder,
+        "Check the space on the disk and the rights of the node's user.");
+}

@@ -1,0 +1,192 @@
+//  The files of a task
+//      tasks/ID: weights.safetensors and data/ from the node. The program can only read them.
+//      results:  ID.safetensors, ID.predictions.safetensors and, as the last, ID.json from the program.
+//      A finished task survives a restart of the node and of the program.
+//  Trust:    the program can put anything into results, also links and pipes. So the node writes nothing there, opens
+//            only regular files, and there is no folder on the way that the program could replace.
+
+using System.Numerics;
+using System.Numerics.Tensors;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Data.Programs;
+
+/// <summary>The files of one task.</summary>
+/// <param name="Root">The trainer's folder.</param>
+internal sealed record TaskFiles(string Root, string Id)
+{
+    private const string Weights = "weights.safetensors";
+    private const string Data = "data";
+    private const string Rows = "rows.json";
+    private const string Result = ".safetensors";
+    private const string Tested = ".predictions.safetensors";
+    private const string Images = ".images.json";
+    private const string Done = ".json";
+
+    /// <summary>The task's folder.</summary>
+    private string Folder => Path.Combine(Root, ProgramProcess.Tasks, Id);
+
+    /// <summary>Whether a program can have begun the task.</summary>
+    public bool IsThere => File.Exists(PathOf(Weights));
+
+    /// <summary>Whether the program has finished the task.</summary>
+    public bool IsDone => File.Exists(ResultOf(Done));
+
+    /// <param name="model">All numbers of the layout, in its type.</param>
+    /// <param name="patients">Written again only if the disk has no links.</param>
+    /// <param name="only">Null to train on all patients.</param>
+    public void Write(ModelLayout layout, ReadOnlySpan<byte> model, PatientFolder patients, PatientTask? only = null)
+    {
+        Directory.CreateDirectory(Folder);
+        if (!Path.Exists(PathOf(Data)))
+        {
+            try
+            {
+                Directory.CreateSymbolicLink(PathOf(Data), Path.Combine("..", "..", ProgramProcess.Data));
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                patients.WriteTo(PathOf(Data));
+            }
+        }
+        if (only is not null)
+            File.WriteAllBytes(PathOf(Rows), JsonSerializer.SerializeToUtf8Bytes(only.Rows));
+        File.Delete(PathOf(Weights + ".part"));
+        using (var file =
+            new FileStream(PathOf(Weights + ".part"), FileMode.CreateNew, FileAccess.Write, FileShare.None, 0))
+            Safetensors.Write(file, layout, model);
+        File.Move(PathOf(Weights + ".part"), PathOf(Weights), overwrite: true);
+    }
+
+    /// <summary>Reads the program's trained model.</summary>
+    /// <param name="patients">Says how many patients there are to train on. The program may not claim more.</param>
+    /// <param name="update">Overwritten with result - model. No copy of either is made.</param>
+    /// <exception cref="FormatException">The result does not fit the model, or is not finite.</exception>
+    public TrainingResult ReadResult(
+        ModelLayout layout, ReadOnlySpan<byte> model, Span<byte> update, PatientFolder patients)
+    {
+        using (var file = Open(Result))
+            Safetensors.Read(file, layout, update);
+        var isFinite = layout.Element == ElementType.Float64
+            ? Subtract(MemoryMarshal.Cast<byte, double>(model), MemoryMarshal.Cast<byte, double>(update))
+            : Subtract(MemoryMarshal.Cast<byte, float>(model), MemoryMarshal.Cast<byte, float>(update));
+        if (!isFinite)
+            throw new FormatException("The weights are not finite.");
+        using var done = Open(Done);
+        var said = done.Length <= ProgramMessage.Longest
+            ? JsonSerializer.Deserialize<ProgramMessage>(done, JsonSerializerOptions.Web)
+            : null;
+        return said is { Patients: >= 0 and var trained }
+            ? new TrainingResult(Math.Min(trained, patients.TrainedRows), said.Loss ?? double.PositiveInfinity)
+            : throw new FormatException("The number of patients is missing.");
+    }
+
+    /// <summary>Reads a sum of clipped gradients.</summary>
+    /// <param name="sum">Overwritten.</param>
+    /// <exception cref="FormatException">The sum does not fit the model, or is not finite.</exception>
+    public bool ReadSum(ModelLayout layout, Span<double> sum)
+    {
+        using var file = Open(Result);
+        Safetensors.Read(file, layout with { Element = ElementType.Float64 }, MemoryMarshal.AsBytes(sum));
+        return TensorPrimitives.IsFiniteAll<double>(sum) ? true : throw new FormatException("The sum is not finite.");
+    }
+
+    /// <summary>Reads images for people.</summary>
+    public IReadOnlyList<SeenImage> ReadImages()
+    {
+        using var file = Open(Images);
+        return JsonSerializer.Deserialize<SeenImage[]>(file, JsonSerializerOptions.Web)
+            ?? throw new FormatException("There are no images.");
+    }
+
+    /// <summary>
+    /// The predictions of the task's model for held-out patients. There are none if the program sent none.
+    /// </summary>
+    /// <exception cref="FormatException">The predictions do not fit the model.</exception>
+    public Predictions ReadPredictions(ModelPlan model, PatientFolder patients)
+    {
+        var (answers, truth) = ((double[])[], (double[])[]);
+        if (File.Exists(ResultOf(Tested)))
+        {
+            using var file = Open(Tested);
+            var layout = Safetensors.Open(file).Layout;
+            // Check before allocating. A declared network leaves out the images that it cannot read.
+            if (layout.Length > 2 * patients.HeldOutRows
+                || layout.Length < 2 * patients.HeldOutRows && model.IsUnknownProgram)
+                throw new FormatException(
+                    $"There are {layout.Length / 2:#,0} predictions, "
+                    + $"but {patients.HeldOutRows:#,0} rows have held_out = 1.");
+            var numbers = new double[layout.Length];
+            if (layout.Element != ElementType.Float64 || layout.Tensors.Length != 2)
+                throw new FormatException("The predictions have another form.");
+            Safetensors.Read(file, layout, MemoryMarshal.AsBytes(numbers.AsSpan()));
+            (answers, truth) = (NumbersOf("predictions"), NumbersOf("outcomes"));
+
+            double[] NumbersOf(string name) =>
+                layout.Tensors.FirstOrDefault(tensor => tensor.Name == name) is { } tensor
+                    ? numbers[tensor.Offset..(tensor.Offset + tensor.Length)]
+                    : throw new FormatException($"There are no {name}.");
+        }
+        if (!Array.TrueForAll(answers, double.IsFinite)
+            || model.Layout.Outcome == OutcomeKind.Binary && answers.Any(answer => answer is < 0 or > 1))
+            throw new FormatException(
+                "A prediction is not finite, or not a probability between 0 and 1. Does the script need a sigmoid?");
+        try
+        {
+            return new Predictions(answers, model.Layout.Outcome == OutcomeKind.Binary
+                ? Outcomes.Binary(truth)
+                : Outcomes.Real(truth, model.Unit))
+            {
+                Patients = patients.HeldOutPatients,
+            };
+        }
+        catch (ArgumentException e)
+        {
+            throw new FormatException(e.Message);
+        }
+    }
+
+    /// <summary>Deletes the task and its result.</summary>
+    public async Task DeleteAsync()
+    {
+        foreach (var ending in (string[])[Done, Result, Tested, Images])
+        {
+            // A program can put a folder there. The folder is deleted before the next program starts.
+            if (!Directory.Exists(ResultOf(ending)) || new FileInfo(ResultOf(ending)).LinkTarget is not null)
+                File.Delete(ResultOf(ending));
+        }
+        await Leftovers.DeleteAsync(Folder);
+    }
+
+    private string PathOf(string name) => Path.Combine(Folder, name);
+
+    private string ResultOf(string ending) => Path.Combine(Root, ProgramProcess.Results, Id + ending);
+
+    private FileStream Open(string ending)
+    {
+        var file = new FileInfo(ResultOf(ending));
+        // Pipes and devices have no length.
+        return file is { Exists: true, LinkTarget: null, Length: > 0 }
+            ? new FileStream(
+                file.FullName, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0)
+            : throw new FormatException($"The result has no file ID{ending}.");
+    }
+
+    // Piece by piece, so that each number comes from memory once.
+    private static bool Subtract<T>(ReadOnlySpan<T> model, Span<T> update) where T : IFloatingPointIeee754<T>
+    {
+        const int piece = 1 << 14;
+        var isFinite = true;
+        for (var start = 0; start < update.Length; start += piece)
+        {
+            var part = update.Slice(start, Math.Min(piece, update.Length - start));
+            TensorPrimitives.Subtract(part, model.Slice(start, part.Length), part);
+            isFinite &= TensorPrimitives.IsFiniteAll<T>(part);
+        }
+        return isFinite;
+    }
+}

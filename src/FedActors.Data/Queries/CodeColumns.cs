@@ -1,0 +1,194 @@
+//  Codes that look like numbers
+//      DuckDB reads the codes 250.0 and 250.00 of a CSV file as the same number. A column holds codes if the query
+//      casts it to text, compares it with text, groups by it, or joins tables by it.
+//  Rule:     a column that the query only uses as text is read as text. Otherwise the query is refused if two codes
+//            would become one, or if a cast to text would change a spelling.
+//  Text:     decimal commas or one NA make a column of numbers text. As text, 9,1 is larger than 187,9. And a join
+//            by text loses a patient whose id has a space in one file. Both are refused, unless the query gives the
+//            type or converts the column.
+//  JSON:     if a field has both numbers and texts, its texts keep their quotes. Then 7 and "7" differ, and "I21" does
+//            not begin with I. A query that computes with such a field is refused, unless it removes the quotes.
+
+using System.Data.Common;
+using System.Text.RegularExpressions;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Faults;
+
+namespace FedActors.Data.Queries;
+
+/// <summary>Keeps the codes in a query's files as the files spell them.</summary>
+/// <param name="isCopied">Whether the caller only repeats a column of the result. Null: it repeats none.</param>
+/// <param name="where">The query, for faults.</param>
+internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func<string, bool>? isCopied, string where)
+{
+    private readonly List<CsvColumn> _columns = [];
+
+    /// <param name="Spellings">A table with the column's values as the file spells them.</param>
+    /// <param name="IsGuessedText">Whether the database, not the query, decided that the column is text.</param>
+    private sealed record CsvColumn(string Name, string Type, string Spellings, bool IsGuessedText);
+
+    /// <summary>The option of read_csv that reads the codes as text. Empty if no option is needed.</summary>
+    /// <param name="arguments">The files and all other options of the call.</param>
+    /// <param name="given">The names of the options that the query gives.</param>
+    /// <param name="hexadecimal">The columns with codes such as 0x1F.</param>
+    public string OptionFor(string arguments, IReadOnlySet<string> given, IReadOnlyCollection<string> hexadecimal)
+    {
+        if (!uses.HasCodes && isCopied is null && hexadecimal.Count == 0)
+            return "";
+        var hasAllTypes = given.Overlaps(["columns", "all_varchar"]);
+        var mayAddTypes = !hasAllTypes && !given.Overlaps(["types", "dtypes", "column_types"]);
+        var asText = new List<string>();
+        foreach (var (name, type) in Sql.TryTypesOf(connection, $"FROM read_csv({arguments})"))
+        {
+            // Other whole numbers keep their spelling anyway. Dates become ISO dates.
+            var isText = mayAddTypes && (type == "BIGINT" && hexadecimal.Contains(name)
+                || type is "DOUBLE" or "BOOLEAN" && (uses.IsOnlyText(name, type == "DOUBLE")
+                    || isCopied?.Invoke(name) == true && uses.IsUntouched(name)));
+            if (isText)
+                asText.Add($"{Sql.Text(name)}: 'VARCHAR'");
+            _columns.Add(new CsvColumn(
+                name, isText ? "VARCHAR" : type,
+                $"read_csv({arguments}{(hasAllTypes ? "" : ", all_varchar = true")})",
+                type == "VARCHAR" && !hasAllTypes
+                    && (mayAddTypes || !arguments.Contains($"{Sql.Text(name)}:", StringComparison.OrdinalIgnoreCase))));
+        }
+        return asText.Count == 0 ? "" : $", types = {{{string.Join(", ", asText)}}}";
+    }
+
+    /// <summary>Checks the texts of JSON or Parquet files, and the mixed fields inside other fields.</summary>
+    /// <param name="table">The call that reads the files.</param>
+    /// <param name="types">The columns of this table.</param>
+    /// <exception cref="FaultException">FA-2005: the query would take numbers for text, or see quotes.</exception>
+    public void CheckTexts(string table, List<(string Name, string Type)> types)
+    {
+        var all = string.Join(", ", types.Select(column => $"{column.Name} {column.Type}"));
+        CheckTexts(table, types, [], name => Regex.IsMatch(all, $@"(?i)(?<!\w){Regex.Escape(name)}""? STRUCT\("));
+    }
+
+    // parents: the fields that contain these columns, the outermost first.
+    private void CheckTexts(
+        string table, List<(string Name, string Type)> types, string[] parents, Predicate<string> isStructure)
+    {
+        var parent = parents.LastOrDefault();
+        foreach (var (name, type) in types)
+        {
+            var column = Sql.Name(name);
+            var (path, written) = (string.Join('.', [.. parents, name]), parent is null ? column : "FIELD");
+            if (type == "VARCHAR" && parent is null && uses.IsRanked(name) && !uses.IsConverted(name)
+                && HasOtherOrder(name, table))
+                throw OtherOrder(name, "the file stores this column as text", "Convert the column", $"{column}::text");
+            var seesQuotes = type == "JSON"
+                && (parent is null ? uses.SeesQuotesOf(name) : uses.SeesQuotesOf(parent, name, isStructure));
+            if (seesQuotes && Sql.Run(connection, $"""
+                SELECT bool_or(kind = 'VARCHAR') AND NOT bool_or(kind IN ('OBJECT', 'ARRAY'))
+                FROM (SELECT json_type({column}) AS kind FROM {table})
+                """) is true)
+                throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                    $"'{path}' has the type JSON, for example because it has both numbers and texts. So its texts "
+                        + "keep their quotes. Joins, groups and comparisons with it would be wrong.", where,
+                    $"For a text, write ({written} ->> '$'). For a number, write TRY_CAST({written} AS DOUBLE)."));
+            if (!type.StartsWith("STRUCT(", StringComparison.Ordinal)
+                || !type.Contains(" JSON", StringComparison.Ordinal))
+                continue;
+            // unnest makes a row of each entry of a list, or a column of each field of a structure.
+            var inner = $"(SELECT unnest({column}) AS {column} FROM {table})";
+            CheckTexts(inner, Sql.TryTypesOf(connection, $"FROM {inner}"), [.. parents, name], isStructure);
+        }
+    }
+
+    /// <summary>Checks the files of all calls of <see cref="OptionFor"/>.</summary>
+    /// <exception cref="FaultException">FA-2005: a code would change.</exception>
+    public void Check()
+    {
+        foreach (var column in _columns.Where(one => one.Type == "DOUBLE" && uses.IsKey(one.Name)))
+            Check([column], keepsSpelling: uses.BecomesText(column.Name));
+        foreach (var column in _columns.Where(one => one.Type == "BOOLEAN" && uses.IsCast(one.Name, isNumber: false)))
+            CheckWords(column);
+        if (_columns.Find(one => IsPlainText(one) && uses.IsRanked(one.Name) && HasOtherOrder(one.Name, one.Spellings))
+            is { } ranked)
+            throw OtherOrder(ranked.Name, "decimal commas or words such as NA make this column text",
+                "Let the file give numbers: read_csv('FILE', decimal_separator = ','), or "
+                    + "read_csv('FILE', nullstr = ['', 'NA']). Or convert the column",
+                $"read_csv('FILE', types = {{{Sql.Text(ranked.Name)}: 'VARCHAR'}})");
+        var namesakes = _columns.GroupBy(one => one.Name, StringComparer.OrdinalIgnoreCase)
+            .Where(same => uses.HasNaturalJoin && same.Count() > 1).Select(same => same.ToList());
+        // If one side of a comparison is a number, DuckDB makes numbers of the other side too.
+        foreach (var compared in uses.Comparisons.Select(has => _columns.FindAll(one => has(one.Name)))
+            .Concat(namesakes))
+        {
+            if (compared.Exists(IsNumber) && compared.Exists(one => one.Type is "DOUBLE" or "VARCHAR"))
+                Check(compared, keepsSpelling: false);
+            else if (compared.TrueForAll(IsPlainText) && compared.DistinctBy(one => one.Spellings).Count() > 1)
+                CheckJoin(compared);
+        }
+    }
+
+    private static bool IsNumber(CsvColumn column) => column.Type is "DOUBLE" or "BIGINT";
+
+    // A query that converts the column has probably noticed the trouble.
+    private bool IsPlainText(CsvColumn column) => column.IsGuessedText && !uses.IsConverted(column.Name);
+
+    // Whether most texts of the column are numbers, and sort differently as text.
+    private bool HasOtherOrder(string name, string table) => Sql.Run(connection, $"""
+        SELECT 2 * count(number) > count(*)
+            AND (count(number) < count(*) OR list(number ORDER BY word) <> list(number ORDER BY number))
+        FROM (SELECT word, try_cast(replace(word, ',', '.') AS DOUBLE) AS number
+              FROM (SELECT DISTINCT {Sql.Name(name)} AS word FROM {table}) WHERE word IS NOT NULL)
+        """) is true;
+
+    private FaultException OtherOrder(string name, string why, string convert, string asCodes) => new(new Fault(
+        FaultNumber.ValueNotAllowed,
+        $"The query compares the values of '{name}', as max does. But {why}, and as text 9 is larger than 10.", where,
+        $"{convert}, so that words become missing: TRY_CAST(replace({Sql.Name(name)}, ',', '.') AS DOUBLE). "
+            + $"If the column holds codes, write: {asCodes}."));
+
+    private void CheckJoin(List<CsvColumn> columns)
+    {
+        var ids = columns.Select((one, side) =>
+            $"SELECT DISTINCT {side} AS side, {Sql.Name(one.Name)} AS id FROM {one.Spellings}");
+        var name = columns[0].Name;
+        if (Sql.Run(connection, $"""
+            SELECT true FROM ({string.Join(" UNION ALL ", ids)}) WHERE id IS NOT NULL
+            GROUP BY lower(ltrim(trim(id), '0')) HAVING count(DISTINCT side) > 1 AND count(DISTINCT id) = count(*)
+            """) is true)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"The query joins files by '{name}'. Some values differ only in spaces, in upper and lower case, or in "
+                    + "zeros at the front. The join would lose their rows.", where,
+                $"If they mean the same, compare lower(ltrim(trim({Sql.Name(name)}), '0')) on both sides. Otherwise "
+                    + $"write for one file: read_csv('FILE', types = {{{Sql.Text(name)}: 'VARCHAR'}})."));
+    }
+
+    private void CheckWords(CsvColumn column)
+    {
+        var (name, text) = (Sql.Name(column.Name), Sql.Text(column.Name));
+        if (Sql.Run(connection,
+            $"SELECT true FROM {column.Spellings} WHERE lower({name}::VARCHAR) NOT IN ('true', 'false') LIMIT "
+                + $"1") is true)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"The query casts {text} to text, but reads it as true and false. Words such as yes or F would change.",
+                where, $"Leave out the cast, or give the type: read_csv('FILE', types = {{{text}: 'VARCHAR'}})."));
+    }
+
+    // One file may write 7 where another one writes 007 or 7.0, because spreadsheets change whole columns in this way.
+    private void Check(List<CsvColumn> columns, bool keepsSpelling)
+    {
+        var codes = columns.Select((one, side) =>
+            $"SELECT DISTINCT {side} AS side, trim({Sql.Name(one.Name)}::VARCHAR) AS code FROM {one.Spellings}");
+        if (Sql.Run(connection, $"""
+            SELECT true
+            FROM (SELECT *, replace(code, ',', '.') AS pointed, try_cast(pointed AS DOUBLE) AS number
+                  FROM ({string.Join(" UNION ALL ", codes)}))
+            WHERE number IS NOT NULL GROUP BY number
+            HAVING count(*) > count(DISTINCT side) OR count(DISTINCT regexp_replace(pointed, '^0+|\.0$', '', 'g')) > 1
+                OR {keepsSpelling} AND bool_or(number::VARCHAR NOT IN (code, code || '.0'))
+            """) is not true)
+            return;
+        var name = columns.First(IsNumber).Name;
+        throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            $"The query uses '{name}' as a code, but reads it as a number. Codes such as 250.0 and 250.00, or 007 and "
+                + "7, would become one.", where,
+            $"Give the type for each file with these codes: read_csv('FILE', types = {{{Sql.Text(name)}: 'VARCHAR'}}). "
+                + $"Where you mean the number, write {Sql.Name(name)}::DOUBLE. If the column holds no codes, give the "
+                + "type 'DOUBLE' instead."));
+    }
+}

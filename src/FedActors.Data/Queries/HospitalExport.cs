@@ -1,0 +1,65 @@
+using DuckDB.NET.Data;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Data.Queries;
+
+/// <summary>Writes one hospital's part of a simulation's table, so that a real node can read it.</summary>
+public static class HospitalExport
+{
+    /// <summary>
+    /// Writes a Parquet file with the hospital's rows, the simulation's <c>held_out</c>, and no column
+    /// <c>hospital</c>. Parquet stores types and all digits, so the node reads the same values as the simulation.
+    /// </summary>
+    /// <param name="preparation">Says which columns the job reads as categories.</param>
+    public static void Write(Cohort cohort, HospitalRecords hospital, Preparation preparation, string path)
+    {
+        var categories = preparation.Inputs.Where(input => input.Kind == ColumnKind.Category)
+            .Select(input => input.Column).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        if (!preparation.Target.Classes.IsEmpty)
+            categories.Add(preparation.Target.Column);
+        // Whether a text such as 1,250 is a number depends on the whole column. A hospital sees only its part.
+        var fields = cohort.Table.Columns.Select(column => new Field(column, StaysText(column))).ToList();
+        if (cohort.PatientIds is { } ids)
+            fields.Add(new Field(ids, IsText: true));
+
+        using var database = new DuckDBConnection("DataSource=:memory:");
+        database.Open();
+        var declarations = fields.Select(field => field.Declaration).Append($"{PatientRoles.HeldOut} BOOLEAN");
+        Sql.Run(database, $"CREATE TABLE patients ({string.Join(", ", declarations)})");
+        using (var table = database.CreateAppender("patients"))
+        {
+            Append(table, fields, hospital.Train, isHeldOut: false);
+            Append(table, fields, hospital.Test, isHeldOut: true);
+        }
+        Sql.Run(database, $"COPY patients TO {Sql.Text(path)} (FORMAT parquet)");
+
+        bool StaysText(Column column) =>
+            column.IsText && (column.HoldsWords || column.NamesFiles || categories.Contains(column.Name));
+    }
+
+    private static void Append(DuckDBAppender table, List<Field> fields, Records records, bool isHeldOut)
+    {
+        foreach (var row in records.Rows)
+        {
+            if (records.Table.RowsWithoutImage?.Contains(row) == true)
+                continue;
+            var values = table.CreateRow();
+            foreach (var (column, isText) in fields)
+            {
+                if (isText)
+                    values.AppendValue(column.Text(row));
+                else if (double.IsNaN(column.Number(row)))
+                    values.AppendNullValue();
+                else
+                    values.AppendValue(column.Number(row));
+            }
+            values.AppendValue(isHeldOut).EndRow();
+        }
+    }
+
+    private sealed record Field(Column Column, bool IsText)
+    {
+        public string Declaration => $"{Sql.Name(Column.Name)} {(IsText ? "VARCHAR" : "DOUBLE")}";
+    }
+}

@@ -1,0 +1,187 @@
+//  Which expressions identify the patient
+//      The result's column patient identifies the patient. So does the expression that makes this column, and each
+//      expression that a join or WHERE sets equal to it. A name alone proves nothing, because a subquery can write
+//      sex AS patient.
+//  Names:    inside this file, "2.id" is the column id of the third table after FROM.
+
+using System.Text.Json.Nodes;
+using FedActors.Analyses.Tables;
+using static FedActors.Data.Queries.SyntaxTree;
+
+namespace FedActors.Data.Queries;
+
+/// <summary>Follows the patient's id from the result of one SELECT into the tables after its FROM.</summary>
+internal sealed class PatientIds
+{
+    private readonly JsonNode _select;
+    private readonly List<JsonNode> _tables;
+    private readonly List<JsonNode> _joins;
+
+    // The columns of each table, as far as the query shows them. A star stands for unknown columns.
+    private readonly List<List<string>> _columns;
+
+    // Each column that a join or WHERE compares, with all columns that equal it.
+    private readonly Dictionary<string, SortedSet<string>> _equal = new(StringComparer.OrdinalIgnoreCase);
+    private readonly HashSet<Term> _ids = [];
+
+    /// <param name="select">A SELECT, or a PIVOT.</param>
+    /// <param name="ids">The expressions over its result that identify the patient.</param>
+    /// <param name="outputsOf">The columns of a subquery. Empty for a table or a file.</param>
+    public PatientIds(JsonNode select, IReadOnlyList<Term> ids, Func<JsonNode, List<string>> outputsOf)
+    {
+        var from = select["from_table"] ?? select["source"]!;
+        (_select, _tables, _joins) = (select, [.. TablesIn(from)], [.. JoinsIn(from)]);
+        var paths = select.OwnParts().Select(part => part.Names("column_names")).Where(path => path.Count > 1).ToList();
+        _columns = _tables.ConvertAll(table => outputsOf(table) is [_, ..] outputs ? outputs
+            : [Star, .. paths.Where(path => IsCalled(table, path[0])).Select(path => path[1])]);
+        var own = ids.Select(id => id.With(SourceOf)).OfType<Term>().ToList();
+        // If the result has no ids, assume that the first file has a column patient.
+        if (own is [] && ids is [{ Column: PatientRoles.Patient }] && outputsOf(_tables[0]) is [])
+            own.Add(Term.Of($"0.{PatientRoles.Patient}"));
+        var equalities = _joins.Select(join => join["condition"]).Append(select["where_clause"])
+            .SelectMany(EqualitiesIn).Concat(_joins.SelectMany(join => EqualitiesOfUsing(join, own))).ToList();
+        foreach (var (one, other) in equalities)
+            SetEqual(one.Column, other.Column);
+        foreach (var id in own)
+            Add(id, equalities);
+    }
+
+    /// <summary>Whether the list of the SELECT names an id. A star does not count.</summary>
+    public bool AreListed { get; private set; }
+
+    /// <summary>Whether an id is made of several columns, as in site || number.</summary>
+    public bool HaveParts => _ids.Any(id => id.Columns.Distinct().Count() > 1);
+
+    /// <summary>The expressions over the columns of a table after FROM that identify the patient.</summary>
+    public List<Term> In(JsonNode table)
+    {
+        var prefix = $"{_tables.IndexOf(table)}.";
+        return [.. _ids.Where(id => id.Columns.All(column => Own(column).Any())).SelectMany(id =>
+            id.Column is { } only ? Own(only) : [id.With(column => Own(column).First())!])];
+
+        IEnumerable<Term> Own(string column) => EqualTo(column)
+            .Where(other => other.StartsWith(prefix, StringComparison.Ordinal))
+            .Select(other => Term.Of(other[prefix.Length..]));
+    }
+
+    /// <summary>Whether rows that agree in these expressions belong to one patient.</summary>
+    public bool FollowFrom(IEnumerable<JsonNode> expressions)
+    {
+        var known = expressions.Select(TermOf).Select(Standard).ToHashSet();
+        return _ids.Any(id => known.Contains(id) || id.Columns.All(column => known.Contains(Term.Of(column))));
+    }
+
+    private void Add(Term id, List<(Term One, Term Other)> equalities)
+    {
+        if (id.Columns.Count == 0 || !_ids.Add(id = Standard(id)))
+            return;
+        foreach (var (one, other) in equalities.Where(sides => sides.One.Column is null || sides.Other.Column is null))
+        {
+            if (Standard(one) == id || Standard(other) == id)
+                Add(Standard(one) == id ? other : one, equalities);
+        }
+    }
+
+    // Equal columns all get the name of the first one.
+    private Term Standard(Term term) => term.With(column => Term.Of(EqualTo(column).Min!))!;
+
+    private SortedSet<string> EqualTo(string column) =>
+        _equal.GetValueOrDefault(column) ?? new([column], StringComparer.OrdinalIgnoreCase);
+
+    private void SetEqual(string? one, string? other)
+    {
+        if (one is null || other is null)
+            return;
+        var all = new SortedSet<string>([.. EqualTo(one), .. EqualTo(other)], StringComparer.OrdinalIgnoreCase);
+        foreach (var column in all)
+            _equal[column] = all;
+    }
+
+    // The expression behind a column of the result; null if the result has no such column.
+    private Term? SourceOf(string column)
+    {
+        var (outputs, whole) = (_select.Outputs(), column.Split('.')[0]);
+        var place = outputs.FindIndex(output => Same(output, column) || Same(output, whole));
+        if (place < 0)
+            // A PIVOT has no list. It passes its columns on, as a star does.
+            return (_select["select_list"] is null ? [new JsonObject()]
+                    : _select.Selected().Where(item => item.Text("type") == "STAR"))
+                .Select(star => SourceIn(star!, column)).FirstOrDefault(term => term is not null);
+        AreListed = true;
+        var (item, field) = (_select.Selected()[place]!, column[outputs[place].Length..]);
+        // After a full join, coalesce takes the id from the side that has a row.
+        var term = TermOf(item.Text("type") == "OPERATOR_COALESCE" ? item["children"]![0]! : item);
+        return term.Column is { } only ? Term.Of(only + field) : term with { Shape = term.Shape + field };
+    }
+
+    private Term? SourceIn(JsonNode star, string column)
+    {
+        if (star.Items("replace_list").FirstOrDefault(one => Same(one.Text("key"), column)) is { } replaced)
+            return TermOf(replaced["value"]!);
+        var renames = star.Items("rename_list");
+        var renamed = renames.FirstOrDefault(one => Same(one.Text("value"), column))?["key"];
+        var name = renamed?.Text("column") ?? column;
+        // The tables that lose this column. An empty name stands for all.
+        var without = star.Items("qualified_exclude_list").Concat(renames.Select(one => one!["key"]))
+            .Where(one => one != renamed && Same(one.Text("column"), name)).Select(one => one.Text("table"))
+            .Concat(star.Names("exclude_list").Where(one => Same(one, name)).Select(_ => "")).ToList();
+        // If several tables have the column, the first one keeps its name.
+        var first = _tables.Find(table => (Lists(table, name) || Lists(table, Star))
+            && IsCalled(table, star.Text("relation_name")) && IsCalled(table, renamed.Text("table"))
+            && !without.Exists(one => IsCalled(table, one)));
+        return first is null ? null : Term.Of($"{_tables.IndexOf(first)}.{name}");
+    }
+
+    private Term TermOf(JsonNode expression) => Term.Of(expression, path =>
+    {
+        // The name of a schema can stand before that of the table.
+        var alias = path[..^1].FindIndex(name => _tables.Exists(table => IsCalled(table, name)));
+        return alias < 0 ? NameAmong(_tables, string.Join('.', path))
+            : $"{_tables.FindIndex(table => IsCalled(table, path[alias]))}.{string.Join('.', path[(alias + 1)..])}";
+    });
+
+    // The tree does not say which file has a column. So take a table that is known to have it, or else the first one
+    // that may have it. Only USING lets two tables have a column of the same name.
+    private string NameAmong(List<JsonNode> tables, string column)
+    {
+        if (_joins.Find(join => join.Names("using_columns").Exists(name => Same(name, column))
+            && !TablesIn(join).Except(tables).Any()) is { } join)
+            tables = [.. TablesIn(join["left"]!)];
+        var owner = tables.Find(table => Lists(table, column)) ?? tables.Find(table => Lists(table, Star));
+        return $"{_tables.IndexOf(owner!)}.{column}";
+    }
+
+    private bool Lists(JsonNode table, string column) =>
+        _columns[_tables.IndexOf(table)].Exists(name => Same(name, column) || Same(name, column.Split('.')[0]));
+
+    // An equality after OR or NOT need not hold.
+    private IEnumerable<(Term One, Term Other)> EqualitiesIn(JsonNode? condition) => condition.Text("type") switch
+    {
+        "CONJUNCTION_AND" => condition.Items("children").SelectMany(EqualitiesIn),
+        "COMPARE_EQUAL" or "COMPARE_NOT_DISTINCT_FROM" => [(TermOf(condition!["left"]!), TermOf(condition["right"]!))],
+        _ => [],
+    };
+
+    // A natural join compares all columns. An ASOF join compares its last column with >=.
+    private IEnumerable<(Term One, Term Other)> EqualitiesOfUsing(JsonNode join, List<Term> ids)
+    {
+        var names = join.Text("ref_type") == "NATURAL"
+            ? ids.SelectMany(id => id.Columns).Select(column => column.Split('.', 2)[1])
+            : join.Names("using_columns").SkipLast(join.Text("ref_type") == "ASOF" ? 1 : 0);
+        return names.Select(name => (In("left", name), In("right", name)));
+
+        Term In(string side, string name) => Term.Of(NameAmong([.. TablesIn(join[side]!)], name));
+    }
+
+    // An empty name fits every table. DuckDB calls the table of labs.csv "labs".
+    private static bool IsCalled(JsonNode table, string name) => name.Length == 0
+        || Same(name, table.Text("alias") is { Length: > 0 } alias ? alias
+            : Path.GetFileName(table.Text("table_name")).Split('.')[0]);
+
+    private static IEnumerable<JsonNode> TablesIn(JsonNode from) =>
+        from.Text("type") == "JOIN" ? [.. TablesIn(from["left"]!), .. TablesIn(from["right"]!)] : [from];
+
+    // The innermost join comes first.
+    private static IEnumerable<JsonNode> JoinsIn(JsonNode from) =>
+        from.Text("type") == "JOIN" ? [.. JoinsIn(from["left"]!), .. JoinsIn(from["right"]!), from] : [];
+}

@@ -1,0 +1,126 @@
+//  A query on a database server
+//      Every database with a .NET driver can answer the query. PostgreSQL gets more checks: the query must be a single
+//      statement, it runs read-only, and the privacy check knows the server's own aggregates. For other drivers,
+//      only the words of the query are checked.
+
+using System.Data;
+using System.Data.Common;
+using System.Text.RegularExpressions;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Data.Queries;
+
+/// <summary>Opens a database server for one query.</summary>
+internal static partial class QueryServer
+{
+    private const string PostgreSql = "postgresql";
+    private const string PostgreSqlDriver = "Npgsql.NpgsqlFactory, Npgsql";
+
+    // The group "end" is a semicolon after the query. Texts and comments can contain other semicolons.
+    [GeneratedRegex("""\b[Ee]'(\\.|''|[^'\\])*'|'[^']*'|"[^"]*"|\$(?<tag>\w*)\$[\s\S]*?\$\k<tag>\$"""
+        + @"|--.*|/\*[\s\S]*?\*/|(?<end>;)(?=(?>[\s;]|--.*|/\*[\s\S]*?\*/)*\z)")]
+    private static partial Regex LastSemicolon();
+
+    // Texts, quoted names and comments.
+    [GeneratedRegex("""'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|/\*[\s\S]*?\*/""")]
+    private static partial Regex NoCode();
+
+    // SQL Server needs no semicolon before another statement.
+    [GeneratedRegex(@"(?i)\A(?![\s(;]*(SELECT|WITH)\b)|\w[^;]*;[\s;]*[^\s;]"
+        + @"|\b(INSERT|UPDATE|DELETE|INTO|DROP|ALTER|CREATE|GRANT|EXEC|EXECUTE|TRUNCATE\s+TABLE)\b")]
+    private static partial Regex MoreThanSelect();
+
+    /// <summary>Whether the driver is neither that of DuckDB nor that of PostgreSQL.</summary>
+    public static bool HasOtherDriver(PatientSource source) =>
+        source.Database is not (PatientSource.Files or PostgreSql);
+
+    /// <exception cref="FaultException">FA-7130: the server cannot be reached.</exception>
+    public static OpenQuery Open(PatientSource source)
+    {
+        if (HasOtherDriver(source) && MoreThanSelect().IsMatch(NoCode().Replace(source.Query, " ")))
+            throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query could change the database.",
+                source.Where, "Write one SELECT without anything else. Put a name such as update in quotes."));
+        // PostgreSQL reads the query first, because the server names a typing error better. See Checked.
+        if (source.KeepsPatientsApart && source.Database != PostgreSql)
+            QueryRules.Check(source);
+        var driver = source.Database == PostgreSql ? PostgreSqlDriver : source.Database;
+        var factory = Type.GetType(driver)?.GetField("Instance")?.GetValue(null) as DbProviderFactory
+            ?? throw new FaultException(new Fault(FaultNumber.UnknownName,
+                $"There is no database driver '{source.Database}'.", source.Where,
+                "Write source = duckdb for files, source = postgresql, or the type of a driver's factory: "
+                    + "\"Company.ClientFactory, Company.Client\". Put the driver's files beside the program."));
+        var connection = factory.CreateConnection()!;
+        try
+        {
+            connection.ConnectionString = source.Connection.Trim();
+            connection.Open();
+            if (source.Database == PostgreSql)
+            {
+                // Never committed: even a read-only transaction can write large objects, or EXPLAIN ANALYZE a CREATE.
+                connection.BeginTransaction();
+                Sql.Run(connection, "SET TRANSACTION READ ONLY");
+            }
+            return new OpenQuery(connection, source.Query, GuessesTypes: false);
+        }
+        catch (Exception e) when (e is DbException or ArgumentException or InvalidOperationException
+            or FormatException)
+        {
+            connection.Dispose();
+            // The message of a faulty connection string can contain the password. So can the names in the server's
+            // message: role "reader:secret" does not exist.
+            var cause = (e as DbException)?.SqlState switch
+            {
+                "28P01" => ": the server refuses the user or the password.",
+                "28000" => ": the server refuses the user. Either the user is unknown, or pg_hba.conf does not allow "
+                    + "this host, this database or a connection without TLS.",
+                "3D000" => ": the server has no database with this name.",
+                _ => e is DbException && !Fault.MayHoldPassword(e.Message) ? $": {e.Message}" : ".",
+            };
+            throw new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.DatabaseUnreachable,
+                $"The database with the patients cannot be reached{cause}",
+                source.Where, "Check that the server runs, and check the connection-file beside the query. "
+                    + (source.Database == PostgreSql
+                        ? "Its form is Host=db;Database=omop;Username=reader;Password=..., with semicolons, not a URL."
+                        : "Its settings are separated by semicolons.")));
+        }
+    }
+
+    /// <summary>Lets PostgreSQL check the query, and returns the text to run. Other databases get the query as it is.
+    /// </summary>
+    /// <param name="command">Has the time limit. Later runs the returned text.</param>
+    /// <param name="isName">Whether a column holds names or numbers of persons or places.</param>
+    /// <exception cref="FaultException">FA-20nn: the query returns no table, or it mixes patients.</exception>
+    public static string Checked(DbCommand command, string query, PatientSource source, Func<string, bool> isName)
+    {
+        if (source.Database != PostgreSql)
+            return query;
+        // The driver splits a text into statements, unless the command has a parameter without a name. The server
+        // refuses a text with several statements. The parameter is a blob, so that a stray $1 usually fails.
+        var unused = command.CreateParameter();
+        unused.Value = Array.Empty<byte>();
+        command.Parameters.Add(unused);
+        command.CommandText = query;
+        List<(string Name, bool IsDecimal)> columns;
+        using (var result = command.ExecuteReader(CommandBehavior.SchemaOnly))
+            columns = [.. Enumerable.Range(0, result.FieldCount).Select(k => (result.GetName(k),
+                result.GetDataTypeName(k).Split('(')[0] is "numeric" or "money"))];
+        if (columns.Count == 0)
+            throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query returns no table.", source.Where,
+                "Write one SELECT without anything else."));
+        if (source.KeepsPatientsApart)
+            QueryRules.Check(source, (string[])Sql.Run(command.Connection!,
+                "SELECT array_agg(DISTINCT proname::text) FROM pg_catalog.pg_proc WHERE prokind = 'a'")!);
+        // The type numeric can have more digits than the driver reads, for example after a division.
+        return !columns.Exists(column => column.IsDecimal) ? query : $"""
+            SELECT {string.Join(", ", columns.Select((column, k) => $"{Value(column, k)} AS {Sql.Name(column.Name)}"))}
+            FROM ({LastSemicolon().Replace(query, match => match.Groups["end"].Success ? "" : match.Value)}
+            ) AS patients ({string.Join(", ", columns.Select((_, k) => $"c{k}"))})
+            """;
+
+        string Value((string Name, bool IsDecimal) column, int k) => !column.IsDecimal ? $"c{k}"
+            : isName(column.Name) ? $"trim_scale(c{k}::numeric)::text"
+            : $"c{k}::numeric::float8";
+    }
+}
