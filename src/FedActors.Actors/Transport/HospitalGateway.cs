@@ -137,7 +137,10 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             Hospitals.HearVersion(hello.Hospital, hello.Version);
         if (ProtocolVersion.Check($"{hello.Hospital}", hello.Protocol) is { } mismatch)
         {
-            Log(BoxOf(hello.Hospital).Lines, LogLevel.WarningLevel, "{Fault}", mismatch);
+            var box = BoxOf(hello.Hospital);
+            if (mismatch != box.VersionLogged)
+                Log(box.Lines, LogLevel.WarningLevel, "{Fault}", mismatch);
+            box.VersionLogged = mismatch;
             Sender.Tell(new SessionProtocol.VersionRefused(ProtocolVersion.Current));
             return;
         }
@@ -202,6 +205,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         box.Reply(new SessionProtocol.Mail([]));
         box.Outbox.Restart(end);
         box.IsAway = false;
+        box.VersionLogged = null;
         Hospitals.Hear(piece.Hospital);
         Log(box.Lines, LogLevel.InfoLevel, "{Hospital} is attached", piece.Hospital);
         return true;
@@ -436,6 +440,9 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
         /// <summary>The last difference between the kits that the log mentions.</summary>
         public string? KitLogged { get; set; }
+
+        /// <summary>The last difference between the versions that the log mentions.</summary>
+        public Fault? VersionLogged { get; set; }
 
         public DateTimeOffset RefusalLogged { get; set; }
 

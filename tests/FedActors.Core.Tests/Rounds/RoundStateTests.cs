@@ -111,7 +111,7 @@ public sealed class RoundStateTests
 
         Assert.That(aborted.Reason, Is.EqualTo(
             "Too few hospitals took part: 1, where the job asks for 2. "
-                + "Missing: b, d (Silent: Nothing came before the deadline.); c (Diverged: It failed.)"));
+                + "Missing: b, d (Silent: Nothing came before the deadline.); c (Failed: It failed.)"));
     }
 
     [Test]
