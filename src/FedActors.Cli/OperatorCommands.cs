@@ -74,8 +74,12 @@ internal static class OperatorCommands
     }
 
     /// <summary>Runs a command at a hub and returns its only answer.</summary>
-    public static async Task<JsonNode> AnswerAsync(string node, OperatorRequest request, CancellationToken cancel) =>
-        (await OperatorClient.RunAsync(request, UriOf(node), cancel).SingleAsync(cancel)).Document;
+    public static async Task<JsonNode> AnswerAsync(string node, OperatorRequest request, CancellationToken cancel)
+    {
+        await foreach (var reply in OperatorClient.RunAsync(request, UriOf(node), cancel))
+            return reply.Document;
+        throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
+    }
 
     /// <summary>Submits a job file, as <c>job submit</c> does.</summary>
     public static async Task SubmitAsync(string node, string file, Terminal terminal, CancellationToken cancel)

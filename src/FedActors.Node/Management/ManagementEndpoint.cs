@@ -46,7 +46,7 @@ internal sealed class ManagementEndpoint
     public IPEndPoint Address { get; }
 
     /// <summary>Adds the web server to a host. No environment variable can configure it.</summary>
-    public static void AddTo(IHostBuilder host, ManagementPlan management) => host.ConfigureSlimWebHost(
+    public static void AddTo(IHostBuilder host, ManagementPlan management) => host.ConfigureWebHost(
         web => web.UseKestrelCore().ConfigureKestrel(Listen)
             .ConfigureServices(services => AddServices(services, management))
             .Configure(app => app.UseRouting().UseMiddleware<RequestGuard>().UseEndpoints(MapRoutes)),

@@ -11,6 +11,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using FedActors.Tabular.Tables;
 
 namespace FedActors.Tabular.Statistics;
 
@@ -18,7 +19,7 @@ namespace FedActors.Tabular.Statistics;
 internal static class WordSums
 {
     /// <summary>A word that fewer patients of a hospital have never leaves the hospital.</summary>
-    public const int SmallestGroup = 5;
+    public const int SmallestGroup = PreparedTable.SmallestCategory;
 
     /// <summary>The largest number of words that a hospital adds.</summary>
     public const int MostWords = 64;

@@ -12,6 +12,9 @@ namespace FedActors.Tabular.Tables;
 /// <summary>Applies a job's preparation to records.</summary>
 public static class PreparedTable
 {
+    /// <summary>A hospital reports a value as a category only if this many of its patients have it.</summary>
+    internal const int SmallestCategory = 5;
+
     // This many rows with a few dozen inputs fit into the processor's second-level cache.
     private const int RowsInPart = 256;
 
@@ -295,7 +298,7 @@ public static class PreparedTable
                     + "If the words are classes, choose the model softmax."),
         OutcomeKind.Class => new Fault(FaultNumber.ValueNotAllowed,
             $"The target '{column.Name}' has a value that is not one of the job's classes. If the job lists no "
-                + $"classes, a value needs {Statistics.WordSums.SmallestGroup} training patients at one hospital to "
+                + $"classes, a value needs {SmallestCategory} training patients at one hospital to "
                 + "become a class.", where,
             "'fedactors data describe' shows the values. In the query, correct misspelt ones, and make NULL of those "
                 + "that mean unknown. If a rare or very long value is a class, list all classes: "

@@ -282,8 +282,12 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));
     }
 
-    private static async Task<JsonNode> Ask(Node hub, OperatorRequest request) =>
-        (await OperatorPalette.RunAsync(hub.Operators!, request, CancellationToken.None).SingleAsync()).Document;
+    private static async Task<JsonNode> Ask(Node hub, OperatorRequest request)
+    {
+        await foreach (var reply in OperatorPalette.RunAsync(hub.Operators!, request, CancellationToken.None))
+            return reply.Document;
+        throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
+    }
 
     /// <summary>Waits until an aggregator is up.</summary>
     private sealed class Watcher : ReceiveActor

@@ -48,8 +48,12 @@ public sealed class OperatorHubTests : ActorTest
         return (new OperatorHub(scheduler, () => [], TimeProvider.System), scheduler);
     }
 
-    private static async Task<string> Text(OperatorHub hub, OperatorRequest request) =>
-        (await OperatorPalette.RunAsync(hub, request, CancellationToken.None).SingleAsync()).Text;
+    private static async Task<string> Text(OperatorHub hub, OperatorRequest request)
+    {
+        await foreach (var reply in OperatorPalette.RunAsync(hub, request, CancellationToken.None))
+            return reply.Text;
+        throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
+    }
 
     private sealed class Scheduler : ReceiveActor
     {
