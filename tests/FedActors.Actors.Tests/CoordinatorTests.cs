@@ -206,7 +206,7 @@ public sealed class CoordinatorTests : ActorTest
         coordinator = Start(hub, Plans.Small(rounds: 6));
         models.AddRange(Reported(2));
         AssertKept();
-        coordinator.Tell(new JobProtocol.ModelWanted(null), TestActor);
+        coordinator.Tell(new JobProtocol.ModelWanted(), TestActor);
         Assert.That(ExpectMsg<BlobStore.Found>().Name, Is.EqualTo(models[^1]));
 
         await hub.Blobs.GracefulStop(TimeSpan.FromSeconds(10));

@@ -35,17 +35,18 @@ internal static class DataBench
                 MayQuote = true,
             };
             var loaded = HospitalTrainers.Load(source, new HospitalPrograms([], folder.FullName, Console.WriteLine), [1]);
-            await using var trainer = loaded.Trainer;
+            await using var hospital = loaded.Data;
             Tell("read, check, hold out and sort");
             var job = PlanOf(new Preparation(
                 [.. Enumerable.Range(0, Columns).Select(k => new InputPlan($"c{k}"))],
                 new TargetPlan { Column = "y", Kind = OutcomeKind.Binary }));
-            var questions = PreparationStatistics.Needed(job)!;
-            var sums = new byte[questions.Model.Sums * sizeof(double)];
-            await PrepareAsync(questions);
-            await trainer.TrainAsync(new TrainingTask(questions, 1, default, 0), sums, CancellationToken.None);
+            var questions = PreparationStatistics.Before(job);
+            var sums = new double[questions.Length];
+            var data = await hospital.OpenAsync(job, CancellationToken.None);
+            var trainer = data.Trainer;
+            await data.AnswerAsync(questions, sums, CancellationToken.None);
             Tell("count");
-            job = PreparationStatistics.Complete(job, MemoryMarshal.Cast<byte, double>(sums.AsSpan()));
+            job = PreparationStatistics.Complete(job, sums);
             await PrepareAsync(job);
             Tell("scale, and compare with the other hospitals");
             using var process = Process.GetCurrentProcess();

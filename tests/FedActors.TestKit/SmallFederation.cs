@@ -1,19 +1,24 @@
 using System.Collections.Immutable;
+using System.Data;
+using System.Data.Common;
 using System.Text.Json;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Hosting;
 using FedActors.Simulation;
 using FedActors.Simulation.Rehearsals;
+using Microsoft.Data.Sqlite;
 
 namespace FedActors.TestKit;
 
@@ -168,15 +173,23 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     public Task<Node> StartHospital(string hospital, string section = "", string heldOut = "false") =>
         StartAsync(WriteHospital(hospital, section: section, heldOut: heldOut));
 
-    /// <summary>The path of a job's result file.</summary>
-    public string ResultFile(string job) => Office.PathOf("hub", "state", "results", job + ".json");
+    /// <summary>A job's result in the database of a hub of one node; null if there is none.</summary>
+    public JobResult? ReadResult(string job)
+    {
+        var plan = NodeFile.Read(Office.PathOf("hub", "node.conf"));
+        using DbConnection connection = plan.Storage.Postgresql is { } server
+            ? PostgresDatabase.Open(server).Connect()
+            : new SqliteConnection($"Data Source={Path.Combine(plan.Data, "state.db")};Mode=ReadOnly;Pooling=False");
+        if (connection.State != ConnectionState.Open)
+            connection.Open();
+        using var command = connection.CreateCommand();
+        command.CommandText =
+            $"SELECT bytes FROM blobs JOIN models USING (sha256) WHERE journal = 'result-coordinator-{job}'";
+        return command.ExecuteScalar() is byte[] bytes ? JobResult.Parse(bytes) : null;
+    }
 
     /// <summary>SHA-256 of the model that the hub has trained.</summary>
-    public string? ResultOf(string job)
-    {
-        using var result = JsonDocument.Parse(File.ReadAllText(ResultFile(job)));
-        return result.RootElement.GetProperty("modelSha256").GetString();
-    }
+    public string? ResultOf(string job) => ReadResult(job)?.ModelSha256;
 
     /// <summary>SHA-256 of the model that the simulation trains with this job.</summary>
     public static Task<string> Simulated(string job) => Simulated(

@@ -49,12 +49,13 @@ public sealed class AnalysisRun(JobPlan job, IAnalysis analysis)
     public RoundTask PlanRound(State state, ImmutableArray<HospitalId> cohort)
     {
         var step = NextStep(state) ?? throw Mismatch($"This is round {state.Sums + 1}, but the plan ends before it.");
+        var model = step is TrainingStep ? state.Weights.As(step.Plan.Model.Layout) : GlobalModel.None;
         if (!Limits.IsExact)
-            return new RoundTask(this, state, step, cohort);
+            return new RoundTask(this, state, step, cohort) { Model = model };
         if (state.Find<FixedHospitals>() is { } first && !first.ToIds().SequenceEqual(cohort))
             throw Mismatch($"Every sum of this exact job must hold {string.Join(", ", first.Names)}.");
         // The thresholds of the secure sum follow from these rules. So no hospital signs a smaller survivor set.
-        return new RoundTask(this, state, step with { Plan = step.Plan.NeedingAll(cohort) }, cohort);
+        return new RoundTask(this, state, step with { Plan = step.Plan.NeedingAll(cohort) }, cohort) { Model = model };
     }
 
     /// <summary>The state after a round.</summary>

@@ -15,6 +15,5 @@ public sealed record RoundTask(AnalysisRun Run, State State, Step Step, Immutabl
         field ??= RoundCode.Of(Step.Plan, Step.Iteration, Cohort.Length, Step.Plan.UpdateLength);
 
     /// <summary>The model that a <see cref="TrainingStep"/> trains; else no model.</summary>
-    public GlobalModel Model { get; } =
-        Step is TrainingStep ? State.Weights.As(Step.Plan.Model.Layout) : GlobalModel.None;
+    public GlobalModel Model { get; init; } = GlobalModel.None;
 }

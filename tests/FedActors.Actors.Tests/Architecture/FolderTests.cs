@@ -25,8 +25,10 @@ public sealed class FolderTests
 
     // "." is the project's own folder.
     [TestCase("FedActors.Core", "FedActors.Core",
-        "Faults Numerics Identity Jobs Privacy Aggregation SecureAggregation Evaluation Rounds")]
-    [TestCase("FedActors.Tabular", "FedActors.Tabular", "Numerics Tables Models Training Statistics Export Programs .")]
+        "Faults Numerics Identity Jobs Privacy Aggregation SecureAggregation Evaluation Studies Rounds")]
+    [TestCase("FedActors.Analyses", "FedActors.Analyses",
+        "Numerics Tables Models Describe Training Regression Survival Export .")]
+    [TestCase("FedActors.Data", "FedActors.Data", "Queries Drafting Programs .")]
     [TestCase("FedActors.Actors", "FedActors.Actors",
         "Configuration Logs Storage Site . Provisioning Transport Operations")]
     [TestCase("FedActors.Node", "fedactors-node", "Roles Monitoring Management Hosting .")]

@@ -13,14 +13,15 @@ public sealed class ProjectTests
     {
         ["Core"] = [],
         ["Actors"] = ["Core"],
-        ["Tabular"] = ["Core"],
+        ["Analyses"] = ["Core"],
+        ["Data"] = ["Analyses"],
         ["CommandLine"] = ["Core"],
         ["Imaging"] = ["Core"],
-        ["Node"] = ["Actors", "Tabular", "PetabridgeCmd"],
+        ["Node"] = ["Actors", "Data", "PetabridgeCmd"],
         ["PetabridgeCmd"] = ["Actors", "PetabridgeStub"],
-        ["Simulation"] = ["Actors", "Tabular"],
+        ["Simulation"] = ["Actors", "Data"],
         ["Cli"] = ["CommandLine", "Node", "Simulation"],
-        ["Images"] = ["CommandLine", "Imaging", "Tabular"],
+        ["Images"] = ["CommandLine", "Imaging", "Data"],
         ["Torch"] = ["CommandLine", "Imaging"],
     };
 
@@ -36,9 +37,9 @@ public sealed class ProjectTests
         }
     }
 
-    [TestCase("fedactors-node", "FedActors.Core", "FedActors.Actors", "FedActors.Tabular")]
+    [TestCase("fedactors-node", "FedActors.Core", "FedActors.Actors", "FedActors.Data")]
     [TestCase("FedActors.Actors", "FedActors.Core")]
-    [TestCase("FedActors.Tabular", "FedActors.Core")]
+    [TestCase("FedActors.Analyses", "FedActors.Core")]
     public void The_compiled_node_uses_neither_the_simulation_nor_the_command_line(string part, params string[] allowed)
     {
         var used = Assembly.Load(part).GetReferencedAssemblies().Select(assembly => assembly.Name!)

@@ -5,9 +5,12 @@ using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Site;
 using FedActors.Actors.Tests.TestKit;
+using FedActors.Analyses;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Survival;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
@@ -54,7 +57,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             Is.EqualTo(await SmallFederation.Simulated(whole, simulated.Trainers)), "as if both jobs were one");
     }
 
-    [TestCase("Job small.baseline is done")]
+    [TestCase("Round 3 is committed")]
     [TestCase("Job small is done")]
     public async Task A_survival_model_gets_the_baseline_of_the_simulation_also_if_the_hub_stops(string moment)
     {
@@ -67,26 +70,13 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         hub = await _federation.StartHub("job = small.conf");
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
 
-        var model = TrainedModel.Read(_federation.ResultFile("small"));
         var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
-        var expected = BaselineQuestion.Read(
-            SimulatedJob.SumsOf(BaselineQuestion.After(simulated.Plan, model.Parameters)!, simulated.Cohort));
+        var hospitals = simulated.Cohort.Hospitals.ToDictionary(one => one.Hospital,
+            IHospitalData (one) => new JobPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test)));
+        var finished = await InProcessFederation.AnalyseAsync(simulated.Submitted, AnalysisCatalog.Create, hospitals);
+        var expected = finished.State.Find<Baseline>()!;
         Assert.That(expected.CumulativeHazard[^1], Is.Positive);
-        Assert.That($"{model.Baseline?.ToJson()}", Is.EqualTo($"{expected.ToJson()}"));
-        Assert.That(ExportOf(hub).ToJson(), Is.EqualTo(model.ToJson()));
-    }
-
-    [Test]
-    public async Task A_survival_model_gets_its_baseline_if_another_job_has_the_name_of_the_baseline()
-    {
-        WriteSurvivalJob();
-        var hub = await _federation.StartHub("job = small.conf");
-        await Submit(hub, _federation.WriteJob("small.baseline", ""));
-        await StartHospitalsWithDays();
-        await EndOf(hub);
-
-        Assert.That(TrainedModel.Read(_federation.ResultFile("small")).Baseline, Is.Not.Null);
-        Assert.That(ExportOf(hub).Baseline, Is.Not.Null);
+        Assert.That($"{ExportOf(hub).Baseline?.ToJson()}", Is.EqualTo($"{expected.ToJson()}"));
     }
 
     private string WriteSurvivalJob()
@@ -105,10 +95,10 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         .RunAsync(hub.Operators!, new OperatorRequest.ExportJob("small"), default)
         .ToBlockingEnumerable().Single().Document);
 
-    [TestCase("Job small.statistics begins")]
-    [TestCase("Job small.statistics is done")]
+    [TestCase("Round 1 is committed")]
+    [TestCase("Round 2 is committed")]
     [TestCase("Job small begins")]
-    public async Task A_restarted_hub_ends_with_the_same_model_and_computes_the_statistics_once(string moment)
+    public async Task A_restarted_hub_ends_with_the_same_model_and_decides_its_inputs_once(string moment)
     {
         var job = WriteJob(Open);
         var hub = await _federation.StartHub("job = small.conf");
@@ -123,7 +113,6 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
         Assert.That(_federation.ResultOf("small"),
             Is.EqualTo(await SmallFederation.Simulated(simulated.Plan, simulated.Trainers)));
-        Assert.That(Count("coordinator-small.statistics", "round-committed/1"), Is.EqualTo(1));
         Assert.That(Count("scheduler", "job-prepared/1"), Is.EqualTo(1));
     }
 
@@ -169,7 +158,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var hub = await _federation.StartHub("job = small.conf");
         var said = new List<Task>
         {
-            LogLine.Of(hub.System, "3 of 24 patients are left out, because they have no usable value in 'y'."),
+            LogLine.Of(hub.System, "FA-4034"),
         };
         foreach (var hospital in SmallFederation.Hospitals)
         {
@@ -186,6 +175,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         await Task.WhenAll(said);
+        Assert.That(_federation.ReadResult("small")!.Warnings.Select(warning => warning.Text),
+            Does.Contain("3 of 24 patients are left out, because they have no usable value in 'y'."));
     }
 
     [TestCase("AS dose", "FA-4010", "'dose' is a number in the job and a word here.")]
@@ -301,7 +292,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     }
 
     private PatientStatistics Described(string job) =>
-        PatientStatistics.Of(JsonNode.Parse(File.ReadAllText(_federation.ResultFile(job)))!);
+        DescribePatients.Read(_federation.ReadResult(job)!);
 
     // Events in the hub's journal.
     private long Count(string actor, string manifest)

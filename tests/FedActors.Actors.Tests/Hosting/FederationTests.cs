@@ -50,7 +50,7 @@ public sealed class FederationTests : IAsyncDisposable
         string[] left = [.. states.SelectMany(state =>
             Directory.GetFileSystemEntries(state, "*", SearchOption.AllDirectories).Prepend(state))];
         string[] some =
-            ["state", "state.db", "state.db-wal", "own", "results", "small.json", "holdout-key", "patients.json"];
+            ["state", "state.db", "state.db-wal", "own", "holdout-key", "patients.json"];
         Assert.That(left.Select(Path.GetFileName), Is.SupersetOf(some));
         const UnixFileMode owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
         // A running node still deletes files of the last round.
@@ -306,7 +306,7 @@ public sealed class FederationTests : IAsyncDisposable
         server.Restart();
 
         // The job scheduler stops while its database is away, and a question in that time gets no answer.
-        Assert.That(() => File.Exists(_federation.ResultFile("small")), Is.True.After(120_000, 100));
+        Assert.That(() => _federation.ReadResult("small") is not null, Is.True.After(120_000, 100));
         await EndsWithTheModelOf(job, hub);
     }
 
@@ -370,27 +370,6 @@ public sealed class FederationTests : IAsyncDisposable
                 File.Copy(file, Path.Combine(office.KitOf("berlin"), Path.GetFileName(file)), overwrite: true);
             await said;
         }
-    }
-
-    [Test]
-    public async Task A_result_that_cannot_be_written_pauses_the_job_until_it_can()
-    {
-        var job = _federation.WriteJob();
-        // Block the results folder with a file of the same name.
-        var results = Path.GetDirectoryName(_federation.ResultFile("small"))!;
-        Directory.CreateDirectory(Path.GetDirectoryName(results)!);
-        await File.WriteAllTextAsync(results, "");
-        var hub = await _federation.StartHub("job = small.conf");
-        var inbox = Inbox.Create(hub.System);
-        hub.System.EventStream.Subscribe(inbox.Receiver, typeof(Warning));
-        foreach (var hospital in SmallFederation.Hospitals)
-            await _federation.StartHospital(hospital);
-
-        inbox.ReceiveWhere(said => said is Warning warning && $"{warning.Message}".Contains(
-            FaultNumber.OutputUnwritable.Code(), StringComparison.Ordinal), TimeSpan.FromSeconds(60));
-        File.Delete(results);
-
-        await EndsWithTheModelOf(job, hub);
     }
 
     private async Task EndsWithTheModelOf(string job, Node hub)

@@ -37,7 +37,7 @@ public sealed class JobSchedulerTests : ActorTest
         {
             Trainers = HospitalTrainers.Kind,
         };
-        _open = () => Sys.ActorOf(JobScheduler.Props(hub, hospitals, "", null));
+        _open = () => Sys.ActorOf(JobScheduler.Props(hub, hospitals, null));
         _scheduler = _open();
     }
 

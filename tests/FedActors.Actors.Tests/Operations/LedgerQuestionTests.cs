@@ -34,7 +34,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
             hospitals.Hear(hospital);
         _scheduler = Sys.ActorOf(JobScheduler.Props(
             new HubServices(hospitals, _blobs, new ModelCache(), Clock, ActorRefs.Nobody, _consortium.Hub),
-            hospitals, "", null));
+            hospitals, null));
         var job = SmallFederation.JobText(
             "noisy", "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
         _scheduler.Tell(new JobScheduler.Submit(job, "noisy.conf", IsAtStart: false), TestActor);

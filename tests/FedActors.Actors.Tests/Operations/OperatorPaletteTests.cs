@@ -206,8 +206,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
 
         var model = await SmallFederation.Simulated(file);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(model));
-        Assert.That(JsonNode.DeepEquals((await One(hub, "job export", "small")).Document,
-            JsonNode.Parse(File.ReadAllText(_federation.ResultFile("small")))), Is.True);
+        Assert.That((await One(hub, "job export", "small")).Text, Does.Contain(model));
         Assert.That(await Refusal(() => One(hub, "job resume", "small")), Is.EqualTo(FaultNumber.JobIsOver));
         var shown = await One(hub, "rounds show", "40");
         Assert.That(shown.Document["modelSha256"]!.GetValue<string>(), Is.EqualTo(model));

@@ -32,8 +32,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         _hospitals.Open(_gateway);
         Hear();
         _scheduler = Sys.ActorOf(JobScheduler.Props(
-            new HubServices(_hospitals, _blobs, new ModelCache(), Clock, ActorRefs.Nobody, null), _hospitals, "",
-            null));
+            new HubServices(_hospitals, _blobs, new ModelCache(), Clock, ActorRefs.Nobody, null), _hospitals, null));
     }
 
     [Test]

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
@@ -104,7 +105,7 @@ public sealed class InProcessFederationTests
             Assert.That(record.TotalWeight, Is.EqualTo(sites.Sum(site => site.Patients.Rows)));
             Assert.That(record.Failed, Is.EqualTo(1));
         }
-        Assert.That(_finished!.Parameters, Is.All.Matches<double>(double.IsFinite));
+        Assert.That(FinalWeights, Is.All.Matches<double>(double.IsFinite));
     }
 
     private static readonly EvaluationPlan ByHospitals =
@@ -164,8 +165,8 @@ public sealed class InProcessFederationTests
 
         var best = ModelSelection.Best(records, Metric.LogLoss)!.Value;
         Assert.That(records, Has.Length.EqualTo(best + 1 + 3));
-        Assert.That(_finished!.Round, Is.EqualTo(best));
-        Assert.That(_finished.Model, Is.EqualTo(GlobalModel.Of(_finished.Parameters.AsSpan()).Hash));
+        Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
+        Assert.That(_finished.Model, Is.EqualTo(GlobalModel.Of(FinalWeights.AsSpan()).Hash));
         Assert.That(_finished.Model,
             Is.EqualTo(best == 0 ? GlobalModel.Of([0, 0, 0, 0, 0]).Hash : records[best - 1].Model));
     }
@@ -180,7 +181,7 @@ public sealed class InProcessFederationTests
 
         var records = await Run(plan, Plans.Sites());
 
-        Assert.That((records.Length, _finished!.Round), Is.EqualTo((5, 4)));
+        Assert.That((records.Length, _finished!.Result.KeptRound), Is.EqualTo((5, 4)));
         Assert.That(_finished.Model, Is.EqualTo(records[3].Model));
     }
 
@@ -214,7 +215,7 @@ public sealed class InProcessFederationTests
 
         // The next round's record evaluates the kept model. It must match a direct evaluation on all patients.
         var best = ModelSelection.Best(records, plan.Evaluation.Metric)!.Value;
-        Assert.That(_finished!.Round, Is.EqualTo(best));
+        Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
         var counted = records[best].ByHospitals!;
         Assert.That((counted.Hospitals, counted.N),
             Is.EqualTo((sites.Length, sites.Sum(site => (long)site.Patients.Rows))));
@@ -223,11 +224,11 @@ public sealed class InProcessFederationTests
         {
             var all = PatientBatch.All(PatientTable.Concat([.. sites.Select(site => site.Patients)]));
             Assert.That(counted.PartialLogLoss,
-                Is.EqualTo(model.Loss(_finished.Parameters.AsSpan(), all)).Within(1e-3));
+                Is.EqualTo(model.Loss(FinalWeights.AsSpan(), all)).Within(1e-3));
             return;
         }
         var judged = ModelEvaluation.Of(model.Predict(
-            _finished.Parameters.AsSpan(), PatientTable.Concat([.. sites.Select(site => site.Patients)])));
+            FinalWeights.AsSpan(), PatientTable.Concat([.. sites.Select(site => site.Patients)])));
         var error = counted.AurocError ?? counted.RmseError!.Value;
         Assert.That(counted.Of(plan.Evaluation.Metric),
             Is.EqualTo(judged.Of(plan.Evaluation.Metric)).Within(error + 1e-12));
@@ -286,7 +287,7 @@ public sealed class InProcessFederationTests
         var records = await Run(small with { Training = small.Training with { L2 = 0 } }, sites);
 
         Assert.That(records.Select(record => record.Included.Length), Is.All.EqualTo(5));
-        Assert.That(_finished!.Parameters, Is.All.Matches<double>(double.IsFinite));
+        Assert.That(FinalWeights, Is.All.Matches<double>(double.IsFinite));
     }
 
     [Test]
@@ -469,7 +470,7 @@ public sealed class InProcessFederationTests
     private async Task<ImmutableArray<double>> ModelAfter(Plans.SampleSite[] sites, int round)
     {
         await Run(Plans.Small(rounds: round), sites, "plain");
-        return _finished!.Parameters;
+        return FinalWeights;
     }
 
     private static Metrics BareRecount(Plans.SampleSite[] sites, ImmutableArray<double> model)
@@ -515,4 +516,7 @@ public sealed class InProcessFederationTests
         }
         return models;
     }
+
+    private ImmutableArray<double> FinalWeights =>
+        [.. MemoryMarshal.Cast<byte, double>(_finished!.State.Weights.ToBytes().AsSpan())];
 }

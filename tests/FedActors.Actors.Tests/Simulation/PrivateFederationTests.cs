@@ -187,7 +187,7 @@ public sealed class PrivateFederationTests
         void Watch(JobProtocol.IJobMessage message)
         {
             if (message is JobProtocol.JobFinished finished)
-                model = finished.Parameters;
+                model = [.. finished.State.Weights.Parameters];
         }
     }
 }

@@ -85,7 +85,11 @@ public sealed class PlanRulesTests
     [Test]
     public void A_plan_cannot_pass_a_policy_under_the_name_of_another_algorithm()
     {
-        var statistics = StatisticsJob.Of(Plan, "counts", [], sums: 1);
+        var statistics = Plan.ForSum(length: 0) with
+        {
+            Analysis = "describe",
+            Model = new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing },
+        };
         Assert.That(WhatOf(statistics), Is.Null);
         Assert.That(new[]
         {

@@ -12,8 +12,7 @@ namespace FedActors.Core.Tests.Rounds;
 public sealed class ParticipationStateTests
 {
     private static readonly HospitalId Berlin = new("berlin");
-    private static readonly HospitalFacts Facts =
-        new(GlobalModel.Of([0, 0]), CanMask: true, RequiresSecureSums: false);
+    private static readonly HospitalFacts Facts = new(Round: null, CanMask: true, RequiresSecureSums: false);
     private static readonly JobPlan Plan = new(
         "job", 1, 100, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
         new TrainingPlan(Algorithm.FedAvg, 3, 1, 1, null, 0),
@@ -23,17 +22,12 @@ public sealed class ParticipationStateTests
 
     [Test]
     public void An_offer_that_fits_is_trained() =>
-        Assert.That(ParticipationState.Of(Berlin).Answer(Offer(1), Facts), Is.InstanceOf<OfferAnswer.Train>());
-
-    [Test]
-    public void A_round_after_the_last_one_of_the_plan_is_declined() =>
-        Assert.That(ParticipationState.Of(Berlin).Answer(Offer(4), Facts),
-            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").Contains("ends with round 3"));
+        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(Offer(1), Facts), Is.InstanceOf<OfferAnswer.Train>());
 
     [Test]
     public void A_hospital_whose_public_number_of_patients_is_above_the_weight_cap_declines() =>
         Assert.That(
-            ParticipationState.Of(Berlin).Answer(
+            ParticipationState.Of(Berlin).AnswerTraining(
                 Offer(1), Facts with { Policy = Lenient with { NominalPatients = 41 } }),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.WeightAboveCap)
                 .And.Property("Detail").StartsWith("FA-1005"));
@@ -41,15 +35,15 @@ public sealed class ParticipationStateTests
     [Test]
     public void Exact_statistics_have_no_weights_that_a_cap_could_limit()
     {
-        var statistics = StatisticsJob.Of(Plan, "statistics", [], sums: 2);
-        Assert.That(ParticipationState.Of(Berlin).Answer(
+        var statistics = Plan.ForSum(length: 2);
+        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(
             Offer(1) with { Plan = statistics, PlanHash = PlanHash.Of(statistics) },
-            Facts with { Policy = Lenient with { NominalPatients = 41 } }), Is.InstanceOf<OfferAnswer.Train>());
+            Facts with { Policy = Lenient with { NominalPatients = 1 << 20 } }), Is.InstanceOf<OfferAnswer.Train>());
     }
 
     [Test]
     public void A_hospital_that_requires_secure_sums_sends_no_plain_update() =>
-        Assert.That(ParticipationState.Of(Berlin).Answer(Offer(1), Facts with { RequiresSecureSums = true }),
+        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(Offer(1), Facts with { RequiresSecureSums = true }),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.Refused)
                 .And.Property("Detail").StartsWith("FA-6018"));
 
@@ -58,7 +52,7 @@ public sealed class ParticipationStateTests
     {
         var secure = Plan with { SecureAggregation = Plan.SecureAggregation with { Enabled = true } };
         var offer = Offer(1) with { Plan = secure, PlanHash = PlanHash.Of(secure) };
-        Assert.That(ParticipationState.Of(Berlin).Answer(offer, Facts with { CanMask = false }),
+        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(offer, Facts with { CanMask = false }),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.Refused));
     }
 
@@ -78,7 +72,7 @@ public sealed class ParticipationStateTests
         HospitalId[] all = [Berlin, new("milan"), new("paris"), new("rome")];
         var offer = Offer(1) with { Plan = plan, PlanHash = PlanHash.Of(plan), Cohort = [.. all[..invited]] };
 
-        var answer = ParticipationState.Of(Berlin).Answer(offer, Facts);
+        var answer = ParticipationState.Of(Berlin).AnswerTraining(offer, Facts);
 
         Assert.That(answer, isTrained
             ? Is.InstanceOf<OfferAnswer.Train>()
@@ -90,7 +84,7 @@ public sealed class ParticipationStateTests
 
     [Test]
     public void A_plan_that_is_not_the_one_its_hash_names_is_declined() =>
-        Assert.That(ParticipationState.Of(Berlin).Answer(Offer(1) with { PlanHash = default }, Facts),
+        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(Offer(1) with { PlanHash = default }, Facts),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.Refused)
                 .And.Property("Detail").StartsWith("FA-5027"));
 
@@ -99,8 +93,8 @@ public sealed class ParticipationStateTests
     {
         var plan = Plan with { Training = Plan.Training with { Algorithm = Algorithm.Scaffold } };
         var offer = Offer(1) with { Plan = plan, PlanHash = PlanHash.Of(plan) };
-        Assert.That(ParticipationState.Of(Berlin).Answer(offer, Facts), Is.InstanceOf<OfferAnswer.Train>());
-        Assert.That(ParticipationState.Of(Berlin).Answer(offer, Facts with { CanKeep = false }),
+        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(offer, Facts), Is.InstanceOf<OfferAnswer.Train>());
+        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(offer, Facts with { CanKeep = false }),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-4010")
                 .And.Property("Detail").Contains("job.training.algorithm"));
     }
@@ -110,7 +104,7 @@ public sealed class ParticipationStateTests
     {
         var misfit = new Fault(FaultNumber.HospitalUnfit, "There is no column 'x'.", "job.inputs", "Add it.");
         var decline = (OfferAnswer.Decline)ParticipationState.Of(Berlin)
-            .Answer(Offer(1), Facts with { Misfit = misfit });
+            .AnswerTraining(Offer(1), Facts with { Misfit = misfit });
         Assert.That(decline.Reason, Is.EqualTo(DropReason.Refused));
         Assert.That(decline.Detail, Does.StartWith("FA-4010").And.Contain("job.inputs"));
     }
@@ -128,7 +122,7 @@ public sealed class ParticipationStateTests
         };
         var facts = Facts with { Policy = Lenient, PatientId = own };
         var answer = ParticipationState.Of(Berlin)
-            .Answer(Offer(1) with { Plan = plan, PlanHash = PlanHash.Of(plan) }, facts);
+            .AnswerTraining(Offer(1) with { Plan = plan, PlanHash = PlanHash.Of(plan) }, facts);
         if (reason is null)
             Assert.That(answer, Is.InstanceOf<OfferAnswer.Train>());
         else
@@ -161,7 +155,7 @@ public sealed class ParticipationStateTests
             PlanHash = PlanHash.Of(plan),
             Cohort = [Berlin, new("madrid"), new("paris")],
         };
-        var answer = ParticipationState.Of(Berlin).Answer(offer, Facts with { Policy = Lenient });
+        var answer = ParticipationState.Of(Berlin).AnswerTraining(offer, Facts with { Policy = Lenient });
         if (reason is null)
             Assert.That(answer, Is.InstanceOf<OfferAnswer.Train>());
         else
@@ -172,7 +166,7 @@ public sealed class ParticipationStateTests
 
     [Test]
     public void An_offer_whose_model_is_unavailable_is_declined() =>
-        Assert.That(ParticipationState.Of(Berlin).Answer(Offer(1), Facts with { Model = null }),
+        Assert.That(ParticipationState.Of(Berlin).Answer(Offer(1), Facts),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.ModelUnavailable));
 
     [TestCase(1e9, true)]
@@ -181,7 +175,7 @@ public sealed class ParticipationStateTests
     [TestCase(double.NaN, false)]
     public void A_model_that_no_honest_training_produces_is_declined(double weight, bool isTrained)
     {
-        var answer = ParticipationState.Of(Berlin).Answer(Offer(1), Facts with { Model = GlobalModel.Of([0, weight]) });
+        var answer = ParticipationState.Of(Berlin).AnswerTraining(Offer(1), Facts, weight);
         Assert.That(answer, isTrained
             ? Is.InstanceOf<OfferAnswer.Train>()
             : Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-6041"));
@@ -197,14 +191,14 @@ public sealed class ParticipationStateTests
     {
         var plan = Plan with { Cohort = Plan.Cohort with { Attempts = planned } };
         var offer = Offer(1, attempt) with { Plan = plan, PlanHash = PlanHash.Of(plan) };
-        Assert.That(ParticipationState.Of(Berlin).Answer(offer, Facts), isTrained
+        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(offer, Facts), isTrained
             ? Is.InstanceOf<OfferAnswer.Train>()
             : Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-6042"));
     }
 
     [Test]
     public void Without_a_policy_a_hospital_keeps_its_nodes_rule_for_jobs_without_noise([Values] WithoutNoise rule) =>
-        Assert.That(ParticipationState.Of(Berlin).Answer(Offer(1), Facts with { WithoutNoise = rule }),
+        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(Offer(1), Facts with { WithoutNoise = rule }),
             rule == WithoutNoise.Refuse
                 ? Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.PrivacyRefused)
                     .And.Property("Detail").StartsWith("FA-6011")
@@ -213,39 +207,39 @@ public sealed class ParticipationStateTests
     [Test]
     public void Without_a_policy_a_hospital_limits_what_a_job_asks_of_its_update() =>
         Assert.That(
-            ParticipationState.Of(Berlin).Answer(
+            ParticipationState.Of(Berlin).AnswerTraining(
                 Offer(1), Facts with { Updates = PolicyRulesTests.Updates with { MinimumRange = 8.5 } }),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-6040"));
 
     [Test]
     public void A_hospital_ignores_an_offer_that_does_not_invite_it() =>
-        Assert.That(ParticipationState.Of(new HospitalId("rome")).Answer(Offer(1), Facts),
+        Assert.That(ParticipationState.Of(new HospitalId("rome")).AnswerTraining(Offer(1), Facts),
             Is.InstanceOf<OfferAnswer.NotInvited>());
 
     [TestCase(1, 1)]
     [TestCase(2, 1)]
     public void An_offer_for_an_earlier_round_or_attempt_is_recognised_as_stale(int round, int attempt) =>
-        Assert.That(InRound(2, 2).Answer(Offer(round, attempt), Facts), Is.InstanceOf<OfferAnswer.Behind>());
+        Assert.That(InRound(2, 2).AnswerTraining(Offer(round, attempt), Facts), Is.InstanceOf<OfferAnswer.Behind>());
 
     [TestCase(2, 1, true)]
     [TestCase(2, 2, false)]
     [TestCase(3, 1, false)]
     public void A_restarted_hospital_recognises_stale_offers_from_its_journal(int round, int attempt, bool isBehind) =>
         Assert.That(
-            ParticipationState.Of(Berlin).Answer(Offer(round, attempt), Facts with { Masked = (2, 2) }),
+            ParticipationState.Of(Berlin).AnswerTraining(Offer(round, attempt), Facts with { Masked = (2, 2) }),
             isBehind ? Is.InstanceOf<OfferAnswer.Behind>() : Is.InstanceOf<OfferAnswer.Train>());
 
     [TestCase(2, 3)]
     [TestCase(3, 1)]
     public void An_offer_for_a_later_round_or_attempt_is_trained(int round, int attempt) =>
-        Assert.That(InRound(2, 2).Answer(Offer(round, attempt), Facts), Is.InstanceOf<OfferAnswer.Train>());
+        Assert.That(InRound(2, 2).AnswerTraining(Offer(round, attempt), Facts), Is.InstanceOf<OfferAnswer.Train>());
 
     [Test]
     public void The_same_offer_again_is_not_trained_twice()
     {
-        Assert.That(InRound(2, 2).Answer(Offer(2, 2), Facts),
+        Assert.That(InRound(2, 2).AnswerTraining(Offer(2, 2), Facts),
             Is.EqualTo(new OfferAnswer.Known(ParticipationPhase.Training)));
-        Assert.That(InRound(2, 2).Ready().Answer(Offer(2, 2), Facts),
+        Assert.That(InRound(2, 2).Ready().AnswerTraining(Offer(2, 2), Facts),
             Is.EqualTo(new OfferAnswer.Known(ParticipationPhase.Ready)));
     }
 

@@ -195,9 +195,9 @@ public sealed class PolicyRulesTests
     {
         var berlin = new HospitalId("berlin");
         HospitalId[] others = [.. Enumerable.Range(0, 9).Select(i => new HospitalId($"h{i}"))];
-        return ParticipationState.Of(berlin).Answer(
+        return ParticipationState.Of(berlin).AnswerTraining(
             new RoundProtocol.RoundOffered(new RoundId("job", 1, 1), plan, PlanHash.Of(plan), default,
                 [berlin, .. others]),
-            new HospitalFacts(GlobalModel.Of([0, 0]), CanMask: true, RequiresSecureSums: false, policy));
+            new HospitalFacts(Round: null, CanMask: true, RequiresSecureSums: false, policy));
     }
 }

@@ -3,6 +3,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 using FedActors.Core.Tests.Privacy;
 using Microsoft.Extensions.Time.Testing;
 
@@ -23,6 +24,19 @@ internal static class TestRound
             new SeededSource(7), new FakeTimeProvider(), HidesTime: false, OwnKey: null);
         var code = RoundCode.Of(plan, round: 1, hospitals, plan.UpdateLength);
         return new HospitalRound(offer.Cohort[0], trainer, offer, model, code, UsualPatients, privacy, []);
+    }
+
+    /// <summary>The hospital's answer to an offer of training.</summary>
+    /// <param name="weight">Each weight of the offered model.</param>
+    public static OfferAnswer AnswerTraining(
+        this ParticipationState state, RoundProtocol.RoundOffered offer, HospitalFacts facts, double weight = 0)
+    {
+        var run = new AnalysisRun(offer.Plan, TrainingRounds.Alone(offer.Plan));
+        var round = new RoundTask(run, State.Empty, new TrainingStep(offer.Plan, offer.Id.Round), offer.Cohort)
+        {
+            Model = GlobalModel.Of([weight, weight]),
+        };
+        return state.Answer(offer, facts with { Round = round });
     }
 
     /// <returns>The outcome, and the decoded update. There is no update after a refusal.</returns>

@@ -1,16 +1,18 @@
+using System.Collections.Immutable;
 using CsCheck;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Tests.Statistics;
 
 /// <summary>Two columns are counted, so the clip is the root of 2.</summary>
 public class NoisyStatisticsTests
 {
-    private static readonly JobPlan Plan = PreparationStatistics.Complete(new JobPlan(
+    private static readonly JobPlan Plan = new(
         "job", 1, 0, new Preparation(
         [
             new InputPlan("age") { Kind = ColumnKind.Number, Minimum = 0, Maximum = 100 },
@@ -19,7 +21,10 @@ public class NoisyStatisticsTests
         new TrainingPlan(Algorithm.Sum, 1, 1, 1, null, 0),
         new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 4), new EvaluationPlan(1, Metric.Auto)), []);
+        new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 4), new EvaluationPlan(1, Metric.Auto));
+
+    private static readonly SumStep Step = (SumStep)new DescribePatients(Plan).NextStep(State.Empty)!;
+    private static readonly ImmutableArray<Question> Questions = ((Questionnaire)Step.Question).Questions;
 
     [Test]
     public void A_patient_adds_no_more_than_the_clip_however_many_records_there_are() =>
@@ -27,21 +32,11 @@ public class NoisyStatisticsTests
         {
             var alone = Sum([.. records], [.. records.Select(_ => 0)]);
             // A sum in doubles is rounded.
-            Assert.That(Length(alone), Is.LessThanOrEqualTo(Plan.Privacy.Clip * (1 + 1e-15)));
+            Assert.That(Length(alone), Is.LessThanOrEqualTo(Step.Plan.Privacy.Clip * (1 + 1e-15)));
             // The other patient's records stay as they are.
             var (own, both) = (Sum([(50, 0)], [0]), Sum([.. records, (50, 0)], [.. records.Select(_ => 0), 1]));
             Assert.That(both.Zip(own, (sum, one) => sum - one), Is.EqualTo(alone).Within(1e-12));
         });
-
-    [Test]
-    public async Task A_hospital_refuses_questions_that_no_job_file_asks()
-    {
-        var sex = new Axis(new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["f", "m"] }, []);
-        var plan = Question.JobOf(Plan, "crafted", [new GroupsQuestion([sex, sex, sex])]);
-        var table = new Table([new Column("sex", [0], ["f"])], 1);
-        var readiness = await new TabularTrainer(new Records(table, [0], [0]), new Records(table, [], [])).PrepareAsync(plan, default);
-        Assert.That(readiness.Fault?.Fix, Does.Contain("No job file asks this"));
-    }
 
     [Test]
     public void A_record_counts_once_in_each_column()
@@ -61,8 +56,8 @@ public class NoisyStatisticsTests
     public void A_mean_is_shown_only_if_the_noise_hardly_moves_it(int patients, bool isShown)
     {
         // As many patients are 10 to 15 years old as 15 to 20. The noise of the high ages happens to be negative.
-        double[] sums = [.. Enumerable.Range(0, Plan.Model.Sums).Select(k => k is 3 or 4 ? patients : k < 12 ? 19.0 : -19)];
-        var statistics = PatientStatistics.Of(Plan.Model, sums);
+        double[] sums = [.. Enumerable.Range(0, Step.Question.Length).Select(k => k is 3 or 4 ? patients : k < 12 ? 19.0 : -19)];
+        var statistics = PatientStatistics.Of(Questions, sums);
         Assert.That(statistics.Noise, Is.EqualTo(19));
         Assert.That(statistics.Columns[0].Mean, isShown ? Is.EqualTo(15).Within(0.02) : Is.NaN);
         Assert.That(statistics.Columns[0].Deviation, isShown ? Is.EqualTo(2.5).Within(0.2) : Is.NaN);
@@ -90,13 +85,13 @@ public class NoisyStatisticsTests
     // count: the noisy count for a value of the target, and a group of the input.
     private static ColumnDescription ByTarget(InputPlan input, Func<bool, int, double> count)
     {
-        var open = new Preparation([input], new TargetPlan { Column = "died" }).In(Plan.Model with { Sums = 0 });
-        var plan = PreparationStatistics.Complete(Plan with { Model = open }, []).Model;
-        var question = (GroupsQuestion)Question.In(plan)[0];
+        var open = new Preparation([input], new TargetPlan { Column = "died" }).In(Plan.Model);
+        var plan = NoisyStatistics.Plan(Plan with { Model = open });
+        var question = (GroupsQuestion)plan.Questions[0];
         var groups = question.Axes[1].Groups;
         // The last row of the counts holds patients without a target.
-        var sums = Enumerable.Range(0, plan.Sums).Select(k => k / groups < 2 ? count(k / groups == 1, k % groups) : 0);
-        return PatientStatistics.Of(plan, [.. sums], leastNoise: 13).Columns[0];
+        var sums = Enumerable.Range(0, plan.Length).Select(k => k / groups < 2 ? count(k / groups == 1, k % groups) : 0);
+        return PatientStatistics.Of(plan.Questions, [.. sums], leastNoise: 13).Columns[0];
     }
 
     [Test]
@@ -104,11 +99,11 @@ public class NoisyStatisticsTests
     {
         var days = new InputPlan("days") { Kind = ColumnKind.Number, Minimum = 0, Maximum = 200 };
         var open = new Preparation([days], new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival });
-        var plan = PreparationStatistics.Complete(Plan with { Model = open.In(Plan.Model with { Sums = 0 }) }, []).Model;
+        var plan = NoisyStatistics.Plan(Plan with { Model = open.In(Plan.Model) });
         // 23 groups of those who left alive, then 23 of those who died.
-        var sums = new double[plan.Sums];
+        var sums = new double[plan.Length];
         (sums[21], sums[23 + 1], sums[23 + 2]) = (750, 252, -2);
-        var curve = PatientStatistics.Of(plan, sums).Survival!;
+        var curve = PatientStatistics.Of(plan.Questions, sums).Survival!;
         Assert.That(curve.ShareAt(100), Is.EqualTo(0.75).Within(0.005));
         Assert.That(curve.Survival, Is.Ordered.Descending);
     }
@@ -118,23 +113,12 @@ public class NoisyStatisticsTests
     {
         var sex = new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["f", "m"] };
         var open = new Preparation([sex], new TargetPlan { Column = "arm", Classes = ["A", "B", "C"] });
-        var plan = PreparationStatistics.Complete(Plan with { Model = open.In(Plan.Model with { Sums = 0 }) }, []).Model;
+        var plan = NoisyStatistics.Plan(Plan with { Model = open.In(Plan.Model) });
         // A, B, C, other, missing. Each has f, m, other, missing.
-        var statistics = PatientStatistics.Of(plan, [60, 40, 2, -2, 30, 20, 0, 0, 10, 20, 0, 0, 70, 5, 0, 0, 2, -2, 0, 0]);
+        var statistics = PatientStatistics.Of(plan.Questions, [60, 40, 2, -2, 30, 20, 0, 0, 10, 20, 0, 0, 70, 5, 0, 0, 2, -2, 0, 0]);
         Assert.That(statistics.Groups, Is.EqualTo((TargetGroup[])[new("A", 100), new("B", 50), new("C", 30)]));
         Assert.That(statistics.Columns[0].Words[0].ByTarget, Is.EqualTo((long[])[60, 30, 10]));
         Assert.That((statistics.Records, statistics.LeftOut), Is.EqualTo((180, 75)));
-    }
-
-    // Otherwise a single patient could determine whether the sum fails.
-    [Test]
-    public async Task A_hospital_declines_questions_whose_answers_do_not_fit()
-    {
-        var trainer = TrainerOf([(50, 0)], [0]);
-        Assert.That((await trainer.PrepareAsync(Plan, default)).Fault, Is.Null);
-        var shorter = Plan with { Model = Plan.Model with { Sums = Plan.Model.Sums - 1 } };
-        var fault = (await trainer.PrepareAsync(shorter, default)).Fault!;
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.HospitalUnfit));
     }
 
     [Test]
@@ -168,32 +152,27 @@ public class NoisyStatisticsTests
     private static PatientStatistics Counted(TargetPlan target, params (string Name, double[] Values)[] columns)
     {
         var input = new InputPlan(columns[0].Name) { Kind = ColumnKind.Number, Minimum = 0, Maximum = target == Survival ? 5 : 1 };
-        var open = new Preparation([input], target).In(Plan.Model with { Sums = 0 });
-        var plan = PreparationStatistics.Complete(Plan with { Model = open }, []).Model;
+        var open = new Preparation([input], target).In(Plan.Model);
+        var plan = NoisyStatistics.Plan(Plan with { Model = open });
         var records = Tables.MadeUpColumns.RecordsOf(
             columns[0].Values.Length, [.. columns.Select(column => new Column(column.Name, column.Values))]);
-        var sums = new double[plan.Sums];
-        NoisyStatistics.ClippedSum([.. Question.In(plan).Cast<GroupsQuestion>()], records, records.Rows, 2, sums);
-        return PatientStatistics.Of(plan, [.. sums.Select(sum => 1000 * sum)], leastNoise: 5);
+        var sums = new double[plan.Length];
+        NoisyStatistics.ClippedSum([.. plan.Questions.Cast<GroupsQuestion>()], records, records.Rows, 2, sums);
+        return PatientStatistics.Of(plan.Questions, [.. sums.Select(sum => 1000 * sum)], leastNoise: 5);
     }
 
     private static double[] Sum((double Age, int Sex)[] records, int[] patients)
-    {
-        var (trainer, sum) = (TrainerOf(records, patients), new double[Plan.Model.Sums]);
-        Assert.That(trainer.PrepareAsync(Plan, default).AsTask().Result.Fault, Is.Null);
-        trainer.ClippedSumAsync(sum, patients.Distinct().ToArray(), Plan.Privacy.Clip, sum, default).AsTask().Wait();
-        return sum;
-    }
-
-    private static TabularTrainer TrainerOf((double Age, int Sex)[] records, int[] patients)
     {
         var table = new Table(
         [
             new Column("age", [.. records.Select(record => record.Age)]),
             new Column("sex", [.. records.Select(record => record.Sex)], ["f", "m"]),
         ], records.Length);
-        return new TabularTrainer(
-            new Records(table, [.. Enumerable.Range(0, records.Length)], patients), new Records(table, [], []));
+        var sum = new double[Step.Question.Length];
+        NoisyStatistics.ClippedSum([.. Questions.Cast<GroupsQuestion>()],
+            new Records(table, [.. Enumerable.Range(0, records.Length)], patients), [.. patients.Distinct()],
+            Step.Plan.Privacy.Clip, sum);
+        return sum;
     }
 
     private static double Length(double[] vector) => Math.Sqrt(vector.Sum(value => value * value));

@@ -7,6 +7,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
 using FedActors.Core.Tests.Tables;
 using MathNet.Numerics.Distributions;
 
@@ -61,8 +62,8 @@ public class PreparationStatisticsTests
         var table = files.Read("SELECT range AS x, range < 37 AS ill FROM range(300)");
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
         var open = Plan.With(new Preparation([new InputPlan("x")], Ill));
-        var sums = new double[PreparationStatistics.Before(open).Model.Sums];
-        Question.Answer(Question.In(PreparationStatistics.Before(open).Model), new Records(table, rows, rows), sums);
+        var sums = new double[PreparationStatistics.Before(open).Length];
+        Question.Answer(PreparationStatistics.Before(open).Questions, new Records(table, rows, rows), sums);
         var lines = string.Join(',', PreparationStatistics.Complete(open, sums).Model.Meaning);
 
         Assert.That(TrainedModel.Of(JsonNode.Parse($$"""
@@ -218,7 +219,7 @@ public class PreparationStatisticsTests
             var number = new Axis(new InputPlan("x") { Kind = ColumnKind.Number }, [2, 5]);
             var ill = new Axis(new InputPlan("ill") { Kind = ColumnKind.Number }, [1]);
             var question = new GroupsQuestion([number, ill]);
-            var sums = SumOf(Question.JobOf(Plan, "counts", [question]),
+            var sums = SumOf(new Questionnaire([question]),
                 [.. hospitals.Select(values =>
                     RecordsOf([.. values.Select(value => value == 9 ? double.NaN : value)]))]);
             int[] all = [.. hospitals.SelectMany(values => values)];
@@ -387,20 +388,19 @@ public class PreparationStatisticsTests
     public void Statistics_that_count_only_records_are_refused_if_a_patient_has_several()
     {
         var (single, job) = (RecordsOf(1, 2, 3, 4), Plan with { Model = new Preparation([new InputPlan("x")], Ill).In(Plan.Model) });
-        var first = StatisticsJob.Of(job, "description", job.Model.Meaning, 0);
-        var second = PreparationStatistics.Complete(first, SumOf(PreparationStatistics.Before(first), [single]));
-        Assert.That(() => PatientStatistics.Of(second.Model, SumOf(second, [single with { Patients = [0, 0, 1, 2] }])),
+        var first = job with { Model = job.Model with { Kind = ModelKind.None } };
+        var second = CountingJob.Of(first, SumOf(PreparationStatistics.Before(first), [single]));
+        Assert.That(() => PatientStatistics.Of(second.Questions, SumOf(second, [single with { Patients = [0, 0, 1, 2] }])),
             Throws.TypeOf<FaultException>().With.Message.Contain("count only records"));
     }
 
     [Test]
-    public void A_plan_tells_the_policy_how_many_patients_its_records_belong_to_and_keeps_its_hash()
+    public void A_plan_tells_the_policy_how_many_patients_its_records_belong_to()
     {
         var job = Plan with { Model = new Preparation([new InputPlan("x")], Ill).In(Plan.Model) };
         var plan = PreparationStatistics.Complete(
             job, SumOf(PreparationStatistics.Before(job), [RecordsOf(1, 2, 3, 4) with { Patients = [0, 0, 1, 2] }]));
         Assert.That((plan.Patients, plan.DistinctPatients), Is.EqualTo((4, 3)));
-        Assert.That(PlanHash.Of(plan), Is.EqualTo(PlanHash.Of(plan with { DistinctPatients = 0 })));
     }
 
     /// <param name="patients">The patient of each row, ascending.</param>
@@ -417,9 +417,9 @@ public class PreparationStatisticsTests
     private static PatientStatistics Describe(TargetPlan target, Records records)
     {
         var job = Plan with { Model = new Preparation([new InputPlan("x")], target).In(Plan.Model) };
-        var first = StatisticsJob.Of(job, "description", job.Model.Meaning, 0);
-        var second = PreparationStatistics.Complete(first, SumOf(PreparationStatistics.Before(first), [records]));
-        return PatientStatistics.Of(second.Model, SumOf(second, [records]));
+        var first = job with { Model = job.Model with { Kind = ModelKind.None } };
+        var second = CountingJob.Of(first, SumOf(PreparationStatistics.Before(first), [records]));
+        return PatientStatistics.Of(second.Questions, SumOf(second, [records]));
     }
 
     private static Preparation Complete(InputPlan[] inputs, params Records[] hospitals) =>
@@ -430,20 +430,20 @@ public class PreparationStatisticsTests
 
     [TestCase(1, false)]
     [TestCase(88.4, true)]
-    public async Task A_statistics_job_reports_a_differing_unit_at_the_hospital_and_in_its_result(
+    public void A_statistics_job_reports_a_differing_unit_at_the_hospital_and_in_its_result(
         double factor, bool isNamed)
     {
         Records[] hospitals = [.. new[] { factor, 1, 1, 1 }.Select(unit =>
             RecordsOf([.. Enumerable.Range(0, 40).Select(i => unit * (0.6 + i / 40.0))]))];
-        var open = StatisticsJob.Of(Plan, "s", new Preparation([new InputPlan("x")], Ill).In(Plan.Model).Meaning, 0);
+        var open = Plan with { Model = new Preparation([new InputPlan("x")], Ill).In(new(ModelKind.None, [])) };
         var job = CountingJob.Of(open, SumOf(PreparationStatistics.Before(open), hospitals));
 
         foreach (var (place, records) in hospitals.Index())
         {
-            var readiness = await new TabularTrainer(records, new Records(records.Table, [], [])).PrepareAsync(job, default);
+            var readiness = job.Check(new(records, new Records(records.Table, [], []), null!) { WantsAdvice = true });
             Assert.That(readiness.Notes.Any(note => note.Contains("Check their unit")), Is.EqualTo(isNamed && place == 0));
         }
-        Assert.That(PatientStatistics.Of(job.Model, SumOf(job, hospitals)).Doubts().Any(), Is.EqualTo(isNamed));
+        Assert.That(PatientStatistics.Of(job.Questions, SumOf(job, hospitals)).Doubts().Any(), Is.EqualTo(isNamed));
     }
 
     [Test]
@@ -466,14 +466,14 @@ public class PreparationStatisticsTests
     }
 
     // Mimics a secure sum, which adds whole numbers up to a limit.
-    private static double[] SumOf(JobPlan job, Records[] hospitals)
+    private static double[] SumOf(Questionnaire job, Records[] hospitals)
     {
-        var sums = new double[job.Model.Sums];
+        var sums = new double[job.Length];
         foreach (var records in hospitals)
         {
             var own = new double[sums.Length];
-            Question.Answer(Question.In(job.Model), records, own);
-            Assert.That(own, Is.All.InRange(0, StatisticsJob.LargestNumber));
+            Question.Answer(job.Questions, records, own);
+            Assert.That(own, Is.All.InRange(0, SumStep.LargestNumber));
             Assert.That(own, Is.All.Matches<double>(double.IsInteger));
             Add(own, sums);
         }

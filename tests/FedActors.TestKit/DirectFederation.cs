@@ -1,0 +1,42 @@
+using System.Collections.Immutable;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.TestKit;
+
+/// <summary>Runs an analysis of exact sums without actors, so that a test of its arithmetic takes no time.</summary>
+public static class DirectFederation
+{
+    public static async Task<(State State, JobResult Result)> RunAsync(
+        JobPlan job, IAnalysis analysis, params IReadOnlyList<IJobData> hospitals)
+    {
+        var run = new AnalysisRun(job, analysis);
+        var cohort = hospitals.Select((_, number) => new HospitalId($"h{number:000}")).ToImmutableArray();
+        var state = run.Start(GlobalModel.None);
+        while (run.NextStep(state) is { } step)
+        {
+            var question = ((SumStep)step).Question;
+            var totals = new long[question.Length];
+            foreach (var hospital in hospitals)
+                await AddAsync(hospital, question, totals);
+            var sum = new DecodedSum([0], cohort.Length, cohort.Length, Counts: [.. totals]);
+            state = run.Fold(run.PlanRound(state, cohort), sum);
+        }
+        return (state, run.Finish(state, []));
+    }
+
+    private static async Task AddAsync(IJobData hospital, IQuestion question, long[] totals)
+    {
+        if (hospital.Check(question).Fault is { } fault)
+            throw new FaultException(fault);
+        var answer = new double[question.Length];
+        await hospital.AnswerAsync(question, answer, CancellationToken.None);
+        Assert.That(answer.All(number => double.IsInteger(number) && number is >= 0 and <= SumStep.LargestNumber));
+        for (var i = 0; i < totals.Length; i++)
+            totals[i] += (long)answer[i];
+    }
+}
