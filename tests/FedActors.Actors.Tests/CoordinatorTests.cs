@@ -51,7 +51,7 @@ public sealed class CoordinatorTests : ActorTest
         AttachHospitals(site => site with
         {
             Security = consortium.SecurityOf(site.Hospital, new MemorySpool()),
-            Trainer = new WatchedTrainer(site.Trainer, task => isBroken ? throw new IOException() : task),
+            Data = new TrainerData(new WatchedTrainer(site.FindTrainer(), task => isBroken ? throw new IOException() : task)),
         });
         var plan = Plans.Small(rounds: 1, secure: true);
         var coordinator = Start(Hub(_hospitals) with { Identity = consortium.Hub }, plan);

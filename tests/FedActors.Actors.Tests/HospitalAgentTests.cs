@@ -51,8 +51,8 @@ public sealed class HospitalAgentTests : ActorTest
     public void Offers_of_two_jobs_that_arrive_together_do_not_keep_the_trainer_preparing_forever()
     {
         var site = Sites[0].WithTrainer();
-        var slow = new SlowTrainer(site.Trainer, isSlowToPrepare: true);
-        var agent = Start(site with { Trainer = slow });
+        var slow = new SlowTrainer(site.FindTrainer(), isSlowToPrepare: true);
+        var agent = Start(site with { Data = new TrainerData(slow) });
         var next = Plan with { Name = "next" };
         agent.Tell(Offer, TestActor);
         agent.Tell(Offer with { Id = new RoundId(next.Name, 1, 1), Plan = next, PlanHash = PlanHash.Of(next) }, TestActor);
@@ -69,7 +69,7 @@ public sealed class HospitalAgentTests : ActorTest
         agent.Tell(Offer, TestActor);
         ExpectMsg<RoundProtocol.UpdateChunk>();
         var worker = Sys.ActorSelection(agent.Path / "trainer");
-        worker.Tell(new TrainingWorker.Train(Offer with { PlanHash = default }, Model, default), agent);
+        worker.Tell(new TrainingWorker.Train(Offer with { PlanHash = default }, Round: null!, default), agent);
         await worker.ResolveOne(TimeSpan.FromMinutes(1));
 
         agent.Tell(new RoundProtocol.RoundClosed(Offer.Id, null), TestActor);
@@ -84,8 +84,8 @@ public sealed class HospitalAgentTests : ActorTest
     {
         Start(Sites[0].WithTrainer() with { Hospital = Sites[1].Hospital }).Tell(Offer, TestActor);
         var right = ExpectMsg<RoundProtocol.UpdateChunk>().Bytes;
-        var slow = new SlowTrainer(Sites[0].WithTrainer().Trainer, isSlowToPrepare: false);
-        var agent = Start(Sites[0].WithTrainer() with { Trainer = slow });
+        var slow = new SlowTrainer(Sites[0].WithTrainer().FindTrainer(), isSlowToPrepare: false);
+        var agent = Start(Sites[0].WithTrainer() with { Data = new TrainerData(slow) });
         var invented = Enumerable.Range(0, 100).Select(k => new HospitalId($"x{k:00}"));
 
         agent.Tell(Offer with { Cohort = [.. Offer.Cohort, .. invented] }, TestActor);
@@ -116,7 +116,7 @@ public sealed class HospitalAgentTests : ActorTest
     public void A_faulty_plan_is_declined_before_the_trainer_sees_it()
     {
         var site = Sites[0].WithTrainer();
-        var agent = Start(site with { Trainer = new SlowTrainer(site.Trainer, isSlowToPrepare: true) });
+        var agent = Start(site with { Data = new TrainerData(new SlowTrainer(site.FindTrainer(), isSlowToPrepare: true)) });
         var plan = Plan with { Training = Plan.Training with { L2 = -1 } };
 
         agent.Tell(Offer with { Plan = plan, PlanHash = PlanHash.Of(plan) }, TestActor);
@@ -294,17 +294,15 @@ public sealed class HospitalAgentTests : ActorTest
         var site = Plans.Sites()[0].WithTrainer();
         var worker = Sys.ActorOf(TrainingWorker.Props(site with
         {
-            Trainer = new WatchedTrainer(site.Trainer, task => task with { Seed = (seed = task.Seed).Value }, small),
+            Data = new TrainerData(new WatchedTrainer(site.FindTrainer(), task => task with { Seed = (seed = task.Seed).Value }, small)),
             Privacy = new SitePrivacy(
                 SimulatedPrivacy.PolicyOf(Sites[0].Hospital, 12),
                 PrivacyLedgerFile.InMemory("ward", new CompositionRule(null, 0), DateTimeOffset.UnixEpoch), null,
                 SecureRandomSource.Instance, TimeProvider.System),
         }));
         var offer = Offer with { Plan = plan, PlanHash = PlanHash.Of(plan), Model = model.Hash };
-        worker.Tell(new TrainingWorker.Prepare(offer), TestActor);
-        Assert.That(ExpectMsg<TrainingWorker.Prepared>().Readiness.Fault, Is.Null);
 
-        worker.Tell(new TrainingWorker.Train(offer, model, CancellationToken.None), TestActor);
+        worker.Tell(Training.TaskFor(offer, model), TestActor);
 
         ExpectMsg<TrainingWorker.Trained>();
         Assert.That(seed, Is.Not.Null.And.Not.EqualTo(RoundSeed.Of(plan.Seed, site.Hospital, 1)));

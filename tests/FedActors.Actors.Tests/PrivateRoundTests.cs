@@ -57,7 +57,7 @@ public sealed class PrivateRoundTests : ActorTest
         PrivacyMode mode)
     {
         var (plan, ledger) = (Plan(mode), Ledger());
-        var site = Site(ledger, SecureRandomSource.Instance) with { Trainer = new Picky() };
+        var site = Site(ledger, SecureRandomSource.Instance) with { Data = new TrainerData(new Picky()) };
 
         var answer = Run(plan, site);
 
@@ -77,23 +77,6 @@ public sealed class PrivateRoundTests : ActorTest
         var second = ((TrainingWorker.Trained)Run(plan, site)).Update;
         Assert.That(second, Is.Not.EqualTo(first));
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(2));
-    }
-
-    [Test]
-    public void A_trainer_that_is_prepared_for_another_job_trains_nothing_and_nothing_is_charged()
-    {
-        var (plan, ledger) = (Plan(PrivacyMode.PatientLocal), Ledger());
-        var model = GlobalModel.Of(new double[plan.Model.Layout.Length]);
-        RoundProtocol.RoundOffered OfferOf(JobPlan job) =>
-            new(new RoundId(job.Name, 1, 1), job, PlanHash.Of(job), model.Hash, [Berlin]);
-        var worker = Sys.ActorOf(TrainingWorker.Props(Site(ledger, SecureRandomSource.Instance)));
-        worker.Tell(new TrainingWorker.Prepare(OfferOf(plan with { Name = "other" })), TestActor);
-        ExpectMsg<TrainingWorker.Prepared>();
-
-        worker.Tell(new TrainingWorker.Train(OfferOf(plan), model, default), TestActor);
-
-        ExpectMsg<TrainingWorker.Failed>();
-        Assert.That(ledger.Ledger.Grants, Is.Empty);
     }
 
     [Test]

@@ -35,7 +35,7 @@ public sealed class JobSchedulerTests : ActorTest
         _blobs = CreateTestProbe();
         var hub = new HubServices(hospitals, _blobs, new ModelCache(), TimeProvider.System, ActorRefs.Nobody, null)
         {
-            Trainers = HospitalTrainers.Kind,
+            Analyses = HospitalTrainers.Kind.Analyses,
         };
         _open = () => Sys.ActorOf(JobScheduler.Props(hub, hospitals, null));
         _scheduler = _open();
@@ -92,32 +92,19 @@ public sealed class JobSchedulerTests : ActorTest
     }
 
     [Test]
-    public void Aborting_or_pausing_a_job_also_applies_to_its_statistics()
+    public void A_job_that_leaves_its_inputs_open_is_still_one_job()
     {
         Submit("small", Open);
-        // The statistics begin as soon as their start is stored.
-        var start = _blobs.ExpectMsg<BlobStore.Put>();
-        Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Running, JobStage.Waiting }));
-        Assert.That(Jobs()[1].Job.Reason, Is.EqualTo("Job small.statistics comes first."));
 
         Accepted(new JobScheduler.Pause("small", "maintenance"));
-        _blobs.Reply(new BlobStore.Stored(start.Name));
-        Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Paused, JobStage.Paused }));
 
-        Accepted(new JobScheduler.Resume("small"));
-        _blobs.ExpectMsg<BlobStore.Get>();
-        Accepted(new JobScheduler.Abort("small", "a trial"));
-        _blobs.Reply(new BlobStore.Missing(start.Name));
-
-        Assert.That(Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded()),
-            Is.EqualTo(new JobScheduler.Ended(JobStage.Aborted, "a trial")));
-        Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Aborted, JobStage.Aborted }));
+        Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Paused }));
     }
 
     [Test]
-    public void A_job_ends_with_its_statistics_if_their_model_is_damaged()
+    public void A_job_ends_if_its_model_is_damaged()
     {
-        Submit("small", Open);
+        Submit("small");
         var start = _blobs.ExpectMsg<BlobStore.Put>();
         _blobs.Reply(new BlobStore.Missing(start.Name));
 
@@ -125,16 +112,6 @@ public sealed class JobSchedulerTests : ActorTest
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
         Assert.That(ended.Reason, Does.StartWith(FaultNumber.BlobDamaged.Code()));
-    }
-
-    [Test]
-    public void A_job_does_not_read_the_statistics_of_another_job()
-    {
-        Submit("small.statistics", "patients = 23");
-
-        var text = SmallFederation.JobText("small", Open);
-
-        Assert.That(Ask<JobScheduler.Refused>(new JobScheduler.Submit(text, "small.conf", IsAtStart: false)).Faults.Single().What, Does.Contain("'small.statistics'"));
     }
 
     private void Submit(string job, string keys = "") =>

@@ -163,7 +163,7 @@ public sealed class InProcessFederationTests
 
         var records = await Run(plan, sites);
 
-        var best = ModelSelection.Best(records, Metric.LogLoss)!.Value;
+        var best = records.MinBy(record => record.ByHospitals!.LogLoss)!.Id.Round - 1;
         Assert.That(records, Has.Length.EqualTo(best + 1 + 3));
         Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
         Assert.That(_finished.Model, Is.EqualTo(GlobalModel.Of(FinalWeights.AsSpan()).Hash));
@@ -214,7 +214,8 @@ public sealed class InProcessFederationTests
         var records = await Run(plan, sites);
 
         // The next round's record evaluates the kept model. It must match a direct evaluation on all patients.
-        var best = ModelSelection.Best(records, plan.Evaluation.Metric)!.Value;
+        var sign = MetricInfo.Of(plan.Evaluation.Metric).IsHigherBetter ? 1 : -1;
+        var best = records.MaxBy(record => sign * record.ByHospitals!.Of(plan.Evaluation.Metric))!.Id.Round - 1;
         Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
         var counted = records[best].ByHospitals!;
         Assert.That((counted.Hospitals, counted.N),

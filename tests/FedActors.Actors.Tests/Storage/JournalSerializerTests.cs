@@ -210,6 +210,8 @@ public sealed class JournalSerializerTests : ActorTest
         var written =
             Golden.Select(line => $"{line.Manifest} {Convert.ToHexStringLower(Serializer.ToBinary(line.Event))}").ToArray();
 
+        if (Environment.GetEnvironmentVariable("FEDACTORS_WRITE_REFERENCE") == "true")
+            File.WriteAllLines(Beside("journal.golden.txt"), written);
         Assert.That(written, Is.EqualTo(File.ReadAllLines(Beside("journal.golden.txt"))), string.Join('\n', written));
     }
 

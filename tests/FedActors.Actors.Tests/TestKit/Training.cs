@@ -2,6 +2,7 @@ using Akka.Actor;
 using FedActors.Actors.Site;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors.Tests.TestKit;
 
@@ -12,10 +13,17 @@ internal static class Training
         ActorSystem system, HospitalSite site, RoundProtocol.RoundOffered offer, GlobalModel model)
     {
         var worker = system.ActorOf(TrainingWorker.Props(site));
-        worker.Ask<TrainingWorker.Prepared>(new TrainingWorker.Prepare(offer), Patience).Wait();
-        return worker.Ask<TrainingWorker.Result>(
-            new TrainingWorker.Train(offer, model, CancellationToken.None), Patience).Result;
+        return worker.Ask<TrainingWorker.Result>(TaskFor(offer, model), Patience).Result;
     }
+
+    public static TrainingWorker.Train TaskFor(RoundProtocol.RoundOffered offer, GlobalModel model)
+    {
+        var run = new AnalysisRun(offer.Plan, TrainingRounds.Alone(offer.Plan));
+        var step = new TrainingStep(offer.Plan, offer.Id.Round);
+        return new(offer, new RoundTask(run, State.Empty, step, offer.Cohort) { Model = model }, default);
+    }
+
+    public static ITrainer FindTrainer(this HospitalSite site) => ((TrainerData)site.Data).Trainer;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 }

@@ -54,6 +54,8 @@ public sealed class WireSerializerTests : ActorTest
     {
         var schema = WireSchema.Records.Describe().ToArray();
 
+        if (Environment.GetEnvironmentVariable("FEDACTORS_WRITE_REFERENCE") == "true")
+            File.WriteAllLines(Beside("wire.golden.txt"), schema);
         Assert.That(File.ReadAllLines(Beside("wire.golden.txt")), Is.EqualTo(schema), string.Join('\n', schema));
     }
 
