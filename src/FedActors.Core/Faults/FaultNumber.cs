@@ -23,6 +23,7 @@ public enum FaultNumber
     ConfigOfNoKind = 1060,
     ConfigTooLarge = 1061,
     ConfigRefers = 1062,
+    FilterRefused = 1070,
     DatabaseUnencrypted = 1080,
     HubOfTwoNodes = 1081,
     HubNeedsServer = 1082,
