@@ -107,9 +107,9 @@ public sealed class HospitalPatientsTests
 
     [Test]
     public void A_node_has_the_patients_of_one_hospital() => Assert.That(
-        () => Start(NodeOf("SELECT *, 'h' || age AS hospital FROM 'patients.csv'")),
+        () => Start(NodeOf("SELECT *, 'clinic_' || age AS hospital FROM 'patients.csv'")),
         Throws.InstanceOf<FaultException>().With.Message.Contain("has a column 'hospital'")
-            .And.Message.Not.Match(@"h\d"));
+            .And.Message.Not.Contain("clinic_"));
 
     private static ContainsConstraint Refused(string what, string fix) =>
         Throws.InstanceOf<FaultException>().With.Message.Contains("FA-2041").And.Message.Contains(what)
