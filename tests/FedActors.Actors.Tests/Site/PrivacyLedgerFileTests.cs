@@ -188,8 +188,12 @@ public sealed class PrivacyLedgerFileTests
         {
             var bit = (byte)(1 << at % 8);
             bytes[at] ^= bit;
-            Assert.That(Read(bytes).Damage, Is.InstanceOf<PrivacyRefusal.LedgerDamaged>().With.Property("Sequence")
-                .EqualTo(ends.Count(end => end <= at)), $"byte {at}");
+            var isVersionDigit = at == LedgerCodec.Preamble.Length - 2;
+            if (isVersionDigit)
+                Assert.That(Read(bytes).Damage, Is.InstanceOf<PrivacyRefusal.LedgerOfAnotherVersion>());
+            else
+                Assert.That(Read(bytes).Damage, Is.InstanceOf<PrivacyRefusal.LedgerDamaged>().With.Property("Sequence")
+                    .EqualTo(ends.Count(end => end <= at)), $"byte {at}");
             bytes[at] ^= bit;
         }
     }
