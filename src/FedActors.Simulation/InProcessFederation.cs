@@ -159,8 +159,9 @@ public sealed class InProcessFederation : IAsyncDisposable
     private sealed class Submitter : ReceiveActor
     {
         private const string FixOfLedgers =
-            "This folder keeps the spent privacy budget of the simulated patients, even with --fresh. Lower the cost "
-                + "of the job. To start with a full budget, remove the folder or give another --out.";
+            "This folder keeps the spent privacy budget of the simulated patients, even with --fresh. If too little "
+                + "is left, lower the cost of the job. To start with a full budget, remove the folder or give another "
+                + "--out.";
 
         private readonly List<RoundRecord> _records = [];
 
