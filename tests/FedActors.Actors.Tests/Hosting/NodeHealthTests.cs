@@ -115,11 +115,13 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         office.Federation.Revoke("riga");
         office.Federation.Package("hub", office.KitOf("hub"));
         var hub = await _federation.StartHub("");
+        const string Advice = "Replace the kit of bonn";
+        var hubKnows = LogLine.Of(hub.System, Advice);
         var bonn = await _federation.StartHospital("bonn");
         async Task<string> Reasons() => string.Concat(await bonn.Health.CheckAsync(default));
-        const string Advice = "Replace the kit of bonn";
 
         Assert.That(Reasons, Does.Contain(Advice).After(60_000, 100));
+        await hubKnows;
         var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromMinutes(1));
         Assert.That(view.Hospitals.Single(one => $"{one.Hospital}" == "bonn").OtherKit, Does.Contain(Advice));
         var findings = await new Doctor(TimeProvider.System, Tabular.HospitalTrainers.Load)
