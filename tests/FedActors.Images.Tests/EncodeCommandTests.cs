@@ -225,7 +225,8 @@ public sealed class EncodeCommandTests
     }
 
     // A script passes an empty list if 'fedactors policy encoders' has failed.
-    [TestCase("", 2)]
+    [TestCase("", 4)]
+    [TestCase(",", 2)]
     [TestCase("policy.conf", 4)]
     public void An_empty_or_malformed_list_allows_no_encoder(string list, int expected)
     {
