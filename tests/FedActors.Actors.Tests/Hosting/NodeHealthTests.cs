@@ -5,6 +5,7 @@ using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Storage;
+using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
