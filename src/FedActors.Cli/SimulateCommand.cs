@@ -5,7 +5,6 @@ using System.Text.Json;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;

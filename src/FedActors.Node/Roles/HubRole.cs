@@ -4,7 +4,6 @@ using Akka.Cluster;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Hosting;
 using Akka.Persistence;
-using FedActors.Actors;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
@@ -15,7 +14,6 @@ using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
 using Microsoft.Extensions.Logging;
 
 namespace FedActors.Roles;

@@ -8,7 +8,6 @@ using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
 using Google.Protobuf;
 
 namespace FedActors.Actors.Tests.Transport;
