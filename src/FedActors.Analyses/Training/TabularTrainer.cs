@@ -7,9 +7,7 @@ using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 
 namespace FedActors.Analyses.Training;

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Site;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Analyses;
 using FedActors.Analyses.Describe;
