@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using System.Diagnostics.CodeAnalysis;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 
@@ -196,6 +197,7 @@ public sealed class CommandShell
 }
 
 /// <summary>A command whose <c>--help</c> ends with an example.</summary>
+[SuppressMessage("Design", "CA1010", Justification = "Command is enumerable only to allow collection initializers.")]
 public sealed class CommandWithExample(string name, string description, string example) : Command(name, description)
 {
     public string Example { get; } = example;

@@ -35,8 +35,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     private IModel? _model;
     private ElementType _element;
     private ImmutableArray<GroupsQuestion>? _counts;                            // statistics with noise
-    private Action<string>? _log;                                               // null in a simulation
-    private string _query = "";
+    private readonly Action<string>? _log;                                      // null in a simulation
+    private readonly string _query = "";
 
     /// <param name="records">The patients that the hospital trains on.</param>
     /// <param name="heldOut">The patients that it evaluates on. If there are none, it uses the training

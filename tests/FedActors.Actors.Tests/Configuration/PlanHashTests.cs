@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 

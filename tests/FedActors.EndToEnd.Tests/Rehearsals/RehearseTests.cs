@@ -7,7 +7,6 @@ using System.Text.Json.Nodes;
 using FedActors.Actors.Site;
 using FedActors.Core.Jobs;
 using FedActors.Simulation.Rehearsals;
-using FedActors.TestKit;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;
 
