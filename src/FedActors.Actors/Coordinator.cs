@@ -209,7 +209,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
 
     private void Open(Step step)
     {
-        if (step.Iteration > 0 && !_isModelAnnounced)
+        if (step.Iteration > 0 && !_isModelAnnounced && PlanHash.Of(step.Plan) != _planHash)
             _submitter.Tell(new JobProtocol.ModelDecided(step.Plan));
         _isModelAnnounced |= step.Iteration > 0;
         var (next, members) = (_state.Next, _hub.Hospitals.Members);

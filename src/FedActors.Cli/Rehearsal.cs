@@ -11,11 +11,13 @@ namespace FedActors.Cli;
 
 /// <summary>
 /// Plays the operators of a federation on this machine. It starts the nodes, and then uses the hub's commands: submit,
-/// watch and export. The first node that fails ends the rehearsal.
+/// watch and export. An exact job waits for a killed node, so the rehearsal starts that node again. Any other failure of
+/// a node ends the rehearsal.
 /// </summary>
 internal sealed class Rehearsal : IAsyncDisposable
 {
     private const string Hub = LocalFederation.Hub;
+    private const int MostRestarts = 3;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(2);
@@ -31,6 +33,9 @@ internal sealed class Rehearsal : IAsyncDisposable
     private readonly TaskCompletionSource<Fault> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<string, bool> _shownWarnings = [];
     private readonly SortedDictionary<string, string> _dropouts = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _shownRounds = [];
+    private readonly Lock _starting = new();
+    private bool _restartsNodes;
 
     /// <param name="folder">An open <see cref="RehearsalFolder"/>.</param>
     /// <param name="port">The hub's port for hospitals; 0 for a free one.</param>
@@ -57,9 +62,8 @@ internal sealed class Rehearsal : IAsyncDisposable
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var work = ConductAsync(stop.Token);
         await Task.WhenAny(work, _failure.Task);
-        // A dying hub breaks the connection a moment before its end is known.
-        if (work.Exception?.InnerException is FaultException { ExitCode: ExitCode.CannotConnect })
-            await Task.WhenAny(_failure.Task, Task.Delay(StopPatience, cancel));
+        lock (_starting)
+            _restartsNodes = false;
         if (!_failure.Task.IsCompleted)
             return await work;
         await stop.CancelAsync();
@@ -98,10 +102,16 @@ internal sealed class Rehearsal : IAsyncDisposable
         await StartNodesAsync(cancel);
         var file = _federation.PathOf(Hub, "job.conf");
         await File.WriteAllTextAsync(file, _job.Text, cancel);
+        lock (_starting)
+            _restartsNodes = _job.IsExact;
         Say($"All hospitals are connected. Submitting {file}.");
-        await OperatorCommands.SubmitAsync(Endpoint, file, _terminal, cancel);
-        await WatchAsync(_job.Plan.Name, cancel);
-        var (model, warnings) = await ExportAsync(cancel);
+        var (model, warnings) = await RepeatIfHubIsAwayAsync(async () =>
+        {
+            // A hub accepts the same job only once.
+            await OperatorCommands.SubmitAsync(Endpoint, file, _terminal, cancel);
+            await WatchAsync(_job.Plan.Name, cancel);
+            return await ExportAsync(cancel);
+        }, cancel);
         var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
             .Select(node => new RehearsalResult.Process(node.Name, node.Id, node.LogFile));
         return new RehearsalResult(_job.Plan.Name, [.. Sites], model, [.. warnings, .. _dropouts.Values],
@@ -128,14 +138,51 @@ internal sealed class Rehearsal : IAsyncDisposable
         }
     }
 
-    private NodeProcess Start(string site, string nodeFile)
+    private NodeProcess Start(string site, string nodeFile, int restarts = 0)
     {
         var node = _federation.Start(new NodeLaunch(site, nodeFile));
-        _ = FailOnEndAsync();
+        _ = SuperviseAsync(node, nodeFile, restarts);
         return node;
-
-        async Task FailOnEndAsync() => _failure.TrySetResult(await ExplainEndAsync(node));
     }
+
+    private async Task SuperviseAsync(NodeProcess node, string nodeFile, int restarts)
+    {
+        var exitCode = await node.Ended;
+        if (restarts > 0 && NodeLog.RunsAlready(node.Lines))
+        {
+            Say($"  Somebody else has started node {node.Name}. The rehearsal will not stop that process.");
+            return;
+        }
+        var fault = await ExplainEndAsync(node);
+        lock (_starting)
+        {
+            if (_restartsNodes && restarts < MostRestarts && NodeLog.WasEndedFromOutside(exitCode))
+            {
+                Say($"  {fault.What} The job waits for it, so it is started again.");
+                Start(node.Name, nodeFile, restarts + 1);
+                return;
+            }
+        }
+        _failure.TrySetResult(fault);
+    }
+
+    // If the hub does not return, its supervisor reports the failure, and RunAsync cancels this loop.
+    private async Task<T> RepeatIfHubIsAwayAsync<T>(Func<Task<T>> commands, CancellationToken cancel)
+    {
+        for (var pauses = 0; ; pauses++)
+        {
+            try
+            {
+                return await commands();
+            }
+            catch (FaultException e) when (IsHubAway(e) && pauses * PollInterval < StartPatience)
+            {
+                await Task.Delay(PollInterval, _terminal.Clock, cancel);
+            }
+        }
+    }
+
+    private static bool IsHubAway(FaultException e) => e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady;
 
     private static async Task<Fault> ExplainEndAsync(NodeProcess node) =>
         NodeLog.ExplainEnd(node.Name, await node.Ended, node.Lines, node.LogFile);
@@ -162,7 +209,7 @@ internal sealed class Rehearsal : IAsyncDisposable
                 .Where(hospital => (bool)hospital!["attached"]!)
                 .Select(hospital => $"{hospital!["hospital"]}");
         }
-        catch (FaultException e) when (e.ExitCode == ExitCode.NotReady)
+        catch (FaultException e) when (IsHubAway(e))
         {
             return [];
         }
@@ -178,10 +225,12 @@ internal sealed class Rehearsal : IAsyncDisposable
                 if ($"{stage}" != "done")
                     throw JobFailure(job, $"{stage}", $"{news["reason"]}");
             }
-            else if (news["phase"] is null && news["waiting"] is null)
+            else if (news["phase"] is null && news["waiting"] is null && _shownRounds.Add(reply.Text))
             {
                 Say($"  {reply.Text}");
-                NoteDropouts(job, news);
+                // An exact job repeats the round with the missing hospital.
+                if (!_job.IsExact)
+                    NoteDropouts(job, news);
             }
         }
     }

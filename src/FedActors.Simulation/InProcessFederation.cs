@@ -189,7 +189,6 @@ public sealed class InProcessFederation : IAsyncDisposable
                 + "--out.";
 
         private readonly List<RoundRecord> _records = [];
-        private int _weights;
 
         public Submitter(
             JobProtocol.StartJob start, IActorRef coordinator, ImmutableArray<IActorRef> hospitals, string ledgers,
@@ -203,14 +202,11 @@ public sealed class InProcessFederation : IAsyncDisposable
                     case JobProtocol.JobStarted started:
                         _records.AddRange(started.Committed);
                         break;
-                    case JobProtocol.ModelDecided decided:
-                        _weights = decided.Plan.Model.Layout.Length;
-                        break;
                     case JobProtocol.RoundReported reported:
                         _records.Add(reported.Record);
                         // A commit leaves some 30 bytes of garbage for each weight, in large arrays. Without this call,
                         // the collector would free them only after several rounds.
-                        if (_weights > LargeModel)
+                        if (reported.Record.BytesDown / start.Roster.Length > LargeModel * sizeof(float))
                             GC.Collect(2, GCCollectionMode.Forced, blocking: true);
                         break;
                     case JobProtocol.JobFinished:

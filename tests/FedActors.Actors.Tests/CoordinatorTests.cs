@@ -198,13 +198,16 @@ public sealed class CoordinatorTests : ActorTest
         var database = StateDatabase.Open(Path.Combine(folder.FullName, "state.db"));
         var hub = Hub(_hospitals) with { Blobs = Sys.ActorOf(BlobStore.Props(database)) };
 
-        var coordinator = Start(hub, Plans.Small(rounds: 4));
+        var stopping = hub with { Analyses = job => new StoppedAnalysis(TrainingRounds.Alone(job), sums: 4) };
+        var coordinator = Start(stopping, Plans.Small(rounds: 6));
         var models = Reported(4);
+        ExpectMsg<JobProtocol.JobFailed>();
         AssertKept();
 
         await coordinator.GracefulStop(TimeSpan.FromSeconds(10));
         coordinator = Start(hub, Plans.Small(rounds: 6));
         models.AddRange(Reported(2));
+        ExpectMsg<JobProtocol.JobFinished>();
         AssertKept();
         coordinator.Tell(new JobProtocol.ModelWanted(), TestActor);
         Assert.That(ExpectMsg<BlobStore.Found>().Name, Is.EqualTo(models[^1]));
@@ -216,10 +219,7 @@ public sealed class CoordinatorTests : ActorTest
         List<Digest> Reported(int rounds)
         {
             ExpectMsg<JobProtocol.JobStarted>();
-            var reported = Enumerable.Range(0, rounds)
-                .Select(_ => ExpectMsg<JobProtocol.RoundReported>().Record.Model).ToList();
-            ExpectMsg<JobProtocol.JobFinished>();
-            return reported;
+            return [.. Enumerable.Range(0, rounds).Select(_ => ExpectMsg<JobProtocol.RoundReported>().Record.Model)];
         }
 
         void AssertKept()

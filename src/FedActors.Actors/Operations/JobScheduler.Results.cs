@@ -27,8 +27,7 @@ public sealed partial class JobScheduler
     private void OnModelDecided(JobProtocol.ModelDecided decided)
     {
         var plan = decided.Plan;
-        if (!IsCurrent(plan.Name) || Turn!.Prepared is not null || _plan!.StartFrom is not null
-            || PlanHash.Of(plan) == PlanHash.Of(_plan))
+        if (!IsCurrent(plan.Name) || Turn!.Prepared is not null || _plan!.StartFrom is not null)
             return;
         var meaning = string.Join('\n', plan.Model.Meaning);
         var now = _hub.Clock.GetUtcNow();

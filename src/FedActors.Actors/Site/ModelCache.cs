@@ -50,10 +50,10 @@ public sealed class ModelCache
         var known = _round;
         if (known is not null && PlanHash.Of(known.Run.Job) != PlanHash.Of(offer.Plan))
             known = null;
-        if (known is not null && IsOffered(known, offer))
-            return known;
         if (!TryGet(offer.Model, out var weights) || FindFindings(offer.Findings) is not { } findings)
             return null;
+        if (known is not null && ReferenceEquals(known.State.Weights, weights) && IsOffered(known, offer))
+            return known;
         var run = known?.Run ?? new AnalysisRun(offer.Plan, analyses(offer.Plan));
         return _round = run.PlanRound(new State(findings, weights) { Sums = offer.Id.Round - 1 }, offer.Cohort);
     }
@@ -75,7 +75,6 @@ public sealed class ModelCache
 
     private static bool IsOffered(RoundTask round, RoundProtocol.RoundOffered offer) =>
         round.State.Sums == offer.Id.Round - 1
-        && round.State.Weights.Hash == offer.Model
         && round.State.Findings.Hash == offer.Findings
         && round.Cohort.SequenceEqual(offer.Cohort);
 }

@@ -18,12 +18,19 @@ public static partial class NodeLog
         return (prefix.Groups["level"].Value, line[prefix.Length..]);
     }
 
+    /// <summary>Whether SIGTERM or SIGKILL has ended a node, and not a fault of its own.</summary>
+    public static bool WasEndedFromOutside(int exitCode) => exitCode is 0 or Signalled + 9 or Signalled + 15;
+
+    /// <summary>Whether the node did not start because another process has its folder.</summary>
+    public static bool RunsAlready(IEnumerable<string> lines) =>
+        lines.Any(line => line.Contains(FaultNumber.NodeFolderInUse.Code(), StringComparison.Ordinal));
+
     /// <summary>FA-8001 for a node that has ended.</summary>
     public static Fault ExplainEnd(string node, int exitCode, IEnumerable<string> lines, string logFile)
     {
         var how = exitCode switch
         {
-            0 => "was stopped from outside.",
+            0 or Signalled + 15 => "was stopped from outside.",
             Signalled + 9 => "was killed (SIGKILL). The system does this if memory runs out.",
             _ => $"ended with exit code {exitCode}. {LastProblems(lines)}",
         };

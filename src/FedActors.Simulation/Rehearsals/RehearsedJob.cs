@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -41,6 +42,9 @@ public sealed class RehearsedJob
     public IReadOnlyList<string> Notes => _notes;
 
     public bool IsStatistics => Plan.Model.Kind == ModelKind.None;
+
+    /// <summary>Whether the job waits for a lost hospital. Other jobs go on without it, to another result.</summary>
+    public bool IsExact => AnalysisCatalog.Create(Plan).Limits.IsExact;
 
     /// <summary>Reads the job and its patients. Writes nothing.</summary>
     /// <param name="freeBytes">The memory that the nodes may use.</param>

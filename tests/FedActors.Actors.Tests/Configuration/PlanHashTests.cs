@@ -18,7 +18,7 @@ public sealed class PlanHashTests
 
         var unhashed = ChangeEach(plan).Where(change => PlanHash.Of((JobPlan)change.Record) == PlanHash.Of(plan));
 
-        string[] free = ["Rounds", "Deadline", "Attempts", "Metric", "Keep", "Patience", "Horizon", "DistinctPatients"];
+        string[] free = ["Deadline", "Attempts", "Patience"];
         Assert.That(unhashed.Select(change => change.Property), Is.EquivalentTo(free));
     }
 

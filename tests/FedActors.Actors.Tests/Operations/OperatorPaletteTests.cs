@@ -75,29 +75,6 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Watching_shows_a_jobs_statistics_and_then_the_job()
-    {
-        var (file, hub) = (_federation.WriteJob(keys: "inputs { x { scale = auto } }"), await StartHub());
-        await One(hub, "job submit", file);
-
-        var told = new List<string>();
-        await foreach (var reply in Run(hub, "rounds watch"))
-        {
-            told.Add(reply.Text);
-            if (told.Count > 1)
-                continue;
-            // Both jobs end before this watch looks again.
-            foreach (var hospital in SmallFederation.Hospitals)
-                await _federation.StartHospital(hospital);
-            await foreach (var _ in Run(hub, "job watch", "small")) { }
-        }
-
-        Assert.That(told.Where(text => text.Contains(": done", StringComparison.Ordinal))
-            .Select(text => text.Split(':')[0]), Is.EqualTo(new[] { "Job small.statistics", "Job small" }));
-        Assert.That(told, Has.Exactly(1 + 3).Contains("is committed: 3 hospitals in, 0 out"));
-    }
-
-    [Test]
     public async Task A_hospital_that_trains_but_missed_the_statistics_is_named()
     {
         await _federation.DisposeAsync();

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.TestKit;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
+using FedActors.Actors.Tests.Simulation;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
@@ -31,8 +32,29 @@ public sealed class WaitingJobTests : VirtualTimeTest
         _hospitals = new RemoteHospitals(() => _members, Patience, Clock);
         _hospitals.Open(_gateway);
         Hear();
-        _scheduler = Sys.ActorOf(JobScheduler.Props(
-            new HubServices(_hospitals, _blobs, new ModelCache(), Clock, ActorRefs.Nobody, null), _hospitals, null));
+        var hub = new HubServices(_hospitals, _blobs, new ModelCache(), Clock, ActorRefs.Nobody, null)
+        {
+            Analyses = job => job.Name == "exact" ? new OlderThanMean(job) : TrainingRounds.Alone(job),
+        };
+        _scheduler = Sys.ActorOf(JobScheduler.Props(hub, _hospitals, null));
+    }
+
+    [Test]
+    public async Task An_exact_job_waits_for_an_absent_hospital_until_its_deadline_and_names_it()
+    {
+        Tell("exact", "secure-aggregation.enabled = off, cohort.patience = 5m");
+        ExpectMsg<JobScheduler.Accepted>();
+        await LookAsync();
+        // The coordinator reads its journal on another thread, and then reports whom it needs.
+        await AwaitAssertAsync(() => Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)")));
+        await LookAsync();
+        Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
+
+        Advance(TimeSpan.FromMinutes(5));
+        await LookAsync();
+
+        Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Failed));
+        Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)").And.Contain("job.cohort.patience"));
     }
 
     [Test]

@@ -1,11 +1,13 @@
 using Akka.Actor;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Storage;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 using FedActors.PetabridgeCmd;
 using Petabridge.Cmd;
 using Host = Petabridge.Cmd.Host.PetabridgeCmd;
@@ -120,6 +122,8 @@ public sealed class FedPaletteHandlerTests : ActorTest
                     [new JobScheduler.JobView(job, stage, null)],
                         [new JobScheduler.HospitalView(new HospitalId("berlin"), false, null, null)]));
             });
+            var result = new JobResult("small", JobPlan.Train, ["berlin", "paris"]).ToBytes();
+            Receive<JobScheduler.ResultWanted>(_ => Sender.Tell(new BlobStore.Found(Digest.Of(result), [.. result])));
             Receive<JobScheduler.Ask>(ask => Sender.Tell(ask.Job == "small"
                 ? new JobProtocol.JobRecords(stage == JobStage.Done ? [record] : [], [])
                 : new JobScheduler.Refused(ExitCode.BadInput, [])));

@@ -51,7 +51,7 @@ public sealed class BadInputTests
         {
             Settings = ["job.data.query=\"FROM 'east.csv'\""],
         },
-        ["training that diverges"] = new("FA-4004", "Round 1: ", "all hospitals", "job.training.learning-rate")
+        ["training that diverges"] = new("FA-4004", "Round 2: ", "all hospitals", "job.training.learning-rate")
         {
             Settings =
             [

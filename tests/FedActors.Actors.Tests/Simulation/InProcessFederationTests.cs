@@ -58,11 +58,11 @@ public sealed class InProcessFederationTests
         Algorithm algorithm, bool secure, params string[] localLayers)
     {
         var sites = Plans.Sites();
-        JobPlan Plan(int rounds) => Plans.Small(rounds, algorithm: algorithm, secure: secure, localLayers: localLayers);
-        var undisturbed = await Run(Plan(6), sites, "undisturbed");
-        await Run(Plan(2), sites, "stopped");
+        var plan = Plans.Small(rounds: 6, algorithm: algorithm, secure: secure, localLayers: localLayers);
+        var undisturbed = await Run(plan, sites, "undisturbed");
+        await RunTwoRounds(plan, sites);
 
-        var resumed = await Run(Plan(6), sites, "stopped");
+        var resumed = await Run(plan, sites);
 
         Assert.That(resumed.Select(record => record.Model), Is.EqualTo(undisturbed.Select(record => record.Model)));
     }
@@ -159,7 +159,7 @@ public sealed class InProcessFederationTests
             Training = Plans.Small().Training with { Rounds = 9, LearningRate = 60 },
         };
         if (stopped)
-            await Run(plan with { Training = plan.Training with { Rounds = 2 } }, sites);
+            await RunTwoRounds(plan, sites);
 
         var records = await Run(plan, sites);
 
@@ -238,13 +238,13 @@ public sealed class InProcessFederationTests
     [Test]
     public async Task A_model_whose_answers_are_no_numbers_is_not_committed_and_the_last_good_model_stays()
     {
-        var (sites, small) = (Plans.Sites(), Plans.Small(rounds: 2));
+        var (sites, small) = (Plans.Sites(), Plans.Small(rounds: 3));
         var plan = small with { Model = small.Model with { Kind = ModelKind.Mlp, Hidden = [5] } };
-        var good = await Run(plan, sites);
+        var good = await Run(plan, sites, "undisturbed");
+        await RunTwoRounds(plan, sites);
 
-        var failure = Assert.ThrowsAsync<FaultException>(() => Run(
-            plan with { Training = plan.Training with { Rounds = 3 } }, sites,
-            judged: InAnotherUnit(sites[0].Patients)))!;
+        var failure = Assert.ThrowsAsync<FaultException>(() =>
+            Run(plan, sites, judged: InAnotherUnit(sites[0].Patients)))!;
 
         Assert.That(failure.Message,
             Does.Contain("FA-4004").And.Contain("Round 3").And.Contain("job.training.learning-rate"));
@@ -466,6 +466,19 @@ public sealed class InProcessFederationTests
             CancellationToken.None);
 
         void Watch(JobProtocol.IJobMessage message) => _finished = message as JobProtocol.JobFinished ?? _finished;
+    }
+
+    // Leaves the journals of a job that was stopped before its third round.
+    private async Task RunTwoRounds(JobPlan plan, Plans.SampleSite[] sites)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(_folder, "state")).FullName;
+        var hospitals = sites.ToDictionary(
+            site => site.Hospital, IHospitalData (site) => new TrainerData(new TabularTrainer(site.Patients)));
+        await using var federation = InProcessFederation.Start(plan,
+            job => new StoppedAnalysis(TrainingRounds.Alone(job), sums: 2), hospitals, SimulationStorage.In(folder), null);
+        var stop = Assert.ThrowsAsync<FaultException>(() =>
+            federation.RunAsync(plan, PlanHash.Of(plan), [.. hospitals.Keys], _ => { }, CancellationToken.None));
+        Assert.That(stop!.Faults.Single().Number, Is.EqualTo(FaultNumber.JobAborted));
     }
 
     private async Task<ImmutableArray<double>> ModelAfter(Plans.SampleSite[] sites, int round)

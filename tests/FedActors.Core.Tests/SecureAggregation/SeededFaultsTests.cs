@@ -74,9 +74,9 @@ public class SeededFaultsTests
             $"{fault.Red} stays green: {result.PassCount} passed, {result.SkipCount} skipped");
     }
 
-    // Tabular and TestKit need the internals of the broken Core, as in Core's project file.
+    // Analyses and TestKit need the internals of the broken Core, as in Core's project file.
     private const string Marks = """
-        [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("FedActors.Tabular")]
+        [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("FedActors.Analyses")]
         [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("FedActors.TestKit")]
         static class Seeded { public static int Fault; }
         """;

@@ -1,0 +1,23 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Studies;
+
+namespace FedActors.TestKit;
+
+/// <summary>Aborts a job after a number of sums. Until then, it has the states of the given analysis.</summary>
+public sealed class StoppedAnalysis(IAnalysis analysis, int sums) : IAnalysis
+{
+    public Disclosure Limits => analysis.Limits;
+
+    public State Start(State before) => analysis.Start(before);
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums == sums)
+            throw new FaultException(new Fault(FaultNumber.JobAborted, "The test stops the job.", "", ""));
+        return analysis.NextStep(state);
+    }
+
+    public State Fold(State state, OpenSum sum) => analysis.Fold(state, sum);
+
+    public JobResult Finish(State state, JobResult result) => analysis.Finish(state, result);
+}
