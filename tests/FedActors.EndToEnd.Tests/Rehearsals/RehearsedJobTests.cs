@@ -15,7 +15,7 @@ public sealed class RehearsedJobTests
     [Test]
     public void The_hub_gets_every_input_with_its_settings_in_the_order_of_the_table()
     {
-        using var job = new MadeUpJob("""inputs { crp { transform = log }, "*" { missing = drop } }""");
+        using var job = new MadeUpJob("""inputs { age { missing = drop }, crp { transform = log }, "*" { missing = drop } }""");
 
         var inputs = Preparation.Of(ReadAtHub(job.Options).Model).Inputs;
 
@@ -37,7 +37,7 @@ public sealed class RehearsedJobTests
 
     [TestCase("mean radius")]
     [TestCase("a.b")]
-    [TestCase("null")]
+    [TestCase("nullipara")]
     [TestCase("include")]
     [TestCase("007")]
     [TestCase("say \"${x}\" # now, {}, \\")]
