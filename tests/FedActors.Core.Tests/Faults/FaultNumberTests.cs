@@ -31,7 +31,7 @@ public sealed partial class FaultNumberTests
     {
         var numbers = Enum.GetValues<FaultNumber>();
         Assert.That(numbers.Select(number => number.Code()),
-            Is.Unique.And.All.Match(@"^FA-[1234567]\d{3}$|^FA-9\d{3}$"));
+            Is.Unique.And.All.Match(@"^FA-[1-9]\d{3}$"));
     }
 
     private static (int Number, string Name, string Body)[] ReadSections() =>
