@@ -1,6 +1,7 @@
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
+using FedActors.Analyses.Validation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -24,9 +25,13 @@ public static class AnalysisCatalog
     {
         var inputs = new PrepareInputs(job);
         yield return inputs;
+        yield return new DescribeModel(inputs.PlanIn);
         yield return new TrainingRounds(job, inputs.PlanIn);
         // Exact sums would reveal more than the epsilon of a job with noise says.
         if (job is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off })
             yield return new CoxBaseline(inputs.PlanIn);
+        yield return job.Privacy.Mode == PrivacyMode.Off
+            ? new Sequence(new CountPatients(inputs.PlanIn), new EvaluateModel(inputs.PlanIn))
+            : new EvaluateWithNoise(job, inputs.PlanIn);
     }
 }

@@ -3,7 +3,7 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Core.Evaluation;
-using FedActors.Simulation.Results;
+using FedActors.Reports;
 
 namespace FedActors.Cli;
 

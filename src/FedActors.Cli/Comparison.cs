@@ -1,8 +1,9 @@
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 using Spectre.Console;
 
 namespace FedActors.Cli;

@@ -11,8 +11,8 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Data.Drafting;
 using FedActors.Data.Queries;
+using FedActors.Reports.Comparisons;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 using Spectre.Console;
 using static FedActors.Cli.CommandOptions;
 

@@ -8,8 +8,10 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Reports;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
 using static FedActors.Cli.CommandOptions;
@@ -93,13 +95,26 @@ internal static class OperatorCommands
     public static IAsyncEnumerable<OperatorReply> WatchAsync(string node, string job, CancellationToken cancel) =>
         OperatorClient.RunAsync(new OperatorRequest.WatchJob(job), UriOf(node), cancel);
 
-    /// <summary>Fetches a job's model from the hub, and writes its files into a folder.</summary>
-    public static async Task<TrainedModel> ExportModelAsync(
-        string node, string job, string folder, CancellationToken cancel)
+    /// <summary>Fetches a job's result from the hub, and writes its files into a folder.</summary>
+    /// <param name="story">The words of the report.</param>
+    public static async Task<JobResult> ExportAsync(
+        string node, string job, string folder, DataStory story, CancellationToken cancel)
     {
-        var model = TrainedModel.Of(await AnswerAsync(node, new OperatorRequest.ExportJob(job), cancel));
-        new ResultFolder(folder).WriteModel(model);
-        return model;
+        var answer = (await AnswerAsync(node, new OperatorRequest.ExportJob(job), cancel)).AsObject();
+        var parameters = answer["parameters"].Deserialize<double[]>();
+        answer.Remove("parameters");
+        var result = answer.Deserialize<JobResult>(ResultJson.Indented)!;
+        var files = new ResultFolder(folder);
+        if (result.Description is not null)
+            files.WritePatients(new DescribedPatients(result, story, IsSimulation: false));
+        else
+            files.WriteResult(result);
+        if (parameters is null)
+            return result;
+        var model = TrainedModel.Read(result, parameters);
+        files.WriteModel(model);
+        files.WriteReport(new ModelView(result, model.Model, story));
+        return result;
     }
 
     private static CommandWithExample Create(OperatorCommand command, Terminal terminal, Option<bool> json)
@@ -109,7 +124,7 @@ internal static class OperatorCommands
         var node = Node;
         made.Add(node);
         var output = Optional<string?>("--out", "DIR",
-            "Writes model.json, model.safetensors and model.onnx into this folder, as a simulation does.");
+            "Writes result.json, report.html, the tables and the model into this folder, as a simulation does.");
         if (command is { Group: "job", Name: "export" })
             made.Add(output);
         made.SetAction(async (parsed, cancel) =>
@@ -154,11 +169,10 @@ internal static class OperatorCommands
         if (File.Exists(Path.Combine(folder, "summary.json")))
             throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
                 "The folder holds the results of a simulation.", folder, "Give another folder with --out."));
-        var model = await ExportModelAsync(node, job, folder, cancel);
-        terminal.Notes(model.Notes);
-        terminal.OutputText.WriteLine(isJson
-            ? new JsonObject { ["job"] = model.Job, ["modelSha256"] = model.Sha256, ["folder"] = folder }.ToJsonString()
-            : $"The model of {model.Job} is in {folder}.");
+        var result = await ExportAsync(node, job, folder, DataStory.None, cancel);
+        terminal.Notes(result.Warnings.Select(warning => $"{warning}"));
+        var document = new JsonObject { ["job"] = job, ["modelSha256"] = result.ModelSha256, ["folder"] = folder };
+        terminal.OutputText.WriteLine(isJson ? document.ToJsonString() : $"The result of {job} is in {folder}.");
         return (int)ExitCode.Done;
     }
 

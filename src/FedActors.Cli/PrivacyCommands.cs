@@ -7,7 +7,7 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Simulation.Results;
+using FedActors.Reports;
 using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;

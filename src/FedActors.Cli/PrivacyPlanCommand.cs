@@ -6,8 +6,8 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
-using FedActors.Simulation.Results;
-using static FedActors.Simulation.Results.ResultText;
+using FedActors.Reports;
+using static FedActors.Reports.ResultText;
 
 namespace FedActors.Cli;
 

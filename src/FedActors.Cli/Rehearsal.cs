@@ -5,7 +5,6 @@ using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Simulation.Rehearsals;
-using FedActors.Simulation.Results;
 
 namespace FedActors.Cli;
 
@@ -101,10 +100,12 @@ internal sealed class Rehearsal : IAsyncDisposable
         Say($"All hospitals are connected. Submitting {file}.");
         await OperatorCommands.SubmitAsync(Endpoint, file, _terminal, cancel);
         await WatchAsync(_job.Plan.Name, cancel);
-        var (model, warnings) = await ExportAsync(cancel);
+        var story = _job.Opened.Source.Story;
+        var result = await OperatorCommands.ExportAsync(Endpoint, _job.Plan.Name, _folder, story, cancel);
+        var warnings = result.Warnings.Select(warning => $"{warning}").Concat(_dropouts.Values);
         var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
             .Select(node => new RehearsalResult.Process(node.Name, node.Id, node.LogFile));
-        return new RehearsalResult(_job.Plan.Name, [.. Sites], model, [.. warnings, .. _dropouts.Values],
+        return new RehearsalResult(_job.Plan.Name, [.. Sites], result.ModelSha256, [.. warnings],
             _terminal.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint, [.. nodes]);
     }
 
@@ -201,20 +202,6 @@ internal sealed class Rehearsal : IAsyncDisposable
             if (_dropouts.TryAdd(hospital, warning.TrimEnd()))
                 Say($"  {warning}");
         }
-    }
-
-    private async Task<(string? Model, IEnumerable<string> Warnings)> ExportAsync(CancellationToken cancel)
-    {
-        if (!_job.IsStatistics)
-        {
-            var model = await OperatorCommands.ExportModelAsync(Endpoint, _job.Plan.Name, _folder, cancel);
-            return (model.Sha256, model.Notes);
-        }
-        var patients = await StatsCommand.ExportAsync(Endpoint, _job.Plan, _job.Opened.Source.Story, cancel);
-        new ResultFolder(_folder).WritePatients(patients);
-        var figures = JsonSerializer.Serialize(patients.Shown, ResultJson.Indented);
-        await File.WriteAllTextAsync(Path.Combine(_folder, RehearsalFolder.Statistics), figures + "\n", cancel);
-        return (null, patients.Notes);
     }
 
     // A hospital hides a failed training from the hub, because the failure may depend on a patient. Only its log tells.

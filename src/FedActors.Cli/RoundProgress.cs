@@ -1,6 +1,7 @@
 using System.Globalization;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 using Spectre.Console;
 
 namespace FedActors.Cli;

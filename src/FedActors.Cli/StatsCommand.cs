@@ -1,12 +1,15 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Analyses.Describe;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
+using FedActors.Reports;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
 using Spectre.Console;
@@ -41,11 +44,17 @@ internal static class StatsCommand
             var patients = parsed.GetValue(node) is { } hub
                 ? await AskAsync(terminal, hub, file, cancel)
                 : SimulatedJob.Describe(options, cancel);
-            terminal.Notes(patients.Notes);
-            var page = new ResultFolder(options.FolderOf(patients.Plan)).WritePatients(patients);
-            terminal.Answer(parsed.GetValue(json), patients.Shown, () => Print(terminal.Output, patients, page));
+            Publish(patients, options.OutDirectory, terminal, parsed.GetValue(json));
         });
         return command;
+    }
+
+    /// <summary>Writes the result's files, and prints its figures.</summary>
+    public static void Publish(DescribedPatients patients, string? folder, Terminal terminal, bool isJson)
+    {
+        terminal.Notes(patients.Notes.Concat(patients.Result.Warnings.Select(warning => $"{warning}")));
+        var page = new ResultFolder(folder ?? Path.Combine("out", patients.Result.Job)).WritePatients(patients);
+        terminal.Answer(isJson, patients.Result.Description!, () => Print(terminal.Output, patients, page));
     }
 
     // Submits a statistics job with the same columns, and waits for its result.
@@ -80,18 +89,10 @@ internal static class StatsCommand
                 terminal.ProgressText.WriteLine(last = reason);
             await Task.Delay(TimeSpan.FromSeconds(1), terminal.Clock, cancel);
         }
+        var answer = await OperatorCommands.AnswerAsync(node, new OperatorRequest.ExportJob(name), cancel);
+        var result = answer.Deserialize<JobResult>(ResultJson.Indented)! with { Job = name };
         // A job for a federation may have no data section. Its faults do not matter here.
-        return await ExportAsync(node, plan with { Name = name }, read.ReadPatients([]).Story, cancel);
-    }
-
-    /// <summary>Fetches the result of a finished statistics job from a hub.</summary>
-    public static async Task<DescribedPatients> ExportAsync(
-        string node, JobPlan plan, DataStory story, CancellationToken cancel)
-    {
-        var result = await OperatorCommands.AnswerAsync(node, new OperatorRequest.ExportJob(plan.Name), cancel);
-        var stored = JobResult.Parse(Encoding.UTF8.GetBytes(result["result"]!.ToJsonString()));
-        var patients = new DescribedPatients(DescribePatients.Read(stored), plan, story, IsSimulation: false);
-        return patients with { Notes = [.. patients.Shown.Doubts()] };
+        return new DescribedPatients(result, read.ReadPatients([]).Story, IsSimulation: false);
     }
 
     private static void Print(IAnsiConsole console, DescribedPatients patients, string page)

@@ -7,8 +7,9 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 using MathNet.Numerics.Distributions;
 using Spectre.Console;
 

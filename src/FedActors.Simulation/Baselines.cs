@@ -7,7 +7,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Data.Queries;
-using FedActors.Simulation.Results;
+using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;
 
@@ -30,17 +30,14 @@ public sealed record Baselines(
     /// <summary>Why there is no ensemble; empty if there is one.</summary>
     public string EnsembleFailed { get; init; } = "";
 
-    /// <summary>Stands for the reason in a run without a comparison.</summary>
-    public const string NotAsked = "Only the federated model was trained.";
-
     /// <summary>For a run without a comparison.</summary>
     public static Baselines LeftOut(FederatedData data)
     {
         return new Baselines([], null, [.. data.Hospitals.Select(one =>
-            new AloneModel(one.Hospital, one.Train.Units, [], null) { Failed = NotAsked })], null)
+            new AloneModel(one.Hospital, one.Train.Units, [], null) { Failed = RunSummary.NotAsked })], null)
         {
-            PooledFailed = NotAsked,
-            EnsembleFailed = NotAsked,
+            PooledFailed = RunSummary.NotAsked,
+            EnsembleFailed = RunSummary.NotAsked,
         };
     }
 

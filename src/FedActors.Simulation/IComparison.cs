@@ -5,7 +5,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
-using FedActors.Simulation.Results;
+using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;
 

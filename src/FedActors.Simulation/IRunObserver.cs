@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
-using FedActors.Simulation.Results;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;
 
@@ -41,9 +42,6 @@ public sealed record RunOutcome(
     int ResumedAfterRound)
 {
     /// <summary>A warning if training did not go well, with what to check; else null.</summary>
-    public Fault? Warning => WarningOf(Rounds);
-
-    /// <inheritdoc cref="Warning"/>
-    internal static Fault? WarningOf(IReadOnlyList<RoundLine> rounds) => TrainingCheck.Of(
-        [.. rounds.Select(line => new TrainingCheck.Course(line.Loss, line.Shortened, line.Failed))]);
+    public Fault? Warning => TrainingCheck.Of(
+        [.. Rounds.Select(line => new TrainingCheck.Course(line.Loss, line.Shortened, line.Failed))]);
 }

@@ -5,7 +5,8 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Data.Queries;
-using FedActors.Simulation.Results;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;
 
@@ -34,29 +35,15 @@ public static class ImagePage
         var gallery = new ImageGallery(new Predictions(given, patients.Outcomes), model.Model.Classes, threshold);
         int[] shown = [.. gallery.Rows.Select(row => records.Rows[row])];
         var files = table.Find(PatientSource.FileColumn)!;
-        gallery.Add(shown.Length > 0 && model.Model.Network.Length > 0
+        var images = shown.Length > 0 && model.Model.Network.Length > 0
             ? await NetworkPrediction.ShowAsync(model, table, shown, folders, cancel)
-            : ImagePrograms.Previews([.. shown.Select(row => files.Text(row) ?? "")], folders, cancel),
-            row => files.Text(records.Rows[row])!);
-        var images = gallery.ToHtml(CaseWords.Neutral with { Positive = known.Target.Name });
-        if (images.Markup.Length == 0)
+            : ImagePrograms.Previews([.. shown.Select(row => files.Text(row) ?? "")], folders, cancel);
+        foreach (var (row, seen) in gallery.Rows.Zip(images))
+            gallery.Add(row, files.Text(records.Rows[row])!, seen.Image, seen.Marked);
+        if (gallery.IsEmpty)
             throw new FaultException(new Fault(FaultNumber.DataFileMissing, "No image can be shown.", "--report",
                 "Name the folder of the images with a second --data. The model must predict yes and no, or classes."));
         var metrics = ComparedMetrics.Of(patients, given, threshold);
-        return ReportStyle.Page($"{model.Job}: your images", Html.Of($"""
-            <header>
-            <h1>{model.Job}: your images</h1>
-            <p class="answer">The model is right for <strong>{ResultText.Percent(metrics.Accuracy)}</strong> of
-            {patients.Rows:#,0} images.{(metrics.AurocInterval is { Low: >= 0 } interval
-                ? $" Its AUROC is {ResultText.Score(metrics.Auroc)} (95 % interval "
-                    + $"{ResultText.Score(interval.Low)} to {ResultText.Score(interval.High)}). 0.5 means chance."
-                : "")}</p>
-            <p>If the model has learnt from these images, it will do worse on new ones.</p>
-            </header>
-            <section>
-            <h2>Where can I trust it?</h2>
-            {images}
-            </section>
-            """));
+        return Pages.Render(new OwnImages(model.Job, known.Target.Name, metrics, gallery));
     }
 }

@@ -1,5 +1,6 @@
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Simulation.Results;
 
 namespace FedActors.Simulation;
 
@@ -60,6 +61,7 @@ public sealed class OutputFolder : IDisposable
             "state.db", "state.db-wal", "state.db-shm", "hospitals.db", "hospitals.db-wal", "hospitals.db-shm",
             "summary.json", "rounds.jsonl", "model.json", "model.safetensors", "model.onnx", "report.html",
         ];
+        new ResultFolder(path).DeleteResult();
         foreach (var file in left)
             File.Delete(System.IO.Path.Combine(path, file));
         foreach (var name in (string[])["spool", "trainers"])

@@ -9,7 +9,7 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
-using FedActors.Simulation.Results;
+using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;
 
@@ -20,7 +20,7 @@ internal static class RunMetrics
         "The program sent no predictions, so nobody knows how good the model is. "
             + "docs/trainers.md shows how to send them.";
 
-    /// <summary>The content of <c>summary.json</c>, without coefficients and warnings.</summary>
+    /// <summary>The content of <c>summary.json</c>, without warnings.</summary>
     /// <param name="answers">The federated model's predictions for the test patients; null if there are none.</param>
     public static RunSummary SummaryOf(
         SimulatedJob job, TrainedModel file, Predictions? answers, double threshold,
@@ -54,7 +54,7 @@ internal static class RunMetrics
             },
             AloneSummary.Of([.. alone]),
             ComparedMetrics.Of(baselines.Ensemble, federated.N, baselines.EnsembleFailed),
-            SecurityOf(plan, hospitals.Length),
+            model.Result.SecureAggregation!,
             PrivacyOf(plan, hospitals, privacy) with { Caveat = string.Join(' ', CaveatsOf(job)) },
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
             ParticipationOf(hospitals, records),
@@ -67,7 +67,7 @@ internal static class RunMetrics
         {
             Patients = PatientsOf(job, file.Preparation),
             Threshold = plan.Model.Outcome == OutcomeKind.Binary ? threshold : null,
-            AtSpecificity = answers is not null && ReportPlots.HasBoth(answers)
+            AtSpecificity = answers is not null && federated.Auroc >= 0
                 ? AtSpecificity(answers, plan.Evaluation.Specificity)
                 : null,
         };
@@ -163,23 +163,15 @@ internal static class RunMetrics
             hospitals.Count(hospital => records.All(record => record.Included.Contains(hospital))),
             records.Sum(record => record.Dropped.Length));
 
-    private static SecureAggregationSummary SecurityOf(JobPlan plan, int hospitals)
-    {
-        if (!plan.SecureAggregation.Enabled)
-            return new SecureAggregationSummary(false, 0, plan.SecureAggregation.RingBits, 0, 0);
-        var thresholds = RoundCode.ThresholdsOf(plan, FederationState.CohortSize(hospitals, plan.CohortRules));
-        return new SecureAggregationSummary(
-            true, thresholds.Quorum, plan.SecureAggregation.RingBits, thresholds.ToleratedDropouts, thresholds.Corrupt);
-    }
-
     private static PrivacySummary PrivacyOf(JobPlan plan, HospitalId[] hospitals, SimulatedPrivacy privacy)
     {
         if (plan.Privacy.Mode == PrivacyMode.Off)
             return PrivacySummary.None(hospitals.Select(hospital => hospital.ToString()));
         var cohort = FederationState.CohortSize(hospitals.Length, plan.CohortRules);
         var terms = JobPrivacy.Terms(plan, cohort);
+        var cost = JobPrivacy.AddUpCost(plan, terms);
         return new PrivacySummary(
-            Names.Of(plan.Privacy.Mode), terms.Cost.Epsilon, terms.Cost.Delta, JobPrivacy.NoiseMultiplier(plan),
+            Names.Of(plan.Privacy.Mode), cost.Epsilon, cost.Delta, JobPrivacy.NoiseMultiplier(plan),
             [.. privacy.Spent.Select(one =>
                 new HospitalPrivacy(one.Hospital.ToString(), one.Spent.Epsilon, one.Spent.Delta, one.Limit.Epsilon))])
         {

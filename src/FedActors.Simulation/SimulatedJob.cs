@@ -14,6 +14,7 @@ using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Reports;
 using FedActors.Simulation.Results;
 
 namespace FedActors.Simulation;
@@ -28,6 +29,7 @@ public sealed record SimulatedJob(
     JobPlan Plan, PatientSource Source, Cohort Cohort, FederatedData Data, ImmutableArray<string> Notes)
 {
     private const int MostDifferences = 5;
+    private const int MostMasked = 32;
 
     /// <summary>FedActors' own trainer for each hospital.</summary>
     /// <remarks>Without noise, the trainers share the tables of <see cref="Data"/>. With noise, a trainer treats
@@ -214,17 +216,19 @@ public sealed record SimulatedJob(
             Model = new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing, Meaning = plan.Model.Meaning },
             Start = null,
         };
-        // The totals are the same without masks, and a table of one or two hospitals can be described too.
-        var quick = counting with
-        {
-            Cohort = counting.Cohort with { Minimum = 1 },
-            SecureAggregation = counting.SecureAggregation with { Enabled = false },
-        };
-        var described = DescribePatients.Read(Analyse(quick, AnalysisCatalog.Create, cohort).Result);
-        notes.AddRange([.. described.Doubts().Except(notes)]);
+        // The totals are the same without masks. Two hospitals are too few for masks, and hundreds take minutes.
+        var hospitals = cohort.Hospitals.Length;
+        if (hospitals < RoundCode.LeastCohort(counting, hospitals) || hospitals > MostMasked)
+            counting = counting with
+            {
+                Cohort = counting.Cohort with { Minimum = 1 },
+                SecureAggregation = counting.SecureAggregation with { Enabled = false },
+            };
+        var result = Analyse(counting, AnalysisCatalog.Create, cohort).Result;
+        notes.RemoveAll(note => result.Warnings.Any(warning => warning.Text == note));
         if (cohort.OfNoHospital.Count > 0)
             notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. They are not counted.");
-        return new DescribedPatients(described, counting, source.Story, IsSimulation: true) { Notes = notes };
+        return new DescribedPatients(result, source.Story, IsSimulation: true) { Notes = notes };
     }
 
     // The usual limit suits hospitals with some thousand patients. With noise, it also decides how much noise there is.

@@ -7,6 +7,7 @@ using FedActors.Analyses.Export;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Validation;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
@@ -14,6 +15,8 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Data.Queries;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Results;
 
 namespace FedActors.Simulation;
@@ -73,6 +76,7 @@ public static class SimulationRun
         using var privacy = PrivacyOf(job, folder);
         var results = new ResultFolder(folder.Path);
         var lines = new List<RoundLine>();
+        var told = job.Notes.ToHashSet();
         var committedBefore = 0;
         var releases = 0L;
         JobProtocol.JobFinished? model = null;
@@ -96,7 +100,7 @@ public static class SimulationRun
         }
         records = RoundRecord.ListIterations(records);
         var finishedBefore = committedBefore == records.Length;
-        var words = WordsOf(story, plan.Model);
+        var words = CaseWords.Choose(story, plan.Model);
         var tested = TestHashOf(plan, data, threshold);
         if (finishedBefore && results.Read() is { Summary: var stored, Rounds: var storedLines }
             && (stored.ModelSha256, stored.TestSha256) == ($"{model!.Model}", tested)
@@ -106,8 +110,10 @@ public static class SimulationRun
                 observer.Note(warning);
             return new RunOutcome(stored, storedLines, words, folder.Path, AlreadyFinished: true, committedBefore);
         }
-        var file = TrainedModelOf(plan, model!, threshold);
+        var result = model!.Result;
+        var file = TrainedModel.Read(result, [.. model.State.Weights.As(plan.Model.Layout).Parameters]);
         results.WriteModel(lines, file);
+        results.WriteResult(result);
         if (comparing is { IsCompleted: false })
             observer.Note("The model is saved. The models for the comparison are not ready yet.");
         // A program may send no predictions. Then there is nothing to compare.
@@ -120,44 +126,42 @@ public static class SimulationRun
         var others = compares
             ? await (comparing ?? comparison.TrainOthersAsync(cancel)).WaitAsync(cancel)
             : Baselines.LeftOut(data);
-        // Noise keeps a model away from the best fit on purpose.
-        var warnings = plan.Privacy.Mode == PrivacyMode.Off ? new List<string>() : null;
-        var summary = RunMetrics.SummaryOf(job, file, answers, threshold, records, model!, others, privacy) with
-        {
-            Coefficients = Coefficient.Of(file, data, job.Cohort.Table, plan.Training.L2, warnings),
-        };
+        var summary = RunMetrics.SummaryOf(job, file, answers, threshold, records, model, others, privacy);
         var remarks = summary.Federated.Contradicting(summary.Alone.ByHospital).Union(SwappedTargets(job, file))
             .Select(hospital => $"{hospital}: {HospitalChecks.SwappedTarget}").ToList();
         if (answers is not null && double.IsNaN(summary.Federated.Main ?? double.NaN))
             remarks.Add($"The {MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name} cannot be computed, "
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.");
-        if (file is { Baseline: not null, Caveat: { } caveat })
-            remarks.Add(caveat);
         if (plan.Evaluation.Keep == KeptModel.Best)
             remarks.Add($"The job keeps the model of round {model!.Result.KeptRound ?? records.Length:#,0} of "
                 + $"{records.Length:#,0}. The hospitals chose it on their test patients, so its figures are somewhat too good.");
-        summary = summary with { Warnings = [.. warnings ?? [], .. remarks], TestSha256 = tested };
-        foreach (var warning in summary.Warnings)
-            observer.Note(warning);
+        summary = summary with { Warnings = [.. result.Warnings.Select(one => $"{one}"), .. remarks] };
+        summary = summary with { TestSha256 = tested };
+        foreach (var warning in result.Warnings.Where(one => !told.Contains(one.Text)))
+            observer.Note($"{warning}");
+        remarks.ForEach(observer.Note);
         var gallery = answers is null ? null : new ImageGallery(answers, plan.Model.Classes, threshold);
         var tests = Records.All(data.TestRecords);
-        if (tests.Table.Files is { } files)
-            gallery?.Add(await comparison.ShowAsync(file.Parameters, gallery.Rows, cancel),
-                row => files.Text(tests.Rows[row])!);
-        var extras = new ReportExtras(
-            story.Title, words, [.. data.Hospitals.Select(CountsOf)], CommandOf(options), story.Attribution)
+        if (gallery is not null && tests.Table.Files is { } files)
         {
-            HeldOut = answers,
+            var images = await comparison.ShowAsync(file.Parameters, gallery.Rows, cancel);
+            foreach (var (row, seen) in gallery.Rows.Zip(images))
+                gallery.Add(row, files.Text(tests.Rows[row])!, seen.Image, seen.Marked);
+        }
+        var simulation = new SimulationView(summary, lines, [.. data.Hospitals.Select(CountsOf)], CommandOf(options))
+        {
             Images = gallery,
-            Notes = [.. job.Notes, .. remarks],
-            Warnings = [.. warnings ?? []],
+            Notes = [.. job.Notes.Except(result.Warnings.Select(warning => warning.Text)), .. remarks],
             Characteristics = Characteristics.Of(
-                job.Cohort, file.Preparation, Report.Capital(words.Case), Report.Capital(story.Plural)),
-            L2 = plan.Training.L2,
-            IsThresholdGiven = plan.Evaluation.Threshold is not null,
-            Specificity = plan.Evaluation.Specificity,
+                job.Cohort, file.Preparation, ResultText.Capital(words.Case), ResultText.Capital(story.Plural)),
         };
-        results.WriteComparison(summary, lines, file, extras);
+        var knowsMore = result.Metrics is null || job.Cohort.OfNoHospital.Count > 0;
+        if (answers is not null && knowsMore && summary.Patients.HeldOut > 0)
+        {
+            var heldOut = answers with { Patients = data.Test.UnitOfRow };
+            simulation = simulation with { Test = ModelTest.Run(plan, heldOut, threshold) };
+        }
+        results.WriteReport(new ModelView(result, file.Model, story, simulation));
         return new RunOutcome(summary, [.. lines], words, folder.Path, finishedBefore, committedBefore);
 
         RoundLine NextLine(RoundRecord record) =>
@@ -185,7 +189,7 @@ public static class SimulationRun
                     if (plan.Privacy.Mode != PrivacyMode.Off)
                     {
                         var cohort = FederationState.CohortSize(data.Hospitals.Length, plan.CohortRules);
-                        foreach (var warning in JobPrivacy.Warnings(plan, cohort))
+                        foreach (var warning in JobPrivacy.Warnings(plan, cohort).Where(told.Add))
                             observer.Note(warning);
                     }
                     break;
@@ -273,7 +277,7 @@ public static class SimulationRun
     }
 
     // A job with noise may not reveal the share of positives among its training patients.
-    internal static double ThresholdOf(JobPlan plan, FederatedData data)
+    private static double ThresholdOf(JobPlan plan, FederatedData data)
     {
         if (plan.Evaluation.Threshold is { } given)
             return given;
@@ -283,35 +287,9 @@ public static class SimulationRun
         return plan.Model.Outcome == OutcomeKind.Binary ? BinaryEvaluation.ThresholdFor(share) : 0.5;
     }
 
-    // A model with differential privacy contains no number that was computed from patients without noise.
-    private static TrainedModel TrainedModelOf(JobPlan plan, JobProtocol.JobFinished model, double threshold)
-    {
-        var isPrivate = plan.Privacy.Mode != PrivacyMode.Off;
-        var weights = model.State.Weights.As(plan.Model.Layout);
-        return new TrainedModel(plan.Name, plan.Model, [.. weights.Parameters], $"{model.Model}")
-        {
-            Threshold = plan.Model.Outcome != OutcomeKind.Binary ? null
-                : isPrivate ? plan.Evaluation.Threshold
-                : threshold,
-            WantedHorizon = plan.Evaluation.Horizon,
-            Baseline = model.State.Find<Baseline>(),
-        };
-    }
-
     private static HospitalCounts CountsOf(HospitalData hospital) =>
         new(hospital.Hospital.ToString(), hospital.Train.Units, Enumerable.Range(0, hospital.Train.Rows)
             .Where(row => hospital.Train.Labels[row] == 1).Select(hospital.Train.UnitOf).Distinct().Count());
-
-    private static CaseWords WordsOf(DataStory story, ModelPlan model)
-    {
-        var neutral = model.Outcome == OutcomeKind.Survival
-            ? CaseWords.NeutralSurvival
-            : CaseWords.Neutral with { Positive = Preparation.Of(model).Target.Name };
-        return new CaseWords(
-            Or(story.Positive, neutral.Positive), Or(story.Plural, neutral.Plural), Or(story.Case, neutral.Case));
-    }
-
-    private static string Or(string text, string otherwise) => text.Length > 0 ? text : otherwise;
 
     private static string CommandOf(SimulationOptions options)
     {

@@ -86,7 +86,10 @@ public static class PolicyFile
         reader.Number("maximum-proximal-mu", 0, 1e9),
         reader.Integer("minimum-batch-size", 1, 1_000_000),
         reader.Integer("maximum-weights", 1, 1_000_000_000),
-        reader.Integer("minimum-weight-cap", 1, 16_777_216));
+        reader.Integer("minimum-weight-cap", 1, 16_777_216))
+    {
+        MinimumCount = reader.Integer("minimum-count", 1, 1_000_000),
+    };
 
     private static ImmutableArray<T> Listed<T>(HoconReader reader, string key, Func<T, bool> isAllowed)
         where T : struct, Enum

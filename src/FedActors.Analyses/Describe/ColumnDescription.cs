@@ -26,7 +26,6 @@ public sealed record ColumnDescription(
     public bool IsBinary { get; init; }
 
     /// <summary>Patients with a value in each of <see cref="PatientStatistics.Groups"/>.</summary>
-    [JsonIgnore]
     public ImmutableArray<long> KnownByTarget { get; init; } = [];
 
     /// <summary>For numbers over records: the <see cref="CrossTableLine.Effective">effective number</see> of patients

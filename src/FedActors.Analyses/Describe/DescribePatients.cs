@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
@@ -41,15 +40,9 @@ public sealed class DescribePatients(JobPlan job) : IAnalysis
     {
         var step = PlanCounts(state);
         var noise = HasNoise ? JobPrivacy.LeastNoise(step.Plan) : 0;
-        var sums = new DescribedSums(((Questionnaire)step.Question).Questions, state.Find<Counts>()!.Totals, noise);
-        return result with { Description = JsonSerializer.SerializeToNode(sums) };
-    }
-
-    /// <summary>Reads the description in a result.</summary>
-    public static PatientStatistics Read(JobResult result)
-    {
-        var sums = result.Description.Deserialize<DescribedSums>()!;
-        return PatientStatistics.Of(sums.Questions, sums.Totals.AsSpan(), sums.LeastNoise);
+        var questions = ((Questionnaire)step.Question).Questions;
+        var statistics = PatientStatistics.Of(questions, state.Find<Counts>()!.Totals.AsSpan(), noise);
+        return PublishedStatistics.Add(statistics, result with { Plan = step.Plan });
     }
 
     private SumStep PlanCounts(State state)
@@ -65,7 +58,4 @@ public sealed class DescribePatients(JobPlan job) : IAnalysis
     private sealed record Moments(ImmutableArray<double> Totals);
 
     private sealed record Counts(ImmutableArray<double> Totals);
-
-    private sealed record DescribedSums(
-        ImmutableArray<Question> Questions, ImmutableArray<double> Totals, double LeastNoise);
 }

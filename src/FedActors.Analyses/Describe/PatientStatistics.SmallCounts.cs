@@ -14,12 +14,15 @@ public sealed partial record PatientStatistics
         if (IsSmall(Patients))
             return new PatientStatistics(0, -1, -1, [], [], null);
         var smallGroups = SmallOf(Groups.Select(group => group.Patients), Patients);
+        var survival = Survival is null || IsSmall(Survival.Events) ? null : Survival.Until(minimum);
         return this with
         {
             Groups = [.. Groups.Select((group, g) => smallGroups.Contains(g) ? group with { Patients = -1 } : group)],
             LeftOut = IsSmall(LeftOut) ? -1 : LeftOut,
             Columns = [.. Columns.Select(Shown)],
-            Survival = Survival is null || IsSmall(Survival.Events) ? null : Survival.Until(minimum),
+            Survival = survival,
+            HidesSurvival = Survival is not null && survival is null,
+            GroupsOverlap = Records > Patients && Groups.Sum(group => group.Patients) > Patients,
         };
 
         ColumnDescription Shown(ColumnDescription column)
@@ -46,6 +49,10 @@ public sealed partial record PatientStatistics
             return column with
             {
                 Known = IsSmall(column.Known) ? -1 : column.Known,
+                // Only the shares of words need these counts.
+                KnownByTarget = column.Words.IsEmpty
+                    ? []
+                    : [.. column.KnownByTarget.Select((known, g) => groups.Contains(g) ? -1 : known)],
                 Missing = IsSmall(column.Missing) || IsSmall(column.Known) ? -1 : column.Missing,
                 Mean = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Mean,
                 Deviation = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Deviation,

@@ -7,6 +7,7 @@
 //  Privacy:  docs/data.md, "Statistics". Counts below the job's minimum are not shown.
 
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -40,6 +41,16 @@ public sealed partial record PatientStatistics(
     /// <summary>Roughly how far the noise moves one count: an estimate of its standard deviation. 0 without noise.
     /// </summary>
     public double Noise { get; init; }
+
+    /// <summary>Patients that the job's <c>where</c> excludes. The result's counts show them.</summary>
+    [JsonIgnore]
+    public long Excluded { get; init; }
+
+    /// <summary>Whether <see cref="WithoutSmallCounts"/> has removed the survival curve.</summary>
+    public bool HidesSurvival { get; init; }
+
+    /// <summary>Whether <see cref="WithoutSmallCounts"/> has found a patient in several groups of the target.</summary>
+    public bool GroupsOverlap { get; init; }
 
     /// <summary>A target with more classes does not divide the patients, because nobody reads a wider table.</summary>
     public const int MostClasses = 8;

@@ -8,6 +8,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
+using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Export;
 
@@ -40,7 +41,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     /// <summary>The horizon that the job asked for; null if it left the choice open.</summary>
     public double? WantedHorizon { get; init; }
 
-    /// <summary>A hub's warning about the training, such as FA-4030; null if there is none.</summary>
+    /// <summary>The result's warnings about the model, such as FA-4030; null if there are none.</summary>
     public string? Warning { get; init; }
 
     /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
@@ -48,8 +49,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         ? "This model has no baseline hazard, so it predicts relative hazards instead of risks. "
             + "A job computes the baseline in its last rounds, unless it has noise."
         : WantedHorizon > Baseline?.Horizon
-        ? $"The job asks for the risk until time {NumberText.Of(WantedHorizon.Value)}, but no patient was observed for "
-            + $"so long. The model predicts the risk until time {NumberText.Of(Baseline.Horizon)} instead."
+        ? Baseline.ExplainShorterHorizon(WantedHorizon.Value)
         : null;
 
     /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
@@ -110,29 +110,32 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         return Read(() => JsonNode.Parse(File.ReadAllBytes(file))!, file);
     }
 
-    /// <summary>Reads the answer of a hub to <c>job export</c>.</summary>
-    /// <exception cref="FaultException">FA-4008: the answer is not a model.</exception>
-    public static TrainedModel Of(JsonNode result) => Read(() => result, file: "");
+    /// <summary>The model of a job's result.</summary>
+    /// <exception cref="FaultException">FA-4008: the parameters do not fit the result.</exception>
+    public static TrainedModel Read(JobResult result, double[] parameters)
+    {
+        var json = result.Model!.DeepClone();
+        json["schema"] = Schema;
+        json["job"] = result.Job;
+        json["modelSha256"] = result.ModelSha256;
+        // A warning about the test of a model says nothing about its predictions.
+        string[] aboutTests = [FaultNumber.MetricsTooGood.Code(), FaultNumber.NotEvaluated.Code()];
+        var model = Read(() => json, file: "", parameters);
+        var warnings = result.Warnings.RemoveAll(one => aboutTests.Contains(one.Code) || one.Text == model.Caveat);
+        return warnings.IsEmpty ? model : model with { Warning = string.Join(' ', warnings) };
+    }
 
-    private static TrainedModel Read(Func<JsonNode> parse, string file)
+    private static TrainedModel Read(Func<JsonNode> parse, string file, double[]? weights = null)
     {
         try
         {
             var json = parse();
-            if ((string?)json["kind"] == "none")
-                throw new FaultException(new Fault(FaultNumber.ResultUnreadable,
-                    "This job made statistics. It has no model.", file,
-                    "To get its report, run 'fedactors stats JOB.conf --node ADDRESS' again. The hub keeps the sums."));
             if ((string?)json["schema"] != Schema)
                 throw new FormatException();
             var model = ModelSettings.Read(EnumText.Parse<ModelKind>((string)json["kind"]!), json) with
             {
-                // A hub's result has all lines in one list.
-                Meaning = json["meaning"] is { } lines
-                    ? Lines(lines)
-                    : [.. Lines(json["columns"]!), json["target"]!.ToJsonString()],
+                Meaning = [.. Lines(json["columns"]!), json["target"]!.ToJsonString()],
             };
-            double[]? weights = null;
             if (json["layout"] is JsonArray layout)
                 model = model with
                 {
@@ -143,9 +146,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
                 (model, weights) =
                     WithWeights(model, Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, WeightsFile));
             model = Preparation.Of(model).In(model);
-            var parameters = weights ?? (json["parameters"] is { } flat
-                ? Numbers<double>(flat)
-                : json["tensors"]!.AsArray().SelectMany(tensor => Numbers<double>(tensor!["values"])));
+            var parameters = weights
+                ?? json["tensors"]!.AsArray().SelectMany(tensor => Numbers<double>(tensor!["values"]));
             var trained = new TrainedModel((string)json["job"]!, model, [.. parameters], (string)json["modelSha256"]!)
             {
                 Threshold = (double?)json["threshold"] ?? Preparation.Of(model).Target.Share,

@@ -13,6 +13,7 @@ using FedActors.Analyses.Describe;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Survival;
 
@@ -33,6 +34,11 @@ public sealed record Baseline(ImmutableArray<double> Times, ImmutableArray<doubl
             : double.Lerp(CumulativeHazard[before], CumulativeHazard[after],
                 (time - Times[before]) / (Times[after] - Times[before]));
     }
+
+    /// <summary>The warning for a job that asks for a later time than <see cref="Horizon"/>.</summary>
+    public string ExplainShorterHorizon(double wanted) =>
+        $"The job asks for the risk until time {NumberText.Of(wanted)}, but no patient was observed for so long. "
+        + $"The model predicts the risk until time {NumberText.Of(Horizon)} instead.";
 
     /// <summary>The value of the key <c>baseline</c> in <c>model.json</c>.</summary>
     public JsonObject ToJson() => new()

@@ -23,5 +23,6 @@ public sealed class CoxBaseline(Func<State, JobPlan> planIn) : IAnalysis
     public State Fold(State state, OpenSum sum) =>
         state.With(BaselineQuestion.Read(sum.Totals.AsSpan(), planIn(state).Evaluation.Horizon));
 
-    public JobResult Finish(State state, JobResult result) => result with { Model = state.Find<Baseline>()!.ToJson() };
+    public JobResult Finish(State state, JobResult result) =>
+        result.AddToModel("baseline", state.Find<Baseline>()!.ToJson());
 }

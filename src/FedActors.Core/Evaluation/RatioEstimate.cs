@@ -104,6 +104,16 @@ public static class RatioEstimate
         return OfPairs(right, pairs, patients, PatientsWith(1, events, patients));
     }
 
+    /// <summary>The interval of an AUROC or a C-index.</summary>
+    /// <param name="smallerGroup">The patients with the rarer outcome.</param>
+    public static Interval BoundPairs(double value, double error, double smallerGroup)
+    {
+        if (value is not (> 0 and < 1) || smallerGroup < Few || !(error > 0))
+            return Interval.OfShare(value, smallerGroup);
+        var logit = Interval.Around(Math.Log(value / (1 - value)), error / (value * (1 - value)));
+        return new Interval(1 / (1 + Math.Exp(-logit.Low)), 1 / (1 + Math.Exp(-logit.High)));
+    }
+
     // For each row: its pairs with rows of the other label, and how many of them are in the right order.
     private static (double[] Right, double[] Pairs) PairsOf(ReadOnlySpan<double> scores, ReadOnlySpan<double> labels)
     {
@@ -135,12 +145,7 @@ public static class RatioEstimate
         ReadOnlySpan<double> right, ReadOnlySpan<double> pairs, ReadOnlySpan<int> patients, int smallerGroup)
     {
         var (value, error, _) = Ratio(right, pairs, patients);
-        error *= 2;
-        if (value is not (> 0 and < 1) || smallerGroup < Few || !(error > 0))
-            return new Estimate(value, error, Interval.OfShare(value, smallerGroup));
-        var logit = Interval.Around(Math.Log(value / (1 - value)), error / (value * (1 - value)));
-        return new Estimate(
-            value, error, new Interval(1 / (1 + Math.Exp(-logit.Low)), 1 / (1 + Math.Exp(-logit.High))));
+        return new Estimate(value, 2 * error, BoundPairs(value, 2 * error, smallerGroup));
     }
 
     // The ratio of the sums, its standard error, and the number of patients in the second sum.

@@ -84,6 +84,15 @@ public enum FaultNumber
     TrainerResultUnfit = 4054,
     TrainerFolderUnusable = 4055,
 
+    HospitalsAbsent = 4080,
+    MetricsTooGood = 4081,
+    NotEvaluated = 4082,
+    ModelDoubtful = 4083,
+    NoiseCaveat = 4084,
+    JobNotDone = 4085,
+    ColumnDoubtful = 4086,
+    CountBelowPolicy = 4087,
+
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,
     SecaggBadCertificate = 5002,
@@ -237,5 +246,6 @@ public static class FaultNumbers
             or FaultNumber.LedgerUnavailable or FaultNumber.LedgerLocked or FaultNumber.LedgerDamaged
             or FaultNumber.LedgerRollback or FaultNumber.LedgerMissing or FaultNumber.LedgerOfAnotherScope
             or FaultNumber.PlanChanged or FaultNumber.AccountantDisagreement or FaultNumber.PolicyMissing
+            or FaultNumber.CountBelowPolicy
             or FaultNumber.UnitMismatch or FaultNumber.UpdateAgainstPolicy or FaultNumber.LedgerOfAnotherVersion;
 }

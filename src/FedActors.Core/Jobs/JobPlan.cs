@@ -54,6 +54,10 @@ public sealed record JobPlan(
     /// <summary>See <see cref="ForSum"/>. The step sets it, so the value in a job has no meaning.</summary>
     public int AnswerLength { get; init; }
 
+    [Setting("A result hides counts of patients above 0 and below this number. A hospital refuses a number below the "
+        + "minimum-count of its policy.", Minimum = 1, Maximum = 1_000_000)]
+    public int MinimumCount { get; init; } = 5;
+
     /// <summary>The plan with the inputs and the target that this preparation makes. Chooses the metric if the job
     /// leaves it open.</summary>
     public JobPlan With(Preparation preparation)
@@ -208,8 +212,8 @@ public sealed record EvaluationPlan(
     Metric Metric,
     [Setting("Hospitals also evaluate the model on their own patients, inside the secure sum. A hospital uses its "
         + "test patients. If it has none, it uses its training patients. They evaluate the models that rounds "
-        + "every + 1, 2 every + 1, ... start from. Hospitals do not evaluate with plain sums or with a privacy "
-        + "mode.", Default = "on")]
+        + "every + 1, 2 every + 1, ... start from. With plain sums, they evaluate only the final model. With "
+        + "noise, see privacy.evaluation-share. off: they evaluate no model.", Default = "on")]
     bool ByHospitals = false,
     [Setting("Minimum number of patients for showing the hospitals' combined metrics.",
         Default = "10", Minimum = 1, Maximum = 1_000_000)]
@@ -224,8 +228,8 @@ public sealed record EvaluationPlan(
     int Patience = 0)
 {
     [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
-        + "simulation uses it for all models that it compares, and model.json contains it. A hub knows the share only "
-        + "from the statistics before round 1. The hospitals' own evaluation uses one half.",
+        + "simulation uses it for all models that it compares, and model.json contains it. With noise, auto is one half. "
+        + "The evaluation during the training always uses one half.",
         Maximum = 1, Word = "auto")]
     public double? Threshold { get; init; }
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using FedActors.Core.Faults;
 
 namespace FedActors.Core.Jobs;
 
@@ -11,6 +12,29 @@ public static class ModelSettings
     {
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.KebabCaseLower, allowIntegerValues: false) },
     };
+
+    /// <summary>What the plan says about its model, with the keys of <c>model.json</c>.</summary>
+    public static JsonObject Describe(JobPlan plan)
+    {
+        var model = plan.Model;
+        var description = new JsonObject
+        {
+            ["kind"] = EnumText.Of(model.Kind),
+            ["columns"] = new JsonArray([.. model.Meaning.SkipLast(1).Select(line => JsonNode.Parse(line))]),
+            ["target"] = JsonNode.Parse(model.Meaning.LastOrDefault("{}")),
+        };
+        Write(model, description);
+        if (model.Kind == ModelKind.External)
+        {
+            description["layout"] = new JsonArray([.. model.Tensors.Select(line => JsonValue.Create(line))]);
+            description["numbers"] = EnumText.Of(model.Element);
+        }
+        if (model.Outcome == OutcomeKind.Binary && plan.Evaluation.Threshold is { } threshold)
+            description["threshold"] = threshold;
+        if (plan.Evaluation.Horizon is { } horizon)
+            description["wantedHorizon"] = horizon;
+        return description;
+    }
 
     /// <summary>Adds the settings that belong to the model's kind.</summary>
     public static void Write(ModelPlan model, JsonObject file)

@@ -75,6 +75,11 @@ public sealed record PrivacyPlan(
         + "charged for sampling-rate, noise-multiplier and training.local-steps as they are written here.")]
     public bool Declared { get; init; }
 
+    [Setting("Share of epsilon and delta that pays for a test of the final model and for counts of the patients. The "
+        + "training gets the rest. 0: the result has no figures about patients. Only for tables with a target of yes "
+        + "or no.", Maximum = 0.9)]
+    public double EvaluationShare { get; init; }
+
     /// <summary>The most that one protected unit changes a hospital's sum, in model units. With groups, a patient can
     /// turn the result of a group from the clip into its opposite.</summary>
     public double Sensitivity => Groups is null ? Clip : 2 * Clip;

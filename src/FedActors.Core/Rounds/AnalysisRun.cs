@@ -75,9 +75,10 @@ public sealed class AnalysisRun(JobPlan job, IAnalysis analysis)
     /// <param name="rounds">All committed rounds.</param>
     public JobResult Finish(State state, IReadOnlyList<RoundRecord> rounds)
     {
-        var hospitals = rounds.SelectMany(round => round.Included).Distinct().Order();
-        var result = new JobResult(job.Name, job.Analysis, [.. hospitals.Select(hospital => $"{hospital}")]);
-        return analysis.Finish(state, result);
+        var result = analysis.Finish(state, RoundSummary.Begin(job, rounds));
+        if (state.Find<FixedHospitals>() is { } all)
+            result = result with { Plan = result.Plan!.NeedingAll(all.ToIds()) };
+        return RoundSummary.Complete(result, rounds);
     }
 
     private static ImmutableArray<double> ReadTotals(SumStep step, DecodedSum sum)

@@ -38,7 +38,7 @@ public static class JobPrivacy
         plan.Privacy.Declared
             ? new DpEvent.DeclaredGaussian(plan.Privacy.SamplingRate, NoiseMultiplier(plan), StepsPerRound(plan))
             : new DpEvent.SampledGaussian(plan.Privacy.SamplingRate, NoiseMultiplier(plan), StepsPerRound(plan)),
-        Releases(plan), plan.Privacy.Delta);
+        Releases(plan), GetShare(plan) * plan.Privacy.Delta);
 
     /// <summary>The most that the plan releases in rounds with a cohort of this size. A hospital charges its ledger
     /// with this.</summary>
@@ -47,6 +47,17 @@ public static class JobPrivacy
     /// <exception cref="ArgumentException">The plan's privacy is off, or is out of range,
     /// or its ring has no room.</exception>
     public static PrivacyTerms Terms(JobPlan plan, int cohort) => Of(plan, cohort).Terms;
+
+    /// <summary>The cost of the whole job. If the final evaluation has a share, it and the training each have their own
+    /// terms, and their epsilons and deltas add up.</summary>
+    /// <param name="terms">Those of <paramref name="plan"/>.</param>
+    public static PrivacyBudget AddUpCost(JobPlan plan, PrivacyTerms terms)
+    {
+        if (plan.Privacy is not { EvaluationShare: > 0, Epsilon: { } epsilon })
+            return terms.Cost;
+        var excess = Math.Max(0, terms.Cost.Epsilon - GetShare(plan) * epsilon);
+        return new PrivacyBudget(epsilon + excess / GetShare(plan), plan.Privacy.Delta);
+    }
 
     /// <summary>The grid on which a hospital releases its sums, for a cohort of this size.</summary>
     /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon. FA-6050:
@@ -79,8 +90,15 @@ public static class JobPrivacy
     {
         var steps = StepsPerRound(plan) * Releases(plan);
         var release = new DpEvent.SampledGaussian(plan.Privacy.SamplingRate, NoiseMultiplier(plan), steps);
-        return PldAccountant.Empty.Compose(release).Spent(plan.Privacy.Delta).Epsilon;
+        var accountant = PldAccountant.Empty.Compose(release);
+        if (plan.Privacy.EvaluationShare > 0)
+            accountant = accountant.Compose(Terms(PlanEvaluation(plan).ForSum(1)).Whole);
+        return accountant.Spent(plan.Privacy.Delta).Epsilon;
     }
+
+    /// <summary>The plan of the final evaluation: every patient adds 1 to a histogram.</summary>
+    public static JobPlan PlanEvaluation(JobPlan plan) =>
+        plan with { Privacy = plan.Privacy with { Clip = 1, SamplingRate = 1 } };
 
     /// <summary>Warnings before the job runs, one sentence each: the noise may be too large to learn
     /// anything.</summary>
@@ -169,10 +187,28 @@ public static class JobPrivacy
         return faults;
     }
 
+    // The share of the job's budget that the rounds of this plan get.
+    private static double GetShare(JobPlan plan)
+    {
+        var share = plan.Privacy.EvaluationShare;
+        return plan.IsSum && share > 0 ? share : 1 - share;
+    }
+
+    private static bool CanEvaluate(JobPlan plan) => plan is
+    {
+        Analysis: JobPlan.Train,
+        Model: { Kind: ModelKind.LogisticRegression or ModelKind.Mlp, Outcome: OutcomeKind.Binary },
+        Privacy: { Epsilon: not null, Mode: not PrivacyMode.Hospital, EvaluationShare: > 0 and < 1 },
+    };
+
     // Contradictions between the section and the rest of the plan.
     private static IEnumerable<Fault> OfRest(JobPlan plan, int cohort)
     {
         var privacy = plan.Privacy;
+        if (privacy.EvaluationShare != 0 && !CanEvaluate(plan))
+            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+                "An evaluation with noise needs a table with a target of yes or no, a mode that protects patients, "
+                    + "and epsilon instead of noise-multiplier.", "evaluation-share", "Remove evaluation-share.");
         if (plan.Patients > 0 && privacy.Delta is > 0 and < 1 && privacy.Delta > 1.0 / plan.Patients)
             yield return new Fault(FaultNumber.DeltaOutOfRange,
                 $"delta = {NumberText.Of(privacy.Delta)} is above 1/{plan.Patients}: "
@@ -341,7 +377,7 @@ public static class JobPrivacy
             if (plan.Privacy.Declared)
                 return (grid, Terms(plan));
             var release = grid.Event(plan.Privacy.SamplingRate, StepsPerRound(plan));
-            return (grid, PrivacyTerms.Of(release, Releases(plan), plan.Privacy.Delta));
+            return (grid, PrivacyTerms.Of(release, Releases(plan), GetShare(plan) * plan.Privacy.Delta));
         });
 
     private static NoisyGrid MakeGrid(JobPlan plan, int cohort)
@@ -369,8 +405,10 @@ public static class JobPrivacy
         if (privacy.NoiseMultiplier is { } given)
             return given;
         var steps = Math.Min(PrivacyRange.MostSteps, Releases(plan) * StepsPerRound(plan));
+        var epsilon = GetShare(plan) * privacy.Epsilon!.Value;
+        var delta = GetShare(plan) * privacy.Delta;
         var least = Calibration.Noise(
-            RdpAccountant.Integer, privacy.Epsilon!.Value, privacy.Delta, privacy.SamplingRate, steps).NoiseMultiplier;
+            RdpAccountant.Integer, epsilon, delta, privacy.SamplingRate, steps).NoiseMultiplier;
         // A sum of shares differs slightly from a single draw. This covers the extra cost.
         return privacy.IsDistributed ? least * (1 + 1e-9) : least;
     }

@@ -42,7 +42,7 @@ public static class PolicyRules
             Rule("modes", policy.Modes.Contains(privacy.Mode), FaultNumber.ModeNotAllowed,
                 EnumText.Of(privacy.Mode), modes.Length > 0 ? modes : "no noise at all");
             // Fails closed: if the cost of a job is unknown, it counts as infinite.
-            var cost = terms?.Cost ?? new PrivacyBudget(double.PositiveInfinity, 1);
+            var cost = terms is null ? new PrivacyBudget(double.PositiveInfinity, 1) : JobPrivacy.AddUpCost(plan, terms);
             Rule("epsilon-per-job", cost.Epsilon <= policy.PerJob.Epsilon, FaultNumber.JobBudgetAbovePolicy,
                 $"epsilon {Above(cost.Epsilon)}", $"at most {Text(policy.PerJob.Epsilon)}");
             Rule("delta-per-job", cost.Delta <= policy.PerJob.Delta, FaultNumber.JobBudgetAbovePolicy,
@@ -50,8 +50,10 @@ public static class PolicyRules
             var noise = terms is null ? 0 : JobPrivacy.NoiseOf(terms.Release);
             Rule("minimum-noise-multiplier", noise >= policy.MinimumNoiseMultiplier, FaultNumber.NoiseBelowPolicy,
                 $"noise {Text(noise)}", $"at least {Text(policy.MinimumNoiseMultiplier)}");
-            Rule("maximum-sampling-rate", privacy.SamplingRate <= policy.MaximumSamplingRate,
-                FaultNumber.SamplingAbovePolicy, $"rate {Text(privacy.SamplingRate)}",
+            // The final evaluation counts every patient. Refuse it before the training has spent its budget.
+            var rate = privacy.EvaluationShare > 0 ? 1 : privacy.SamplingRate;
+            Rule("maximum-sampling-rate", rate <= policy.MaximumSamplingRate,
+                FaultNumber.SamplingAbovePolicy, $"rate {Text(rate)}",
                 $"at most {Text(policy.MaximumSamplingRate)}");
             var releases = terms?.Releases ?? JobPrivacy.Releases(plan);
             Rule("maximum-rounds", releases <= policy.MaximumRounds, FaultNumber.RoundsAbovePolicy,
@@ -132,9 +134,11 @@ public static class PolicyRules
         var (path, weights) = (training.LocalSteps * training.LearningRate, UpdateLimits.WeightsOf(plan.Model));
         var mu = training.Algorithm == Algorithm.FedProx ? training.ProximalMu : 0;
         var algorithms = CheckAlgorithm(limits, plan);
+        var counts = Verdict("minimum-count", plan.MinimumCount >= limits.MinimumCount, FaultNumber.CountBelowPolicy,
+            $"minimum-count {plan.MinimumCount}", $"at least {limits.MinimumCount}");
         // Statistics have no steps, and each hospital's numbers count once.
         if (plan.IsSum)
-            return [algorithms];
+            return [algorithms, counts];
         var enough = Rule("minimum-range", range >= limits.MinimumRange,
             $"range {Text(range)}", $"at least {Text(limits.MinimumRange)}");
         var capped = Rule("minimum-weight-cap",
@@ -142,7 +146,7 @@ public static class PolicyRules
             $"weight-cap {cap}", $"at least {limits.MinimumWeightCap} in secure sums without noise");
         // The hospital chose the program and its first weights itself. The job's settings for steps do not reach it.
         if (plan.Model.IsUnknownProgram)
-            return [algorithms, enough, capped];
+            return [algorithms, enough, capped, counts];
         return
         [
             algorithms,
@@ -165,6 +169,7 @@ public static class PolicyRules
             Rule("maximum-weights", weights <= limits.MaximumWeights,
                 $"{Text(weights)} weights", $"at most {limits.MaximumWeights}"),
             capped,
+            counts,
         ];
 
         static RuleVerdict Rule(string key, bool holds, string asked, string allowed) =>

@@ -52,8 +52,10 @@ public sealed record PrivacyForecast(
         var terms = size is { } whole ? JobPrivacy.Terms(plan, whole.Hospitals) : JobPrivacy.Terms(plan);
         var shown = PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(
             plan.Privacy.SamplingRate, noise, terms.Releases * JobPrivacy.StepsPerRound(plan)));
+        if (plan.Privacy.EvaluationShare > 0)
+            shown = shown.Compose(JobPrivacy.Terms(JobPrivacy.PlanEvaluation(plan).ForSum(1)).Whole);
         var epsilon = shown.Spent(plan.Privacy.Delta).Epsilon;
-        if (epsilon > terms.Cost.Epsilon * (1 + 1e-6) + 1e-4)
+        if (epsilon > JobPrivacy.AddUpCost(plan, terms).Epsilon * (1 + 1e-6) + 1e-4)
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.AccountantDisagreement,
                 FormattableString.Invariant($"The shown epsilon {epsilon} is above the enforced {terms.Cost.Epsilon}."),
                 "job.privacy", "Report it: the two accountants must not contradict each other."));
@@ -62,7 +64,7 @@ public sealed record PrivacyForecast(
         ImmutableArray<(long, double)> course =
             [.. after.Where(count => count > 0).Distinct().Order().Select(count => (count, EpsilonAfter(count)))];
         return new PrivacyForecast(
-            noise, terms.Cost, epsilon, course,
+            noise, JobPrivacy.AddUpCost(plan, terms), epsilon, course,
             size is { } known ? Ratio(plan, noise, known, known.Hospitals) : null,
             size is { } sized ? [.. DropoutShares.Select(share => Dropout(plan, noise, sized, share))] : [],
             MembershipBound.Found(shown, FalseAlarms));

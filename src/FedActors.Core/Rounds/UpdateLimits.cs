@@ -33,6 +33,9 @@ public sealed record UpdateLimits(
     long MaximumWeights,
     long MinimumWeightCap)
 {
+    /// <summary>The smallest <see cref="JobPlan.MinimumCount"/>.</summary>
+    public long MinimumCount { get; init; } = 5;
+
     /// <summary>The number of weights of the model in a plan. This does not create the model, which may be
     /// huge.</summary>
     public static double WeightsOf(ModelPlan model)

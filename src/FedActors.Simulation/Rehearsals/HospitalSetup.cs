@@ -61,6 +61,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
               modes = [patient-local, patient-distributed, hospital]
               declared-noise = on
               epsilon-lifetime = {{SimulatedPrivacy.EpsilonLifetime}}
+              minimum-count = 1
               epsilon-per-job = {{SimulatedPrivacy.EpsilonPerJob}}
               delta-lifetime = {{delta}}
               delta-per-job = {{Math.Min(delta, SimulatedPrivacy.DeltaPerJob)}}

@@ -1,4 +1,5 @@
 using FedActors.Core.Faults;
+using FedActors.Simulation.Results;
 
 namespace FedActors.Simulation.Rehearsals;
 
@@ -11,13 +12,10 @@ public static class RehearsalFolder
     /// <summary>Holds the federation's roots and its list of members.</summary>
     public const string Office = "office";
 
-    /// <summary>The figures of a statistics job.</summary>
-    public const string Statistics = "statistics.json";
-
     private const string Marker = ".rehearsal";
 
     private static readonly string[] Entries =
-        [Nodes, Office, Statistics, "model.json", "model.safetensors", "model.onnx", "report.html"];
+        [Nodes, Office, "result.json", "model.json", "model.safetensors", "model.onnx", "report.html"];
 
     /// <summary>Locks the folder, and removes an earlier rehearsal from it.</summary>
     /// <exception cref="FaultException">FA-3001 to FA-3003: the folder cannot be written, is in use, or holds other
@@ -34,6 +32,7 @@ public static class RehearsalFolder
                 "Give another folder with --out."));
         var folder = OutputFolder.Open(path, fresh: false);
         File.WriteAllText(Path.Combine(path, Marker), "The next rehearsal in this folder replaces this one.\n");
+        new ResultFolder(path).DeleteResult();
         foreach (var entry in Entries.Select(name => Path.Combine(path, name)))
         {
             if (Directory.Exists(entry))

@@ -114,10 +114,6 @@ public sealed class RehearsedJob
             DescribeColumns(job);
         if (training is not null)
         {
-            // Without statistics before round 1, the hub does not learn the share of cases.
-            var needsThreshold = Opened.Plan.Model is { IsDecided: true, Outcome: OutcomeKind.Binary };
-            if (needsThreshold && Plan.Privacy.Mode == PrivacyMode.Off)
-                job["evaluation"]!["threshold"] = SimulationRun.ThresholdOf(Plan, training.Data);
             job["patients"] = Plan.Patients;
             job["secure-aggregation"]!["weight-cap"] = Plan.SecureAggregation.WeightCap;
             job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;

@@ -5,6 +5,9 @@ using FedActors.Analyses.Export;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation.Results;
 
@@ -33,21 +36,48 @@ public sealed class ResultFolder(string path)
             Write("model.onnx", OnnxFile.Of(model));
     }
 
-    /// <summary>Writes the results of the comparison and the report.</summary>
-    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
-    public void WriteComparison(
-        RunSummary summary, IReadOnlyList<RoundLine> rounds, TrainedModel model, ReportExtras extras)
+    /// <summary>Writes <c>result.json</c>, and each of its tables as CSV.</summary>
+    /// <exception cref="FaultException">FA-3001: a file could not be written. FA-3003: a table would replace a file
+    /// that is not from a result.</exception>
+    public void WriteResult(JobResult result)
     {
-        Write("summary.json", [.. JsonSerializer.SerializeToUtf8Bytes(summary, ResultJson.Indented), (byte)'\n']);
-        Write("report.html", Encoding.UTF8.GetBytes(Report.Of(summary, rounds, model, extras)));
+        var tables = CsvTables.List(result).ToDictionary(CsvTables.NameFile);
+        ListTables().ForEach(name => TryDelete(PathOf(name)));
+        foreach (var (name, table) in tables)
+        {
+            // The folder may also hold the user's data. Our own file begins with the same columns.
+            if (File.Exists(PathOf(name)) && !Read(name, text => CsvTables.HasHeader(text, table)))
+                throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
+                    $"The folder holds '{name}', which is not from a result.", path, "Give another folder with --out."));
+        }
+        Write("result.json", result.ToBytes());
+        foreach (var (name, table) in tables)
+            Write(name, Encoding.UTF8.GetBytes(CsvTables.Write(table)));
     }
 
-    /// <summary>Writes the page about the patients.</summary>
+    /// <summary>Deletes what <see cref="WriteResult"/> wrote.</summary>
+    public void DeleteResult()
+    {
+        foreach (var name in ListTables().Append("result.json"))
+            File.Delete(PathOf(name));
+    }
+
+    /// <summary>Writes the report of a model. For a simulation, also writes <c>summary.json</c>.</summary>
+    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
+    public void WriteReport(ModelView view)
+    {
+        if (view.Simulation?.Summary is { } summary)
+            Write("summary.json", [.. JsonSerializer.SerializeToUtf8Bytes(summary, ResultJson.Indented), (byte)'\n']);
+        Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(view)));
+    }
+
+    /// <summary>Writes the result and the page about the patients.</summary>
     /// <returns>The path of the page.</returns>
     /// <exception cref="FaultException">FA-3001: the file could not be written.</exception>
     public string WritePatients(DescribedPatients patients)
     {
-        Write("report.html", Encoding.UTF8.GetBytes(PatientsPage.Of(patients)));
+        WriteResult(patients.Result);
+        Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(patients)));
         return PathOf("report.html");
     }
 
@@ -84,6 +114,23 @@ public sealed class ResultFolder(string path)
             .Select(line => JsonSerializer.Deserialize<RoundLine>(line, ResultJson.Compact)!)
             .ToImmutableArray());
         return (summary, rounds);
+    }
+
+    // The CSV files of the result in this folder.
+    private List<string> ListTables()
+    {
+        if (!File.Exists(PathOf("result.json")))
+            return [];
+        try
+        {
+            var result = JobResult.Parse(File.ReadAllBytes(PathOf("result.json")));
+            return [.. CsvTables.List(result).Select(CsvTables.NameFile)];
+        }
+        catch (JsonException)
+        {
+            // The caller replaces the damaged file.
+            return [];
+        }
     }
 
     private static string TextOf(IEnumerable<RoundLine> rounds) =>

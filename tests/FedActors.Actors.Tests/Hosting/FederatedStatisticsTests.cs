@@ -15,7 +15,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using FedActors.Hosting;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Hosting;

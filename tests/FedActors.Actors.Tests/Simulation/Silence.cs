@@ -1,5 +1,5 @@
+using FedActors.Reports.Comparisons;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 
 namespace FedActors.Actors.Tests.Simulation;
 

@@ -6,9 +6,10 @@ using FedActors.Cli;
 using FedActors.CommandLine;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Studies;
 using FedActors.EndToEnd.Tests.Results;
+using FedActors.Reports.Comparisons;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 using Microsoft.Extensions.Time.Testing;
 using Spectre.Console;
 

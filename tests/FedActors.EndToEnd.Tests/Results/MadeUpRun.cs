@@ -3,8 +3,10 @@ using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 
 namespace FedActors.EndToEnd.Tests.Results;
 

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 using FedActors.Actors.Configuration;
 using FedActors.Analyses.Describe;
 using FedActors.Core.Jobs;
-using FedActors.Simulation.Results;
+using FedActors.Reports;
 
 namespace FedActors.EndToEnd.Tests.Results;
 

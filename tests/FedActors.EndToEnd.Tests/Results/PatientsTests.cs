@@ -2,7 +2,7 @@ using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
-using FedActors.Simulation.Results;
+using FedActors.Reports.Comparisons;
 
 namespace FedActors.EndToEnd.Tests.Results;
 

@@ -4,7 +4,9 @@ using System.Net;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using FedActors.Core.Evaluation;
-using FedActors.Simulation.Results;
+using FedActors.Core.Studies;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 
 namespace FedActors.EndToEnd.Tests.Results;
 

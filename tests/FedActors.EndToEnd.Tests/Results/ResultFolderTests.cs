@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using FedActors.Analyses.Export;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Results;
 
 namespace FedActors.EndToEnd.Tests.Results;

@@ -1,6 +1,7 @@
 using CsCheck;
 using FedActors.Core.Evaluation;
-using FedActors.Simulation.Results;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 
 namespace FedActors.EndToEnd.Tests.Results;
 

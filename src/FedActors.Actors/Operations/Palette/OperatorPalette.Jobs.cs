@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
@@ -7,6 +9,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
 namespace FedActors.Actors.Operations.Palette;
@@ -119,75 +122,64 @@ public static partial class OperatorPalette
         if (!records.Committed.IsEmpty)
             lines.Add($"Newest model: {records.Committed[^1].Model}");
         var trained = RoundRecord.ListIterations(records.Committed);
-        var result = (await hub.ResultAsync(job, cancel))?.KeptRound ?? trained.Length;
-        document["modelRound"] = result;
-        if (result != trained.Length)
-            lines.Add($"The job keeps the model of round {result}.");
-        if (trained.Take(result + 1).Select(RoundReport.Evaluation).LastOrDefault(text => text.Length > 0)
-            is { } evaluation)
+        var result = await DescribeAsync(hub, job, records.Committed, cancel);
+        var round = result?.KeptRound ?? trained.Length;
+        document["modelRound"] = round;
+        if (round != trained.Length)
+            lines.Add($"The job keeps the model of round {round}.");
+        var evaluation = result is { Metrics: not null }
+            ? RoundReport.Evaluation(result)
+            : trained.Take(round + 1).Select(RoundReport.Evaluation).LastOrDefault(text => text.Length > 0);
+        if (evaluation is not null)
             lines.Add($"Tested by the hospitals: {evaluation}");
-        var warning = await WarningAsync(hub, job, records, cancel);
-        document["warning"] = warning;
-        if (warning is not null)
-            lines.Add(warning);
+        var warnings = result?.Warnings ?? [];
+        document["warning"] = warnings.IsEmpty ? null : string.Join('\n', warnings);
+        lines.AddRange(warnings.Select(warning => $"{warning}"));
         return new OperatorReply(document, string.Join('\n', lines));
     }
 
-    // Null if the job gives no reason to doubt its model.
-    private static async Task<string?> WarningAsync(
-        OperatorHub hub, JobScheduler.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
+    // The stored result. Before the job is done: what its rounds of training say, or null if there is none.
+    private static async Task<JobResult?> DescribeAsync(
+        OperatorHub hub, JobScheduler.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
     {
-        var plan = job.Plan is null ? null : job.Job.Prepare(job.Plan);
-        var warning = TrainingCheck.Of(plan, RoundRecord.ListIterations(records.Committed))?.ToString();
+        var result = await hub.ResultAsync(job, cancel);
+        if (result is null && job.Plan is { } plan && rounds.Any(round => round.Iteration > 0))
+            result = RoundSummary.Complete(RoundSummary.Begin(plan, rounds).WithModel(job.Job.Prepare(plan)), rounds);
+        // Only the hub knows how another job ended.
         if (job.Plan?.StartFrom is { } name
             && await hub.JobAsync(name, cancel) is { Stage: JobStage.Aborted or JobStage.Failed } earlier)
-            warning = ($"{warning}\nThis job starts from the model of job {name}, which is not done. "
-                + $"Its stage: {Word(earlier.Stage)}.").TrimStart();
-        foreach (var stored in (await hub.ResultAsync(job, cancel))?.Warnings ?? [])
-            warning = $"{warning}\n{stored.Code}: {stored.Text}".TrimStart();
-        if (records.Committed is not [{ Iteration: 0 } first, ..])
-            return warning;
-        var late = records.Committed.SelectMany(record => record.Included).Except(first.Included).ToList();
-        return late.Count == 0 ? warning
-            : ($"{warning}\nThese hospitals trained, but missed the job's statistics: {string.Join(", ", late)}. "
-                + "The scales and categories of the inputs ignore their patients. To count them, submit the job under "
-                + "another name.").TrimStart();
+            return result?.Warn(FaultNumber.JobNotDone,
+                $"This job starts from the model of job {name}, which is not done. Its stage: {Word(earlier.Stage)}.");
+        return result;
     }
 
+    // The answer is result.json, and the model's weights under the key "parameters".
     private static async Task<OperatorReply> ExportAsync(OperatorHub hub, ExportJob request, CancellationToken cancel)
     {
         var job = await hub.JobAsync(request.Name, cancel);
-        var records = await hub.RecordsAsync(job.Job.Name, cancel);
-        var result = await hub.ResultAsync(job, cancel);
-        if (result is { ModelSha256: null })
-        {
-            var described = new JsonObject { ["kind"] = "none", ["result"] = JsonNode.Parse(result.ToBytes()) };
-            return new OperatorReply(described, described.ToJsonString());
-        }
-        var committed = RoundRecord.ListIterations(records.Committed);
-        var round = result?.KeptRound ?? committed.Length;
-        if (round == 0 && !committed.IsEmpty)
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.NothingCommitted,
-                $"No trained model of job '{job.Job.Name}' was better than the model that it started from.",
-                job.Job.Name, "Train with a smaller learning-rate under another name, or leave out keep = best."));
-        if (round == 0 || job.Plan is not { } plan)
-            throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.NothingCommitted,
-                $"Job '{job.Job.Name}' has no model yet.", job.Job.Name, job.Stage.IsOver()
+        var name = job.Job.Name;
+        var result = await DescribeAsync(hub, job, (await hub.RecordsAsync(name, cancel)).Committed, cancel)
+            ?? throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.NothingCommitted,
+                $"Job '{name}' has no model yet.", name, job.Stage.IsOver()
                     ? "The job ended before it committed a round. 'job show' says why."
                     : "Wait until the job has committed a round."));
-        var model = await hub.ModelAsync(job, cancel);
-        // While the job runs, the newest model may belong to a later round than the records above.
-        if (result is null)
-            round = (await hub.RecordsAsync(job.Job.Name, cancel)).Committed
+        if (result.KeptRound == 0)
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.NothingCommitted,
+                $"No trained model of job '{name}' was better than the model that it started from.",
+                name, "Train with a smaller learning-rate under another name, or leave out keep = best."));
+        var model = result is { Model: null, ModelSha256: null } ? null : await hub.ModelAsync(job, cancel);
+        if (model is not null && job.Stage != JobStage.Done)
+        {
+            // While the job runs, the newest model may belong to a later round than the records above.
+            var round = (await hub.RecordsAsync(name, cancel)).Committed
                 .Last(record => record.Iteration > 0 && record.Model == model.Hash).Iteration;
-        var document = ModelDocument.Write(job.Job.Prepare(plan), round, model);
-        if (await WarningAsync(hub, job, records, cancel) is { } warning)
-            document["warning"] = warning.Replace('\n', ' ');
-        if (job.Stage != JobStage.Done)
-            document["warning"] = ($"The job is not done. This model is from round {round} of {plan.LastRound}. "
-                + $"Stage of the job: {Word(job.Stage)}. {(string?)document["warning"]}").TrimEnd();
-        if (result?.Model is { } baseline)
-            document["baseline"] = baseline.DeepClone();
+            result = (result with { ModelSha256 = $"{model.Hash}" }).Warn(FaultNumber.JobNotDone,
+                $"The job is not done. This model is from round {round} of {job.Plan!.LastRound}. "
+                    + $"Stage of the job: {Word(job.Stage)}.");
+        }
+        var document = JsonNode.Parse(result.ToBytes())!.AsObject();
+        if (model is not null)
+            document["parameters"] = JsonSerializer.SerializeToNode(model.Parameters.ToArray());
         return new OperatorReply(document, document.ToJsonString());
     }
 
@@ -253,7 +245,7 @@ public static partial class OperatorPalette
     // The cost is rounded up, so the shown guarantee is never too strong.
     private static string Promise(JobPlan plan) => plan.Privacy.Mode == PrivacyMode.Off
         ? "none"
-        : $"{JobPrivacy.Terms(plan).Cost}"
+        : $"{JobPrivacy.AddUpCost(plan, JobPrivacy.Terms(plan))}"
             // The hub does not know what each hospital's machine can enforce.
             + (plan.Privacy.Declared ? $", {DpEvent.DeclaredGaussian.Caveat}"
                 : plan.Privacy.Groups is not null ? ", trainer trusted where a node cannot isolate it"

@@ -8,6 +8,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors.Operations.Palette;
 
@@ -126,8 +127,17 @@ public static class RoundReport
         record.ByHospitals is { Main: { } main } metrics && double.IsFinite(main)
             ? $"{MetricInfo.Of(ModelRules.MetricsOf(metrics.Outcome)[0]).Name} {NumberText.Of(main, 4)} of "
                 + (record.Iteration == 1 ? "the start model" : $"round {record.Id.Round - 1}'s model")
-                + $" on {metrics.N} test records"
+                + $" on {metrics.N} records"
             : "";
+
+    /// <summary>The test of the final model, in a result that has metrics.</summary>
+    public static string Evaluation(JobResult result)
+    {
+        var name = MetricInfo.Of(ModelRules.MetricsOf(result.Metrics!.Outcome)[0]).Name;
+        var (isHeldOut, patients) = result.Evaluation!;
+        return $"{name} {result.Metrics.Main:G4} of the final model on {patients} "
+            + (isHeldOut ? "held-out patients" : "training patients");
+    }
 
     public static OperatorReply Show(RoundRecord record) => new(Document(record), string.Join('\n',
     [

@@ -1,0 +1,89 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using FedActors.Analyses.Validation;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Describe;
+
+/// <summary>Puts statistics into a result without their small counts, and reads them from there.</summary>
+public static class PublishedStatistics
+{
+    private static readonly JsonSerializerOptions Json = new(ResultJson.Compact) { Converters = { new CountOrNull() } };
+
+    public static JobResult Add(PatientStatistics statistics, JobResult result)
+    {
+        var shown = statistics.WithoutSmallCounts(result.MinimumCount);
+        LeftOutPatients[] leftOut =
+        [
+            new("where", statistics.Excluded),
+            new($"no value in '{string.Join("' or '", statistics.Needed)}'", statistics.LeftOut),
+        ];
+        var events = statistics.Positives ?? statistics.Survival?.Events;
+        var patients = new SmallCounts(result.MinimumCount).Publish(statistics.Patients, 0, events, leftOut);
+        if (result.Plan is { Privacy.Mode: not PrivacyMode.Off })
+            patients = patients with { Total = double.NaN, HeldOut = double.NaN, Noise = statistics.Noise };
+        result = result with { Patients = patients, Description = JsonSerializer.SerializeToNode(shown, Json) };
+        result = result.Add(Tabulate(shown));
+        if (shown.Survival is { } curve)
+        {
+            var points = curve.Times.Select(double[] (time, k) => [time, curve.Survival[k], curve.AtRisk[k]]);
+            result = result.Add(new ResultCurve("survival", ["time", "survival", "atRisk"], [.. points]));
+        }
+        return shown.Doubts().Aggregate(result, (soFar, doubt) => soFar.Warn(FaultNumber.ColumnDoubtful, doubt));
+    }
+
+    /// <summary>The statistics of a result. A hidden count is -1.</summary>
+    public static PatientStatistics Read(JobResult result) => result.Description.Deserialize<PatientStatistics>(Json)!;
+
+    private static ResultTable Tabulate(PatientStatistics shown)
+    {
+        var rows = new List<ResultRow>();
+        AddRow("", "", "patients", Show(shown.Patients), shown.Groups.Select(group => Show(group.Patients)));
+        foreach (var column in shown.Columns)
+        {
+            var name = column.Column;
+            if (column.IsBinary)
+                AddRow(name, "yes", "share", column.Mean, column.MediansByTarget);
+            if (column.Quantiles is [_, var low, var median, var high, _])
+            {
+                AddRow(name, "", "mean", column.Mean, []);
+                AddRow(name, "", "deviation", column.Deviation, []);
+                AddRow(name, "", "lower quartile", low, []);
+                AddRow(name, "", "median", median, column.MediansByTarget);
+                AddRow(name, "", "upper quartile", high, []);
+            }
+            foreach (var word in column.Words)
+                AddRow(name, word.Word, "patients", Show(word.Patients), word.ByTarget.Select(Show));
+            AddRow(name, "", "missing", Show(column.Missing), []);
+        }
+        var groups = shown.Groups.Select(group => $"{shown.Target}={group.Name}");
+        return new ResultTable("patients", ["column", "value", "statistic", "all", .. groups], [.. rows]);
+
+        void AddRow(string column, string value, string statistic, double all, IEnumerable<double> byGroup)
+        {
+            var cells = byGroup.Concat(Enumerable.Repeat(double.NaN, shown.Groups.Length)).Take(shown.Groups.Length);
+            rows.Add(new ResultRow([column, value, statistic], [all, .. cells]));
+        }
+    }
+
+    private static double Show(long count) => count < 0 ? double.NaN : count;
+
+    private sealed class CountOrNull : JsonConverter<long>
+    {
+        public override bool HandleNull => true;
+
+        public override long Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            reader.TokenType == JsonTokenType.Null ? -1 : reader.GetInt64();
+
+        public override void Write(Utf8JsonWriter writer, long value, JsonSerializerOptions options)
+        {
+            if (value < 0)
+                writer.WriteNullValue();
+            else
+                writer.WriteNumberValue(value);
+        }
+    }
+}

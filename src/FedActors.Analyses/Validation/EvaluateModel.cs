@@ -1,0 +1,98 @@
+using FedActors.Analyses.Survival;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Validation;
+
+/// <summary>
+/// The hospitals test the final model in the two sums of a <see cref="ModelTest"/>, without noise. They use their
+/// held-out patients, or the training patients if nobody is held out. <see cref="CountPatients"/> must come first.
+/// </summary>
+/// <param name="planIn">The job with its inputs decided.</param>
+public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
+{
+    internal const string TestedOnTraining = "The metrics come from the training patients, so they are too good.";
+
+    public Disclosure Limits { get; } = new(MostRounds: 2);
+
+    public Step? NextStep(State state) => state.Sums < Limits.MostRounds && FindObstacle(state) is null
+        ? new SumStep("evaluate", planIn(state), Ask(state))
+        : null;
+
+    public State Fold(State state, OpenSum sum)
+    {
+        var question = Ask(state);
+        var tally = question.CreateTally().Read(sum.Totals.AsSpan()[TestQuestion.TallyAt..]);
+        var patients = sum.Totals[TestQuestion.PatientsAt];
+        var failures = sum.Totals[TestQuestion.FailuresAt];
+        if (question.Histogram is null)
+            return state.With(new TestSums(patients, failures, tally.Counts, Measures: null));
+        return state.With(new TestSums(patients, failures, question.Histogram, tally));
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var plan = planIn(state);
+        if (state.Find<Baseline>() is { } baseline && plan.Evaluation.Horizon > baseline.Horizon)
+            result = result.Warn(FaultNumber.ModelDoubtful, baseline.ExplainShorterHorizon(plan.Evaluation.Horizon.Value));
+        if (FindObstacle(state) is { } obstacle)
+            return result.Warn(FaultNumber.NotEvaluated, $"The hospitals did not test the final model. {obstacle}");
+        var question = Ask(state);
+        var sums = state.Find<TestSums>()!;
+        result = question.Test.Publish(sums.Histogram, sums.Measures!, result);
+        if (result.Metrics is not { } metrics)
+            return result.Warn(FaultNumber.NotEvaluated, "The hospitals' test has no metrics, because fewer than "
+                + $"{plan.MinimumCount} test patients have one of the outcomes. Hold out more patients, or none.");
+        result = result with { Evaluation = new TestedPatients(question.UsesHeldOut, sums.Patients) };
+        if (!question.UsesHeldOut)
+            result = result.Warn(FaultNumber.MetricsTooGood, $"No hospital holds patients out. {TestedOnTraining}");
+        else if (plan.Evaluation.Selects)
+            result = result.Warn(FaultNumber.MetricsTooGood,
+                "The held-out patients also chose the model, so its metrics are somewhat too good.");
+        return WarnOfBias(result, metrics, sums.Patients);
+    }
+
+    // The AUROC does not show that all risks are too high or too low.
+    private static JobResult WarnOfBias(JobResult result, TestedMetrics metrics, double patients)
+    {
+        if (metrics is not { PredictedRisk: { } predicted, ObservedRisk: { } observed })
+            return result;
+        var chance = 4 * Math.Sqrt(predicted * (1 - predicted) / patients);
+        if (Math.Abs(predicted - observed) <= Math.Max(chance, observed / 10))
+            return result;
+        return result.Warn(FaultNumber.ModelDoubtful, $"The mean predicted risk is {100 * predicted:0.0} %, but the "
+            + $"observed risk is {100 * observed:0.0} %. Do not use the probabilities. Train more rounds.");
+    }
+
+    private string? FindObstacle(State state)
+    {
+        var plan = planIn(state);
+        var census = state.Find<Census>()!;
+        var sums = state.Find<TestSums>();
+        if (!plan.Evaluation.ByHospitals)
+            return "The job has evaluation.by-hospitals = off.";
+        if (!plan.Training.LocalLayers.IsEmpty)
+            return "Each hospital has its own layers, so there is no single model.";
+        if (sums?.Failures > 0)
+            return $"Hospitals that could not apply it: {sums.Failures}. The training diverged, or a program failed.";
+        if (plan.Model.Kind == ModelKind.External && (census.HeldOut == 0 || sums?.Patients == 0))
+            return "No program sent predictions for held-out patients.";
+        var patients = sums?.Patients ?? (census.HeldOut > 0 ? census.HeldOut : census.Used);
+        var fewest = Math.Max(plan.MinimumCount, plan.Evaluation.MinimumPatients);
+        return patients < fewest ? $"They have fewer than {fewest:#,0} test patients." : null;
+    }
+
+    private TestQuestion Ask(State state)
+    {
+        var plan = planIn(state);
+        var census = state.Find<Census>()!;
+        var test = ModelTest.Create(plan, census.Outcome, census.Threshold);
+        return new TestQuestion(plan, state.Weights, test, census.HeldOut > 0, state.Find<TestSums>()?.Histogram);
+    }
+
+    /// <param name="Failures">The hospitals that could not apply the model.</param>
+    /// <param name="Measures">Null before the second sum.</param>
+    private sealed record TestSums(double Patients, double Failures, double[] Histogram, Tally? Measures);
+}

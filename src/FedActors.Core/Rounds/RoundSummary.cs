@@ -1,0 +1,123 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
+
+namespace FedActors.Core.Rounds;
+
+/// <summary>The parts of a result that follow from the plan and the committed rounds, whatever the analysis.</summary>
+public static class RoundSummary
+{
+    private const int MostNamed = 10;
+
+    /// <summary>The result before an analysis adds its findings.</summary>
+    public static JobResult Begin(JobPlan job, IReadOnlyList<RoundRecord> rounds) =>
+        new(job.Name, job.Analysis, ListHospitals(rounds)) { MinimumCount = job.MinimumCount, Plan = job };
+
+    /// <summary>Adds the hospitals of each step, the privacy, the training curve and their warnings.</summary>
+    public static JobResult Complete(JobResult result, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (rounds.Count == 0)
+            return result;
+        var plan = result.Plan!;
+        var iterations = RoundRecord.ListIterations(rounds);
+        var cohort = (iterations.IsEmpty ? rounds : iterations).Max(one => one.Included.Length + one.Dropped.Length);
+        var steps = rounds.GroupBy(round => round.Step).ToList();
+        result = result with
+        {
+            Steps = [.. steps.Select(step => new StepHospitals(step.Key, step.Count(), ListHospitals(step)))],
+            Privacy = DescribePrivacy(plan, cohort),
+            SecureAggregation = DescribeSecurity(plan, cohort),
+        };
+        foreach (var step in steps)
+            result = WarnOfAbsences(result, [.. step]);
+        return iterations.IsEmpty ? result : AddTraining(result, iterations, cohort);
+    }
+
+    private static ImmutableArray<string> ListHospitals(IEnumerable<RoundRecord> rounds) =>
+        [.. rounds.SelectMany(round => round.Included).Distinct().Order().Select(hospital => $"{hospital}")];
+
+    private static Dictionary<string, int> CountRounds(IEnumerable<RoundRecord> rounds) =>
+        rounds.SelectMany(round => round.Included).CountBy(hospital => $"{hospital}").ToDictionary();
+
+    private static JobResult WarnOfAbsences(JobResult result, List<RoundRecord> step)
+    {
+        var included = CountRounds(step);
+        var absent = step.SelectMany(round => round.Dropped).Select(drop => $"{drop.Hospital}").ToHashSet();
+        var invitesAll = step[0].Iteration == 0 || result.Plan!.Cohort.Fraction == 1;
+        if (invitesAll)
+            absent.UnionWith(result.Hospitals.Where(hospital => included.GetValueOrDefault(hospital) < step.Count));
+        if (absent.Count == 0)
+            return result;
+        var names = string.Join(", ", absent.Order(StringComparer.Ordinal).Take(MostNamed));
+        if (absent.Count > MostNamed)
+            names += $" and {absent.Count - MostNamed:#,0} more";
+        var rounds = step.Count == 1 ? "" : "rounds of ";
+        return result.Warn(FaultNumber.HospitalsAbsent, $"These hospitals missed {rounds}the step '{step[0].Step}': "
+            + $"{names}. Those sums lack their patients. To include them, submit the job under another name.");
+    }
+
+    private static JobResult AddTraining(JobResult result, ImmutableArray<RoundRecord> rounds, int cohort)
+    {
+        var plan = result.Plan!;
+        var algorithm = EnumText.Of(plan.Training.Algorithm);
+        result = result with { Training = new TrainingSummary(algorithm, rounds.Length, plan.Training.L2, plan.Seed) };
+
+        // A round measures the model that it starts from.
+        var points = rounds.Where(round => double.IsFinite(round.Loss))
+            .Select(double[] (round) => [round.Iteration - 1, round.Loss, round.ByHospitals?.Main ?? double.NaN]);
+        result = result.Add(new ResultCurve("training", ["round", "loss", "metric"], [.. points]));
+        var included = CountRounds(rounds);
+        var rows = result.Hospitals.Select(name => new ResultRow([name], [included.GetValueOrDefault(name)]));
+        result = result.Add(new ResultTable("participation", ["hospital", "rounds"], [.. rows]));
+
+        if (TrainingCheck.Of(plan, rounds) is { } fault)
+            result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
+        if (plan.Privacy.Mode == PrivacyMode.Off)
+            return result;
+        foreach (var warning in JobPrivacy.Warnings(plan, cohort))
+            result = result.Warn(FaultNumber.NoiseCaveat, warning);
+        return result;
+    }
+
+    private static SecureAggregationSummary DescribeSecurity(JobPlan plan, int cohort)
+    {
+        var bits = plan.SecureAggregation.RingBits;
+        if (!plan.SecureAggregation.Enabled || cohort < RoundCode.LeastCohort(plan, cohort))
+            return new SecureAggregationSummary(false, 0, bits, 0, 0);
+        var limits = RoundCode.ThresholdsOf(plan, cohort);
+        return new SecureAggregationSummary(true, limits.Quorum, bits, limits.ToleratedDropouts, limits.Corrupt);
+    }
+
+    private static ResultPrivacy DescribePrivacy(JobPlan plan, int cohort)
+    {
+        var privacy = plan.Privacy;
+        var described = new ResultPrivacy(EnumText.Of(privacy.Mode));
+        if (privacy.Mode == PrivacyMode.Off)
+            return described;
+        var terms = JobPrivacy.Terms(plan, cohort);
+        var cost = JobPrivacy.AddUpCost(plan, terms);
+        return described with
+        {
+            Epsilon = cost.Epsilon,
+            Delta = cost.Delta,
+            NoiseMultiplier = JobPrivacy.NoiseMultiplier(plan),
+            SamplingRate = privacy.SamplingRate,
+            Releases = terms.Releases,
+            Shares = JobPrivacy.GridOf(plan, cohort).Shares,
+            EvaluationShare = privacy.EvaluationShare,
+            Caveat = string.Join(' ', ListCaveats(plan)),
+        };
+    }
+
+    private static IEnumerable<string> ListCaveats(JobPlan plan)
+    {
+        if (plan.Privacy.Declared)
+            yield return $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}.";
+        if (plan.Privacy.Groups is not null)
+            yield return "Where a node cannot isolate the training program, epsilon relies on that program.";
+        if (plan.StartFrom is { } earlier)
+            yield return $"Epsilon does not cover the model of '{earlier}', from which this job started.";
+    }
+}

@@ -1,0 +1,152 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Reports.Comparisons;
+
+/// <summary>The metrics of a model on held-out patients, with intervals of 95 %.</summary>
+public sealed record ComparedMetrics : TestedMetrics
+{
+    // With fewer patients, chance can make a model seem or be worse than guessing.
+    private const int Enough = 30;
+
+    [JsonConstructor]
+    public ComparedMetrics()
+    {
+    }
+
+    public ComparedMetrics(Metrics metrics) : base(metrics)
+    {
+    }
+
+    /// <summary>The hospital whose model or whose patients these are; null for all hospitals together.</summary>
+    [JsonPropertyOrder(-2)]
+    public string? Hospital { get; init; }
+
+    /// <summary>For a model that one hospital trains alone: its training patients. Else null.</summary>
+    [JsonPropertyOrder(-1)]
+    public int? TrainedOn { get; init; }
+
+    /// <summary>Beside the federated model: the hospital's own model on the same patients. Else null.</summary>
+    [JsonPropertyOrder(1)]
+    public ComparedMetrics? OwnModel { get; init; }
+
+    /// <summary>The largest absolute difference between a weight of the federated and of the pooled model; NaN without
+    /// a pooled model, null for other models.</summary>
+    [JsonPropertyOrder(2)]
+    public double? MaxWeightDifference { get; init; }
+
+    /// <summary>Why there are no metrics; null if there are.</summary>
+    [JsonPropertyOrder(3)]
+    public string? Failed { get; init; }
+
+    /// <summary>The federated model on the held-out patients of each hospital that has some; null for other models.
+    /// </summary>
+    [JsonPropertyOrder(4)]
+    public IReadOnlyList<ComparedMetrics>? ByHospital { get; init; }
+
+    /// <summary>Evaluates a model on all patients of a table.</summary>
+    /// <param name="answers">The model's predictions for the table's rows.</param>
+    /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
+    /// <exception cref="Core.Faults.FaultException">FA-4004: an answer is not finite.</exception>
+    public static ComparedMetrics Of(PatientTable patients, ReadOnlyMemory<double> answers, double threshold)
+    {
+        var metrics = new ComparedMetrics(ModelEvaluation.Of(new Predictions(answers, patients.Outcomes), threshold));
+        var (scores, labels) = (answers.ToArray(), patients.Labels.ToArray());
+        int[] units = patients.Units == patients.Rows
+            ? []
+            : [.. Enumerable.Range(0, patients.Rows).Select(patients.UnitOf)];
+        Interval Share(Func<int, bool> isHit, Func<int, bool> isCase) => RatioEstimate.Share(
+            [.. labels.Select((_, row) => isCase(row) && isHit(row) ? 1.0 : 0)],
+            [.. labels.Select((_, row) => isCase(row) ? 1.0 : 0)], units).Interval;
+        switch (patients.Outcomes.Kind)
+        {
+            case OutcomeKind.Binary:
+                return metrics with
+                {
+                    AurocInterval = RatioEstimate.Auroc(scores, labels, units).Interval,
+                    AccuracyInterval = Share(row => scores[row] >= threshold == (labels[row] == 1), _ => true),
+                    SensitivityInterval = Share(row => scores[row] >= threshold, row => labels[row] == 1),
+                    SpecificityInterval = Share(row => scores[row] < threshold, row => labels[row] == 0),
+                };
+            case OutcomeKind.Class:
+                var classes = patients.Outcomes.Classes;
+                return metrics with
+                {
+                    MacroAurocInterval = RatioEstimate.MacroAuroc(scores, labels, classes, units).Interval,
+                    AccuracyInterval = Share(row => MostProbable(scores, row, classes) == labels[row], _ => true),
+                };
+            case OutcomeKind.Real:
+                var unit = patients.Outcomes.Unit;
+                var squares = RatioEstimate.Mean(
+                    [.. labels.Select((label, row) => Math.Pow(unit * (scores[row] - label), 2))], units).Interval;
+                return metrics with
+                {
+                    RmseInterval = new Interval(Math.Sqrt(Math.Max(0, squares.Low)), Math.Sqrt(squares.High)),
+                };
+            case OutcomeKind.Survival:
+                return metrics with
+                {
+                    CIndexInterval = RatioEstimate.CIndex(scores, patients.Outcomes, units).Interval,
+                };
+            default:
+                throw new InvalidOperationException($"Unknown kind of outcome: {patients.Outcomes.Kind}.");
+        }
+    }
+
+    /// <summary>The number of the class with the highest probability.</summary>
+    public static int MostProbable(ReadOnlySpan<double> answers, int row, int classes)
+    {
+        var own = answers.Slice(row * classes, classes);
+        return own.IndexOf(System.Numerics.Tensors.TensorPrimitives.Max(own));
+    }
+
+    /// <param name="metrics">Null if the model could not be made.</param>
+    /// <param name="n">The number of held-out cases.</param>
+    /// <param name="reason">Why the model could not be made.</param>
+    public static ComparedMetrics Of(Metrics? metrics, long n, string reason) => metrics switch
+    {
+        null => new ComparedMetrics { N = n, Failed = reason },
+        ComparedMetrics compared => compared,
+        _ => new ComparedMetrics(metrics),
+    };
+
+    /// <summary>
+    /// The hospitals that may have swapped yes and no. The federated model is better than chance over all patients. But
+    /// it is clearly worse than chance at these hospitals, or their own models are.
+    /// </summary>
+    /// <param name="alone">Each hospital's own model, on the held-out patients of all.</param>
+    public IEnumerable<string> Contradicting(IEnumerable<ComparedMetrics> alone) => AurocInterval is { Low: > 0.5 }
+        ? (ByHospital ?? []).Concat(alone.Where(one => one.TrainedOn >= Enough))
+            .Where(one => one is { N: >= Enough, AurocInterval.High: < 0.45 }).Select(one => one.Hospital!).Distinct()
+        : [];
+}
+
+/// <summary>The models that hospitals train alone, and the mean of those that could be made.</summary>
+public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedMetrics> ByHospital)
+{
+    /// <param name="byHospital">At least one, all evaluated on the same cases.</param>
+    public static AloneSummary Of(ImmutableArray<ComparedMetrics> byHospital)
+    {
+        ComparedMetrics[] made = [.. byHospital.Where(one => one.Failed is null)];
+        return new AloneSummary(
+            ComparedMetrics.Of(
+                made.Length > 0 ? Metrics.Mean(made) : null, byHospital[0].N, "No hospital has a model of its own."),
+            byHospital);
+    }
+
+    /// <summary>All hospitals. If there are many, only the three best and the three worst.</summary>
+    /// <param name="longest">The longest list that is shown whole.</param>
+    public IEnumerable<ComparedMetrics> Shown(int longest)
+    {
+        if (ByHospital.Length <= longest)
+            return ByHospital;
+        var ranked = ByHospital.Where(one => one.Failed is null).OrderByDescending(one => one.Main).ToArray();
+        return ranked.Take(3).Concat(ranked.Skip(Math.Max(3, ranked.Length - 3)));
+    }
+}
+
+/// <param name="Round">The round whose model the hospitals evaluated; 0 is the model before training.</param>
+public sealed record HospitalsEvaluation(int Round, Metrics Figures);

@@ -1,0 +1,31 @@
+using System.Collections.Immutable;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Reports.Comparisons;
+
+/// <summary>The columns of the table that compares models, for the console and the report.</summary>
+public static class ComparisonColumns
+{
+    /// <summary>
+    /// For a binary model, the table counts errors. Doctors ask how many cases were missed, and out of how many.
+    /// </summary>
+    public static ImmutableArray<(string Name, int? OutOf, Func<Metrics, string> Text)> Of(
+        OutcomeKind outcome, CaseWords words, TestSummary test) => outcome == OutcomeKind.Binary
+        ?
+        [
+            ColumnOf(Metric.Auroc),
+            ColumnOf(Metric.Accuracy),
+            ($"{words.Plural} missed", test.Positives, metrics => ResultText.Count(metrics.Missed)),
+            ("False alarms", test.N - test.Positives, metrics => ResultText.Count(metrics.FalseAlarms)),
+        ]
+        : [.. MetricsOf(outcome).Select(ColumnOf)];
+
+    /// <summary>The metrics of a model on held-out cases, the main one first. Only hospitals compute the partial
+    /// log loss.</summary>
+    public static ImmutableArray<Metric> MetricsOf(OutcomeKind outcome) =>
+        ModelRules.MetricsOf(outcome).Remove(Metric.PartialLogLoss);
+
+    private static (string Name, int? OutOf, Func<Metrics, string> Text) ColumnOf(Metric metric) =>
+        (MetricInfo.Of(metric).Name, null, metrics => ResultText.Of(metric, metrics.Of(metric)));
+}

@@ -1,0 +1,89 @@
+using System.Collections.Immutable;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Reports.Comparisons;
+
+/// <summary>
+/// Images that show where a model can be trusted: its surest right answers, its surest wrong ones, and its least sure
+/// ones. Only a simulation, or the hospital that owns the images, may show them.
+/// </summary>
+public sealed class ImageGallery
+{
+    private const int Most = 4;
+
+    private readonly Predictions _answers;
+    private readonly ImmutableArray<string> _classes;
+    private readonly double _threshold;
+    private readonly (string Title, int[] Rows)[] _groups = [];
+    private readonly Dictionary<int, Figure> _images = [];
+
+    /// <param name="answers">For yes and no, or for classes. Other outcomes get no gallery.</param>
+    /// <param name="classes">Their names; empty for yes and no.</param>
+    /// <param name="threshold">For yes and no: the probability from which a case counts as positive.</param>
+    public ImageGallery(Predictions answers, ImmutableArray<string> classes, double threshold)
+    {
+        (_answers, _classes, _threshold) = (answers, classes, threshold);
+        if (answers.Truth.Kind is not (OutcomeKind.Binary or OutcomeKind.Class))
+            return;
+        var byDoubt = Enumerable.Range(0, answers.Truth.Rows).OrderBy(row => AnswerOf(row).Sureness).ToList();
+        var isRight = byDoubt.Skip(Most).Reverse().ToLookup(row => AnswerOf(row).Class == answers.Truth.Labels[row]);
+        _groups =
+        [
+            ("The surest right answers", Surest(isRight[true])), ("The surest wrong answers", Surest(isRight[false])),
+            ("The least sure answers", [.. byDoubt.Take(Most)]),
+        ];
+
+        // Takes rows from each predicted class in turn.
+        int[] Surest(IEnumerable<int> rows) =>
+        [
+            .. rows.GroupBy(row => AnswerOf(row).Class).SelectMany(same => same.Take(Most).Index())
+                .OrderBy(one => one.Index).Select(one => one.Item).Take(Most)
+                .OrderByDescending(row => AnswerOf(row).Class),
+        ];
+    }
+
+    /// <summary>The rows whose images the gallery needs.</summary>
+    public ImmutableArray<int> Rows => [.. _groups.SelectMany(group => group.Rows)];
+
+    public bool IsEmpty => _images.Count == 0;
+
+    internal bool HasClasses => !_classes.IsEmpty;
+
+    /// <summary>The images by the title of their group.</summary>
+    internal IEnumerable<IGrouping<string, Figure>> Groups =>
+        from one in _groups from row in one.Rows where _images.ContainsKey(row) group _images[row] by one.Title;
+
+    /// <summary>Takes the image of one of <see cref="Rows"/>. A file that no browser can show is left out.</summary>
+    /// <param name="marked">The image with the parts that decided the answer; may be empty.</param>
+    public void Add(int row, string name, byte[] image, byte[] marked)
+    {
+        var (said, probability, _) = AnswerOf(row);
+        var truth = (int)_answers.Truth.Labels[row];
+        var caption = _classes.IsEmpty
+            ? $"Model: {ResultText.Percent(probability)}. Truth: {(truth == 1 ? "yes" : "no")}."
+            : $"Model: {_classes[said]}, {ResultText.Percent(probability)}. Truth: {_classes[truth]}.";
+        if (SourceOf(image) is { Length: > 0 } source)
+            _images[row] = new Figure(name, caption, source, SourceOf(marked));
+    }
+
+    private (int Class, double Probability, double Sureness) AnswerOf(int row)
+    {
+        var answers = _answers.Answers.Span;
+        if (_classes.IsEmpty)
+            return (answers[row] >= _threshold ? 1 : 0, answers[row], Math.Abs(answers[row] - _threshold));
+        var said = ComparedMetrics.MostProbable(answers, row, _classes.Length);
+        return (said, answers[row * _classes.Length + said], answers[row * _classes.Length + said]);
+    }
+
+    // The file as text for a page. Empty if no browser can show it.
+    private static string SourceOf(byte[] file) =>
+        file is [0xff, 0xd8, ..] ? $"data:image/jpeg;base64,{Convert.ToBase64String(file)}"
+        : file is [0x89, 0x50, ..] ? $"data:image/png;base64,{Convert.ToBase64String(file)}"
+        : "";
+
+    internal sealed record Figure(string Name, string Caption, string Image, string Marked);
+}
+
+/// <summary>How a federation's model does on one hospital's own images.</summary>
+public sealed record OwnImages(string Job, string Target, ComparedMetrics Metrics, ImageGallery Images);

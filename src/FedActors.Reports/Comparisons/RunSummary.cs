@@ -1,0 +1,212 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+
+namespace FedActors.Reports.Comparisons;
+
+/// <summary>
+/// <c>summary.json</c>: the results of a finished run. Keys keep their names and order. New keys go to the end.
+/// </summary>
+/// <param name="Algorithm">The name in the job file, for example <c>fedavg</c>.</param>
+/// <param name="Rounds">The number of committed rounds.</param>
+/// <param name="Parameters">The number of parameters of the model.</param>
+/// <param name="Ensemble">The metrics of the mean of the hospitals' predictions. This is the fair comparison for the
+/// federated model.</param>
+/// <param name="ModelSha256">SHA-256 of the final model, 64 hex digits. The hashed bytes are the parameters as
+/// little-endian binary64, then the state of the strategy (momentum, moments, a control) if it keeps any.</param>
+/// <param name="Test">The held-out cases that all models were tested on.</param>
+/// <param name="PeakMemoryMb">Largest resident memory of the process, in MB of 1,000,000 bytes; NaN if not
+/// measured.</param>
+/// <param name="ModelRound">The round that produced the model: the last round, unless the job keeps the best
+/// model.</param>
+/// <param name="StoppedEarly">Whether the job ended before its last round because the hospitals found no better
+/// model.</param>
+/// <param name="ByHospitals">The hospitals' last evaluation up to <paramref name="ModelRound"/>; null if they did not
+/// evaluate.</param>
+public sealed record RunSummary(
+    string Job,
+    long Seed,
+    string Algorithm,
+    int Hospitals,
+    int Rounds,
+    int Parameters,
+    double DurationSeconds,
+    ComparedMetrics Federated,
+    ComparedMetrics Pooled,
+    AloneSummary Alone,
+    ComparedMetrics Ensemble,
+    SecureAggregationSummary SecureAggregation,
+    PrivacySummary Privacy,
+    TrafficSummary Traffic,
+    ParticipationSummary Participation,
+    string ModelSha256,
+    TestSummary Test,
+    double PeakMemoryMb,
+    int ModelRound = 0,
+    bool StoppedEarly = false,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] HospitalsEvaluation? ByHospitals = null)
+{
+    public const string CurrentSchema = "fedactors.summary/2";
+
+    /// <summary>Stands for the reason in a run without a comparison.</summary>
+    public const string NotAsked = "Only the federated model was trained.";
+
+    [JsonPropertyOrder(-1)]
+    public string Schema { get; init; } = CurrentSchema;
+
+    public required PatientsSummary Patients { get; init; }
+
+    /// <summary>For a binary outcome: the probability from which a case counts as positive, in all models that are
+    /// compared. Else null.</summary>
+    public double? Threshold { get; init; }
+
+    /// <summary>For a binary outcome: what the federated model finds at the specificity that the job asks for. Else
+    /// null.</summary>
+    public SensitivityAt? AtSpecificity { get; init; }
+
+    /// <summary>What a reader must know before using these numbers, one sentence each.</summary>
+    public ImmutableArray<string> Warnings { get; init; } = [];
+
+    /// <summary>A hash of the test patients and of the settings that only the evaluation uses.</summary>
+    public string TestSha256 { get; init; } = "";
+
+    /// <summary>The held-out patients in words, and their records if there are more of them.</summary>
+    public string HeldOutText(CaseWords words) => Test.N == Patients.HeldOut
+        ? $"{Test.N:#,0} held-out {words.Case}"
+        : $"{Test.N:#,0} records of {Patients.HeldOut:#,0} held-out {words.Case}";
+
+    /// <summary>Whether the run also trained other models than the federated one.</summary>
+    [JsonIgnore]
+    public bool IsCompared => Pooled.Failed != NotAsked;
+
+    /// <summary>One sentence for each reason why models for the comparison are missing.</summary>
+    public IEnumerable<string> NotCompared()
+    {
+        if (!IsCompared)
+        {
+            yield return "Only the federated model was trained, so there is nothing to compare it with.";
+            yield break;
+        }
+        (string Model, string? Failed)[] models =
+        [
+            .. Alone.ByHospital.Select(one => ($"{one.Hospital} alone", one.Failed)),
+            ("the mean of the hospitals' predictions", Ensemble.Failed),
+            ("all data pooled", Pooled.Failed),
+        ];
+        foreach (var reason in models.Where(one => one.Failed is not null).GroupBy(one => one.Failed))
+        {
+            var names = reason.Select(one => one.Model).ToArray();
+            var who = names.Length <= 5 ? string.Join(", ", names)
+                : $"{string.Join(", ", names[..4])} and {names.Length - 4:#,0} more";
+            yield return $"No figures for {who}: {reason.Key}";
+        }
+    }
+}
+
+/// <summary>The patients of the query. A person with several rows counts once.</summary>
+/// <param name="Rows">The number of rows that the query returned.</param>
+/// <param name="LeftOut">By hospital and reason. The same person can take part at another hospital.</param>
+public sealed record PatientsSummary(
+    int Total, int Rows, int Trained, int HeldOut, ImmutableArray<PatientsLeftOut> LeftOut)
+{
+    /// <summary>Patients that take no part at any hospital.</summary>
+    [JsonIgnore]
+    public int WithoutPart => Total - Trained - HeldOut;
+}
+
+/// <param name="Specificity">The specificity that was reached. It is at least the job's target.</param>
+/// <param name="Threshold">The probability from which a case counts as positive.</param>
+public sealed record SensitivityAt(double Specificity, double Sensitivity, double Threshold);
+
+/// <param name="Mode"><c>off</c>, <c>patient-local</c>, <c>patient-distributed</c> or <c>hospital</c>.</param>
+/// <param name="Epsilon">The bound for everything that this job may release. It is computed as the ledgers compute it,
+/// with Renyi divergence at integer orders. 0, and meaningless, if the mode is off.</param>
+/// <param name="NoiseMultiplier">The standard deviation of the noise, divided by the most that one unit can change a
+/// sum.</param>
+public sealed record PrivacySummary(
+    string Mode, double Epsilon, double Delta, double NoiseMultiplier, ImmutableArray<HospitalPrivacy> ByHospital)
+{
+    public const string Off = "off";
+
+
+    /// <summary>Whose data the bound protects: <c>patient</c> or <c>hospital</c>.</summary>
+    public string Unit { get; init; } = "patient";
+
+    /// <summary>
+    /// The bound for the same releases, computed with privacy-loss distributions for continuous noise. It is tighter
+    /// than <see cref="Epsilon"/>. It is only shown, not enforced.
+    /// </summary>
+    public double EpsilonPld { get; init; }
+
+    /// <summary>How often a hospital may release something in this job, including spare attempts.</summary>
+    public long Releases { get; init; }
+
+    /// <summary>If hospitals share the noise: the number of hospitals whose noise the bound relies on. 1 if each
+    /// hospital adds all the noise itself.</summary>
+    public int Shares { get; init; } = 1;
+
+    /// <summary>What people must read beside epsilon, because it relies on the hospitals' own program or leaves out
+    /// an earlier job; else empty.</summary>
+    public string Caveat { get; init; } = "";
+
+    /// <summary>The difference between the two data sets that the bound compares.</summary>
+    public string Neighbours => $"all records of one {Unit}, added or removed";
+
+    /// <summary>What the bound does not cover, one sentence each.</summary>
+    public ImmutableArray<string> NotCovered => Mode == Off
+        ? ["Everything: nothing limits what the model reveals about one patient."]
+        :
+        [
+            .. ListLimits(Shares),
+            .. Caveat.Length > 0 ? (string[])[Caveat] : [],
+            "The comparison with single hospitals and pooled data, the table by hospital, and the simulation's own "
+            + "test: they were made without any privacy protection. Only a simulation may do this.",
+        ];
+
+    /// <summary>What the bound does not cover in any federation.</summary>
+    /// <param name="shares">See <see cref="Shares"/>.</param>
+    public static IEnumerable<string> ListLimits(int shares)
+    {
+        yield return "Patients treated in several hospitals: their privacy losses add up.";
+        yield return "Facts about a whole population or family.";
+        yield return "The fact that a hospital took part, and its public, rounded number of patients.";
+        yield return "Insiders at a hospital, faulty or malicious training, and the duration of a step.";
+        if (shares > 1)
+            yield return "A coordinator that breaks the protocol: the hospitals share the noise, and the bound holds "
+                + $"only if each sum includes {shares} honest hospitals.";
+        yield return "The choice of settings: epsilon does not include a search for settings on patient data.";
+    }
+
+    /// <summary>For a job without noise: there is no bound, and all numbers are 0.</summary>
+    public static PrivacySummary None(IEnumerable<string> hospitals) =>
+        new(Off, 0, 0, 0, [.. hospitals.Select(hospital => new HospitalPrivacy(hospital, 0, 0, 0))]);
+}
+
+/// <param name="Epsilon">What the hospital has spent in all jobs, as its ledger says.</param>
+/// <param name="Budget">The most that the hospital's policy allows for all jobs together.</param>
+public sealed record HospitalPrivacy(string Hospital, double Epsilon, double Delta, double Budget)
+{
+    /// <summary>What later jobs may still spend.</summary>
+    public double Left => Math.Max(0, Budget - Epsilon);
+}
+
+/// <summary>Bytes over all hospitals and rounds. Up is from a hospital to the hub.</summary>
+public sealed record TrafficSummary(long BytesUp, long BytesDown);
+
+/// <param name="Invited">Hospitals invited to at least one round.</param>
+/// <param name="IncludedEveryRound">Hospitals that were in the sum of every round.</param>
+/// <param name="Dropouts">How often a hospital was invited to a committed round but was not in its sum.</param>
+public sealed record ParticipationSummary(int Invited, int IncludedEveryRound, int Dropouts);
+
+/// <param name="N">The number of held-out records. Most queries return one for each patient.</param>
+/// <param name="Positives">The number of these records with label 1.</param>
+public sealed record TestSummary(int N, int Positives)
+{
+    /// <summary>The numbers of positive and other cases, in brackets; empty unless cases are positive or
+    /// negative.</summary>
+    public string Shares(OutcomeKind outcome, CaseWords words) => outcome is OutcomeKind.Binary or OutcomeKind.Survival
+        ? $" ({Positives:#,0} {words.Plural}, {N - Positives:#,0} others)"
+        : "";
+}

@@ -1,0 +1,24 @@
+using System.Collections.Immutable;
+using FedActors.Core.Studies;
+
+namespace FedActors.Reports.Comparisons;
+
+/// <summary>What a simulation adds to the report. It has all rows, which no hub has.</summary>
+/// <param name="Command">The command that repeats the run.</param>
+public sealed record SimulationView(
+    RunSummary Summary, IReadOnlyList<RoundLine> Rounds, ImmutableArray<HospitalCounts> Hospitals, string Command)
+{
+    /// <summary>What the simulation found in the tables of single hospitals, one sentence each.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+
+    /// <summary>The test on all held-out rows, if the hospitals could not make it themselves; else null.</summary>
+    public JobResult? Test { get; init; }
+
+    public ImageGallery? Images { get; init; }
+
+    public Characteristics? Characteristics { get; init; }
+}
+
+/// <param name="Patients">The number of patients that the hospital trained on.</param>
+/// <param name="Positives">The number of these patients with a record that has label 1.</param>
+public sealed record HospitalCounts(string Hospital, int Patients, int Positives);

@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using FedActors.Core.Studies;
+
+namespace FedActors.Reports;
+
+/// <summary>The tables, curves and terms of a result as CSV. A hidden or undefined number is an empty cell.</summary>
+public static class CsvTables
+{
+    public static IEnumerable<ResultTable> List(JobResult result)
+    {
+        if (!result.Terms.IsEmpty)
+            yield return TabulateTerms(result);
+        foreach (var table in result.Tables)
+            yield return table;
+        foreach (var (name, columns, points) in result.Curves)
+            yield return new ResultTable(name, columns, [.. points.Select(point => new ResultRow([], point))]);
+    }
+
+    /// <summary>The name of a table's file. The name comes from a hub, so it may not lead to another folder.</summary>
+    public static string NameFile(ResultTable table) =>
+        string.Concat(table.Name.Select(letter => char.IsLetterOrDigit(letter) ? letter : '-')) + ".csv";
+
+    /// <summary>Whether a file begins with the first two columns of this table.</summary>
+    public static bool HasHeader(string text, ResultTable table) =>
+        text.StartsWith(string.Join(',', table.Columns.Take(2).Select(Quote)), StringComparison.Ordinal);
+
+    public static string Write(ResultTable table)
+    {
+        var lines = table.Rows.Select(row => row.Labels.Select(Quote).Concat(row.Values.Select(Format)))
+            .Prepend(table.Columns.Select(Quote));
+        return string.Concat(lines.Select(cells => string.Join(',', cells) + "\n"));
+    }
+
+    private static ResultTable TabulateTerms(JobResult result)
+    {
+        var hasRatios = (string?)result.Model?["kind"] is "logistic-regression" or "softmax" or "cox";
+        ImmutableArray<string> columns = ["name", "estimate", "standardError", "low", "high", "p"];
+        if (hasRatios)
+            columns = [.. columns, "ratio", "ratioLow", "ratioHigh"];
+        return new ResultTable("terms", columns, [.. result.Terms.Select(ToRow)]);
+
+        ResultRow ToRow(JobResult.Term term)
+        {
+            var values = Fill(term.Estimate, term.StandardError, term.Low, term.High, term.P);
+            if (hasRatios)
+                values = [.. values, .. Fill(term.Estimate, term.Low, term.High).Select(Math.Exp)];
+            return new ResultRow([term.Name], values);
+        }
+    }
+
+    private static double[] Fill(params double?[] values) => Array.ConvertAll(values, value => value ?? double.NaN);
+
+    private static string Format(double value) =>
+        double.IsFinite(value) ? value.ToString("R", CultureInfo.InvariantCulture) : "";
+
+    private static string Quote(string text)
+    {
+        // A spreadsheet would run such a text as a formula.
+        if (text is ['=' or '+' or '-' or '@', _, ..] && !double.TryParse(text, CultureInfo.InvariantCulture, out _))
+            text = $"'{text}";
+        return text.Any(letter => letter is ',' or '"' or '\n' or '\r') ? $"\"{text.Replace("\"", "\"\"")}\"" : text;
+    }
+}

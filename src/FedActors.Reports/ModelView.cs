@@ -1,0 +1,10 @@
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+using FedActors.Reports.Comparisons;
+
+namespace FedActors.Reports;
+
+/// <summary>Everything that the report of a model shows.</summary>
+/// <param name="Story">The job's own words. A hub does not know them.</param>
+/// <param name="Simulation">Null for a real federation.</param>
+public sealed record ModelView(JobResult Result, ModelPlan Model, DataStory Story, SimulationView? Simulation = null);

@@ -1,0 +1,47 @@
+using System.Text.Encodings.Web;
+using System.Text.Unicode;
+using FedActors.Reports.Comparisons;
+using Microsoft.AspNetCore.Components;
+using Microsoft.AspNetCore.Components.Web;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace FedActors.Reports;
+
+/// <summary>Renders reports. A page is one file: it runs no script and loads nothing from a network.</summary>
+public static class Pages
+{
+    internal static MarkupString Style { get; } = ReadStyle();
+
+    /// <summary>The report of a job with a model.</summary>
+    public static string Render(ModelView view) => Render<ModelReport>(view);
+
+    /// <summary>The report of the analysis <c>describe</c>.</summary>
+    public static string Render(DescribedPatients view) => Render<PatientsReport>(view);
+
+    /// <summary>A hospital's page about its own images.</summary>
+    public static string Render(OwnImages view) => Render<ImagesReport>(view);
+
+    private static string Render<TPage>(object view) where TPage : IComponent
+    {
+        using var renderer = new HtmlRenderer(new Services(), NullLoggerFactory.Instance);
+        var parameters = ParameterView.FromDictionary(new Dictionary<string, object?> { ["View"] = view });
+        // No component awaits anything, so the task is complete when the call returns.
+        var rendering = renderer.Dispatcher.InvokeAsync(async () =>
+            (await renderer.RenderComponentAsync<TPage>(parameters)).ToHtmlString());
+        // Signs stay on their number's line.
+        return rendering.GetAwaiter().GetResult().Replace(" %", "\u00a0%").Replace("&lt; ", "&lt;\u00a0");
+    }
+
+    private static MarkupString ReadStyle()
+    {
+        using var reader = new StreamReader(typeof(Pages).Assembly.GetManifestResourceStream("report.css")!);
+        return new MarkupString(reader.ReadToEnd());
+    }
+
+    // The default encoder would write letters such as ε as numbers.
+    private sealed class Services : IServiceProvider
+    {
+        public object? GetService(Type serviceType) =>
+            serviceType == typeof(HtmlEncoder) ? HtmlEncoder.Create(UnicodeRanges.All) : null;
+    }
+}
