@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using FedActors.Actors.Configuration;
+using FedActors.Analyses.Describe;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Simulation;
@@ -52,6 +54,12 @@ internal static class SimulateCommand
             if (!study.IsSingleRun)
                 return (int)await study.RunAsync(options, one => RoundProgress.WatchAsync(
                     terminal, observer => simulate(one, observer, cancellation)), terminal, parsed.GetValue(json));
+            if (IsDescription(options))
+            {
+                var patients = SimulatedJob.Describe(options, cancellation);
+                StatsCommand.Publish(patients, options.OutDirectory, terminal, parsed.GetValue(json));
+                return (int)ExitCode.Done;
+            }
             var outcome = await RoundProgress.WatchAsync(
                 terminal, observer => simulate(options, observer, cancellation));
             if (parsed.GetValue(json))
@@ -84,6 +92,9 @@ internal static class SimulateCommand
             overrides.Add(new("job.training.rounds", rounds.Value.ToString(CultureInfo.InvariantCulture)));
         return faults.Count == 0 ? overrides.ToImmutable() : throw new FaultException(faults);
     }
+
+    private static bool IsDescription(SimulationOptions options) =>
+        File.Exists(options.JobFile) && JobFile.Open(options.JobFile, options.Overrides).Analysis == DescribePatients.Name;
 
     /// <summary>The content of summary.json, followed by facts about this call.</summary>
     private static string Document(RunOutcome outcome)

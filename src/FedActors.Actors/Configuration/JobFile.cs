@@ -128,6 +128,9 @@ public sealed class JobFile
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _config.HasPath("job.data");
 
+    /// <summary>The name of the analysis, before any check.</summary>
+    public string Analysis => TextAt(_config, "job.analysis");
+
     /// <summary>The query that presents a simulation's patients.</summary>
     /// <param name="folder">The folder of the data files; null for the folder of the job file.</param>
     public PatientSource ReadPatients(List<Fault> faults, string? folder = null) =>

@@ -13,6 +13,7 @@ using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 using FedActors.Hosting;
 using FedActors.Simulation;
 using Microsoft.Data.Sqlite;
@@ -89,9 +90,13 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     private Task StartHospitalsWithDays() =>
         StartHospitals((_, text) => text.Replace("SELECT x,", "SELECT 30 * nr + 10 AS days, x,", StringComparison.Ordinal));
 
-    private static TrainedModel ExportOf(Node hub) => TrainedModel.Of(OperatorPalette
-        .RunAsync(hub.Operators!, new OperatorRequest.ExportJob("small"), default)
-        .ToBlockingEnumerable().Single().Document);
+    private static TrainedModel ExportOf(Node hub)
+    {
+        var answer = OperatorPalette.RunAsync(hub.Operators!, new OperatorRequest.ExportJob("small"), default)
+            .ToBlockingEnumerable().Single().Document;
+        return TrainedModel.Read(
+            answer.Deserialize<JobResult>(ResultJson.Indented)!, answer["parameters"].Deserialize<double[]>()!);
+    }
 
     [TestCase("Round 1 is committed")]
     [TestCase("Round 2 is committed")]
@@ -143,7 +148,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var ended = await EndOf(hub);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        var simulated = SimulatedJob.Describe(OptionsOf(job), CancellationToken.None).Statistics;
+        var simulated = SimulatedJob.Describe(OptionsOf(job), CancellationToken.None).Shown;
         Assert.That(simulated.Patients, Is.EqualTo(24));
         Assert.That(JsonSerializer.Serialize(Described("small"), ResultJson.Indented),
             Is.EqualTo(JsonSerializer.Serialize(simulated, ResultJson.Indented)));
@@ -290,7 +295,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     }
 
     private PatientStatistics Described(string job) =>
-        DescribePatients.Read(_federation.ReadResult(job)!);
+        PublishedStatistics.Read(_federation.ReadResult(job)!);
 
     // Events in the hub's journal.
     private long Count(string actor, string manifest)

@@ -113,9 +113,9 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await _federation.StartHospital("rome");
         await WatchUntil("4 hospitals in");
 
-        Assert.That((await One(hub, "job show", "small")).Text, Does.Contain("missed the job's statistics: rome."));
-        Assert.That((string?)(await One(hub, "job export", "small")).Document["warning"],
-            Does.Contain("missed the job's statistics: rome."));
+        Assert.That((await One(hub, "job show", "small")).Text, Does.Contain("missed the step 'prepare': rome."));
+        Assert.That(string.Join(' ', await ExportWarnings(hub)),
+            Does.Contain("missed the step 'prepare': rome."));
 
         async Task WatchUntil(string words)
         {
@@ -189,8 +189,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         }
         Assert.That((await One(hub, "job list")).Text, Does.Contain("paused").And.Contain("maintenance"));
         Assert.That((await One(hub, "job pause", "small")).Document["new"]!.GetValue<bool>(), Is.False);
-        Assert.That((string?)(await One(hub, "job export", "small")).Document["warning"],
-            Does.StartWith("The job is not done.").And.Contain("of 40"));
+        Assert.That(string.Join(' ', await ExportWarnings(hub)),
+            Does.Contain("The job is not done.").And.Contain("of 40"));
 
         await _federation.StopAsync("hub");
         hub = await StartHub();
@@ -418,4 +418,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             return refused.Faults[0].Number;
         }
     }
+
+    private static async Task<IEnumerable<string>> ExportWarnings(Node hub) =>
+        (await One(hub, "job export", "small")).Document["warnings"]!.AsArray().Select(one => $"{one!["text"]}");
 }

@@ -63,7 +63,7 @@ public sealed class OwnTablesTests
     {
         Load(Flaw.EmptyCell, Files);
         var described = SimulatedJob.Describe(Options, CancellationToken.None);
-        Assert.That(described.Statistics.Patients, Is.EqualTo(240));
+        Assert.That(described.Shown.Patients, Is.EqualTo(240));
     }
 
     [Test]
@@ -81,8 +81,8 @@ public sealed class OwnTablesTests
             "row_number() OVER () % 100 AS patient, 1 + row_number() OVER () % 3 AS stage");
         var described = SimulatedJob.Describe(Options, CancellationToken.None);
         Assert.That(described.Notes, Has.Some.Contain("'CRP' has placeholders"));
-        Assert.That(described.Statistics.Patients, Is.EqualTo(100));
-        Assert.That(described.Statistics.Columns.Single(column => column.Column == "stage").Quantiles,
+        Assert.That(described.Shown.Patients, Is.EqualTo(100));
+        Assert.That(described.Shown.Columns.Single(column => column.Column == "stage").Quantiles,
             Is.EqualTo(new[] { 1, 1, 2, 3, 3 }));
     }
 
@@ -177,7 +177,7 @@ public sealed class OwnTablesTests
         };
         Assert.That(SimulatedJob.Load(Job("0"), default).Notes, Has.Some.StartsWith("h1: The target 'died' has the same value"));
         Assert.That(SimulatedJob.Load(Job("NULL"), default).LeftOut, Does.Contain("300 at h1"));
-        Assert.That(SimulatedJob.Describe(Job("NULL"), default).Statistics.Hospitals, Is.EqualTo(2));
+        Assert.That(SimulatedJob.Describe(Job("NULL"), default).Shown.Hospitals, Is.EqualTo(2));
         Assert.That(() => SimulatedJob.Load(Job("1 + range % 2"), default),
             Throws.TypeOf<FaultException>().With.Message.Match(@"such a value: \d+ at h1\."));
     }

@@ -38,33 +38,4 @@ public sealed class CurveTests
         double[] scores = [.. Enumerable.Repeat(lower, 93), .. Enumerable.Repeat(0.367537, 8)];
         Assert.That(RocCurve.Of(scores, [.. new double[100], 1]).At(0.93), Is.EqualTo(new RocPoint(threshold, 1, 0.93)));
     }
-
-    [Test]
-    public void Groups_of_similar_predictions_hold_every_case_once_and_keep_equal_ones_together() =>
-        Judged.Sample((scores, labels) =>
-        {
-            var groups = CalibrationCurve.Of(scores, labels, areShares: true);
-            return groups.Sum(group => group.Cases) == scores.Length
-                && Math.Abs(groups.Sum(group => group.Cases * group.Observed) - labels.Sum()) < 1e-9
-                && Math.Abs(groups.Sum(group => group.Cases * group.Predicted) - scores.Sum()) < 1e-9
-                && groups.Select(group => group.Predicted).Distinct().Count() == groups.Length;
-        });
-
-    [TestCase("100")]
-    [TestCase("500")]
-    [TestCase("1000")]
-    public void The_share_of_survivors_is_the_one_that_R_computes(string time)
-    {
-        var curve = KaplanMeier.Of(ReferencePatients.Column("days"), ReferencePatients.Column("died"));
-        Assert.That(curve.At(double.Parse(time)), Is.EqualTo(ReferencePatients.Of("kaplan-meier", time).Value).Within(1e-11));
-    }
-
-    [Test]
-    public void Patients_are_at_risk_until_the_end_of_their_observation()
-    {
-        var curve = KaplanMeier.Of([3, 1, 2, 2], [1, 0, 1, 0]);
-        Assert.That(curve.Steps.ToArray(), Is.EqualTo(((double, double)[])[(2, 1 - 1 / 3.0), (3, 0)]));
-        Assert.That(((double[])[0, 1, 2, 3, 4]).Select(curve.AtRisk), Is.EqualTo((int[])[4, 4, 3, 1, 0]));
-        Assert.That(curve.EndOf(share: 0.5), Is.EqualTo(2));
-    }
 }

@@ -64,12 +64,9 @@ public class PreparationStatisticsTests
         var open = Plan.With(new Preparation([new InputPlan("x")], Ill));
         var sums = new double[PreparationStatistics.Before(open).Length];
         Question.Answer(PreparationStatistics.Before(open).Questions, new Records(table, rows, rows), sums);
-        var lines = string.Join(',', PreparationStatistics.Complete(open, sums).Model.Meaning);
+        var result = new JobResult("job", "train", []).WithModel(PreparationStatistics.Complete(open, sums));
 
-        Assert.That(TrainedModel.Of(JsonNode.Parse($$"""
-            {"schema": "fedactors.model/2", "job": "job", "kind": "logistic-regression", "modelSha256": "",
-             "meaning": [{{lines}}], "parameters": [1, 0]}
-            """)!).Threshold, Is.EqualTo(0.12));
+        Assert.That(TrainedModel.Read(result, [1, 0]).Threshold, Is.EqualTo(0.12));
         var withNoise = open with { Privacy = new PrivacyPlan(PrivacyMode.PatientLocal) };
         Assert.That(Preparation.Of(PreparationStatistics.Complete(withNoise, sums).Model).Target.Share, Is.Null);
     }

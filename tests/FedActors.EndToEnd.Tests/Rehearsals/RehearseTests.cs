@@ -22,11 +22,11 @@ public sealed class RehearseTests
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     [Test]
-    public void Six_processes_export_the_model_of_the_main_sample_byte_for_byte()
+    public void Six_processes_export_the_result_of_the_main_sample_byte_for_byte()
     {
         using var job = new MadeUpJob();
 
-        var progress = AssertSameModel("samples/breast-tumour/job.conf", job);
+        var progress = AssertSameResult("samples/breast-tumour/job.conf", job);
 
         Assert.That(progress, Does.Contain("Round 60 is committed: 5 hospitals in"));
         Assert.That(Directory.GetDirectories(job.PathOf("out", "nodes")).Select(Path.GetFileName),
@@ -44,7 +44,17 @@ public sealed class RehearseTests
     {
         using var job = new MadeUpJob(settings);
 
-        AssertSameModel(job.JobFile, job);
+        AssertSameResult(job.JobFile, job);
+    }
+
+    [Category(Needs.SharedData)]
+    [TestCase("heart-disease", "heart-disease")]
+    [TestCase("breast-survival", "tcga-brca")]
+    public void Real_nodes_export_the_simulated_result_of_a_sample(string sample, string data)
+    {
+        using var job = new MadeUpJob();
+
+        AssertSameResult($"samples/{sample}/job.conf", job, "--data", SharedFolder.Data(data));
     }
 
     [Test]
@@ -76,8 +86,9 @@ public sealed class RehearseTests
 
         Rehearse(job, exitCode: 0);
 
-        var simulated = Fedactors.RunHere("stats", job.JobFile, "--out", job.PathOf("simulated"), "--json");
-        Assert.That(File.ReadAllText(job.PathOf("out", "statistics.json")), Is.EqualTo(simulated.Output));
+        var simulated = Fedactors.RunHere("simulate", job.JobFile, "--out", job.PathOf("simulated"), "--json");
+        Assert.That(File.ReadAllText(job.PathOf("out", "result.json")),
+            Is.EqualTo(File.ReadAllText(job.PathOf("simulated", "result.json"))), simulated.Error);
         Assert.That(File.ReadAllText(job.PathOf("out", "report.html")), Does.Not.Contain("This was a simulation"));
     }
 
@@ -87,7 +98,7 @@ public sealed class RehearseTests
     {
         using var job = WithProgram("trains");
 
-        AssertSameModel(job.JobFile, job);
+        AssertSameResult(job.JobFile, job);
     }
 
     [Test]
@@ -161,14 +172,18 @@ public sealed class RehearseTests
         Assert.That(ListProcesses(job), Is.Empty);
     }
 
-    private static string AssertSameModel(string file, MadeUpJob job)
+    private static string AssertSameResult(string file, MadeUpJob job, params string[] options)
     {
-        var rehearsed = Fedactors.Run("rehearse", file, "--out", job.Out);
-        var simulated = Fedactors.Run("simulate", file, "--no-comparison", "--out", job.PathOf("simulated"));
+        var rehearsed = Fedactors.Run(["rehearse", file, "--out", job.Out, .. options]);
+        var simulated = Fedactors.Run(["simulate", file, "--no-comparison", "--out", job.PathOf("simulated"), .. options]);
         Assert.That((rehearsed.ExitCode, simulated.ExitCode), Is.EqualTo((0, 0)), rehearsed.Error + simulated.Error);
         var models = Directory.GetFiles(job.PathOf("simulated"), "model.*");
         Assert.That(models, Has.Length.AtLeast(2));
-        foreach (var model in models)
+        Assert.That(File.ReadAllText(job.PathOf("out", "result.json")),
+            Is.EqualTo(File.ReadAllText(job.PathOf("simulated", "result.json"))));
+        Assert.That(File.ReadAllText(job.PathOf("out", "report.html")),
+            Does.Contain("that trained the model").And.Not.Contain("This was a simulation"));
+        foreach (var model in models.Concat(Directory.GetFiles(job.PathOf("simulated"), "*.csv")))
         {
             var exported = job.PathOf("out", Path.GetFileName(model));
             Assert.That(File.ReadAllBytes(exported), Is.EqualTo(File.ReadAllBytes(model)), exported);

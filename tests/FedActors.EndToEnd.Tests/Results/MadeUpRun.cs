@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Actors.Configuration;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Validation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
@@ -78,22 +80,38 @@ internal static class MadeUpRun
         Threshold = 0.45,
     };
 
-    public static ReportExtras Extras { get; } = new(
-        "Breast tumours: five hospitals",
-        Words,
-        [
-            new HospitalCounts("amsterdam", 40, 16), new HospitalCounts("berlin", 40, 2),
-            new HospitalCounts("madrid", 40, 38),
-            new HospitalCounts("milan", 40, 28), new HospitalCounts("paris", 40, 6),
-        ],
-        "fedactors simulate samples/breast-tumour/job.conf --seed 1",
-        "Breast Cancer Wisconsin (Diagnostic), Wolberg, Street, Mangasarian, UCI 1995, CC BY 4.0.")
+    public static JobPlan Plan { get; } =
+        JobFile.Of("job { name = breast-tumour, target = malignant }", "job.conf", []).Read([]);
+
+    public static JobResult Result { get; } = TestModel() with
     {
-        HeldOut = new Predictions(
-            Enumerable.Range(0, 369).Select(i => (i + 0.5) / 369).ToArray(),
-            Outcomes.Binary([.. Enumerable.Range(0, 369).Select(i => i >= 247 ? 1.0 : 0)])),
-        Notes = ["'file' has a value of its own for each patient. It is not an input."],
+        Hospitals = Hospitals,
+        ModelSha256 = ModelSha256,
+        SecureAggregation = Summary.SecureAggregation,
+        Training = new TrainingSummary("fedavg", 60, 1, 1),
+        Evaluation = new TestedPatients(HeldOut: true, 369),
     };
+
+    /// <summary>The content of a simulation's report.</summary>
+    public static ModelView Show(RunSummary summary)
+    {
+        var story = new DataStory("Breast tumours: five hospitals", "tumour", "tumours", "biopsies", "CC BY 4.0", "");
+        var counts = Hospitals.Zip([16, 2, 38, 28, 6], (name, cases) => new HospitalCounts(name, 40, cases));
+        var simulation = new SimulationView(summary, Rounds, [.. counts], "fedactors simulate job.conf --seed 1")
+        {
+            Notes = ["'file' has a value of its own for each patient. It is not an input."],
+        };
+        return new ModelView(Result, Model.Model with { Outcome = summary.Federated.Outcome }, story, simulation);
+    }
+
+    private static JobResult TestModel()
+    {
+        var rows = new Predictions(
+            Enumerable.Range(0, 369).Select(i => (i + 0.5) / 369).ToArray(),
+            Outcomes.Binary([.. Enumerable.Range(0, 369).Select(i => i >= 247 ? 1.0 : 0)]));
+        double[][] losses = [.. Rounds.Select(line => new[] { line.Round - 1, line.Loss, double.NaN })];
+        return ModelTest.Run(Plan, rows, 0.45).Add(new ResultCurve("training", ["round", "loss", "metric"], losses));
+    }
 
     public static RunHeader Header { get; } = new("breast-tumour", "fedavg", 5, 60, 0, "out/breast-tumour");
 

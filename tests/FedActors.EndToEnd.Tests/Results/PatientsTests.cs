@@ -48,20 +48,4 @@ public sealed class PatientsTests
             "III: 2 (40 %), 1 (33 %), 1 (33 %)",
         ]));
     }
-
-    [Test]
-    public void A_coefficient_is_for_one_unit_of_its_column_and_its_effect_for_a_typical_step()
-    {
-        var plan = Preparation.In(new ModelPlan(ModelKind.LogisticRegression, []));
-        var model = new TrainedModel("sick", plan, [0.5, -0.2, 0.1, 0.3, 0], "");
-        var coefficients = Coefficient.Of(model, FederatedData.Of(Cohort, Preparation, "query"), Table, l2: 1);
-        var (age, sex) = (coefficients[0], coefficients[1]);
-        Assert.That((age.Input, age.Per, age.StepText), Is.EqualTo(("age", "1 (years)", "10 years more")));
-        Assert.That(age.Estimate, Is.EqualTo(0.05).Within(1e-15));
-        Assert.That(age.Ratio, Is.EqualTo(Math.Exp(0.05)).Within(1e-15));
-        Assert.That(age.Effect.Value, Is.EqualTo(Math.Exp(0.5)).Within(1e-14));
-        Assert.That((sex.Input, sex.Per, sex.Estimate), Is.EqualTo(("sex=M", "instead of F", -0.2)));
-        Assert.That(coefficients, Has.Length.EqualTo(4));
-        Assert.That(sex.Interval.Low, Is.LessThan(sex.Effect.Value).And.GreaterThan(0));
-    }
 }

@@ -4,6 +4,7 @@ using System.Net;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
@@ -13,7 +14,7 @@ namespace FedActors.EndToEnd.Tests.Results;
 public sealed partial class ReportTests
 {
     private static readonly string Page =
-        Report.Of(MadeUpRun.Summary, MadeUpRun.Rounds, MadeUpRun.Model, MadeUpRun.Extras);
+        Render(MadeUpRun.Summary);
 
     private const char UnbreakableSpace = '\u00a0';
 
@@ -22,7 +23,7 @@ public sealed partial class ReportTests
     {
         var weak = MadeUpRun.Summary.Federated with { AurocInterval = new Interval(.28, .83) };
         Assert.That(
-            Report.Of(MadeUpRun.Summary with { Federated = weak }, MadeUpRun.Rounds, MadeUpRun.Model, MadeUpRun.Extras),
+            Render(MadeUpRun.Summary with { Federated = weak }),
             Does.Contain("This test does not show"));
         Assert.That(Page, Does.Not.Contain("This test does not show"));
     }
@@ -78,44 +79,31 @@ public sealed partial class ReportTests
     }
 
     [Test]
-    public void The_page_lists_each_dropout_with_its_round_and_reason()
+    public void The_page_names_the_hospitals_that_missed_rounds()
     {
-        Assert.That(Text(Page), Does.Contain("These hospitals took part in every round: amsterdam, milan, paris."));
-        Assert.That(Table(Page, "Hospital", "Took part in rounds").Skip(1), Is.EqualTo((string[][])
-        [
-            ["amsterdam", "60 of 60", "0", "0"], ["berlin", "57 of 60", "3", "0"], ["madrid", "59 of 60", "1", "0"],
-            ["milan", "60 of 60", "0", "0"], ["paris", "60 of 60", "0", "0"],
-        ]));
-        Assert.That(Table(Page, "Round").Skip(1).Last(),
-            Is.EqualTo((string[])["21", "madrid", "Masking", "the hospital was restarted"]));
+        var rounds = new ResultTable("participation", [], [new(["berlin"], [57]), new(["milan"], [60])]);
+
+        Assert.That(Text(Render(MadeUpRun.Result.Add(rounds))), Does.Contain("fewer than 60 rounds: berlin (57)."));
+        Assert.That(Text(Page), Does.Contain("All 5 hospitals took part in every round"));
     }
 
     [Test]
-    public void A_long_list_of_dropouts_ends_with_how_many_are_left_out()
+    public void Every_warning_stands_at_the_top_of_the_page()
     {
-        var rounds = Enumerable.Range(1, 150).Select(round => MadeUpRun.Round(7) with { Round = round }).ToList();
-        var page = Report.Of(MadeUpRun.Summary, rounds, MadeUpRun.Model, MadeUpRun.Extras);
-        Assert.That(Table(page, "Round"), Has.Length.EqualTo(101));
-        Assert.That(Text(page), Does.Contain("The file rounds.jsonl lists 50 more."));
+        var page = Render(MadeUpRun.Result with { Warnings = [new("FA-4030", "Ran away."), new("FA-4034", "Lost.")] });
+
+        Assert.That(Text(Parse(page).Descendants("header").Single()),
+            Does.Contain("FA-4030: Ran away.").And.Contain("FA-4034: Lost."));
     }
 
     [Test]
-    public void A_run_of_all_hospitals_says_so_without_a_table_of_zeros()
+    public void A_ratio_is_for_one_unit_of_its_column_and_also_for_a_typical_step()
     {
-        var page =
-            Report.Of(MadeUpRun.Summary, [MadeUpRun.Round(1), MadeUpRun.Round(2)], MadeUpRun.Model, MadeUpRun.Extras);
-        Assert.That(Text(page),
-            Does.Contain("All 5 hospitals took part in every round.").And.Not.Contain("Who dropped out"));
-    }
+        JobResult.Term term = new("feature 0", Math.Log(2), 0.2, Math.Log(1.25), Math.Log(3.2), 0.03);
+        var page = Render(MadeUpRun.Result with { Terms = [term with { Name = "(Intercept)" }, term] });
 
-    [Test]
-    public void The_page_reports_diverging_training_and_says_what_to_check()
-    {
-        Assert.That(Text(Page), Does.Not.Contain("FA-4030").And.Not.Contain("FA-4031"));
-        var page = Report.Of(
-            MadeUpRun.Summary, [MadeUpRun.Round(1) with { Shortened = 1234, Failed = 5 }], MadeUpRun.Model,
-            MadeUpRun.Extras);
-        Assert.That(Text(page), Does.Contain("FA-4030: Training ran away.").And.Contain("Check in this order"));
+        Assert.That(Table(page, "Input").Skip(1).Single(),
+            Is.EqualTo((string[])["feature 01 more", "2.001.25 to 3.20", "5.662.5 more", "0.030"]));
     }
 
     [Test]
@@ -132,9 +120,10 @@ public sealed partial class ReportTests
                 new PrivacySummary("patient-local", 2.00001, 1e-5, 1.1,
                     [new HospitalPrivacy("berlin", 1.23411, 1e-5, 8)]),
         };
-        var text = Text(Report.Of(summary, MadeUpRun.Rounds, MadeUpRun.Model, MadeUpRun.Extras));
+        var result = MadeUpRun.Result with { Privacy = new("patient-local") { Epsilon = 2.00001, Delta = 1e-5 } };
+        var text = Text(Pages.Render(MadeUpRun.Show(summary) with { Result = result }));
         Assert.That(text,
-            Does.Contain("ε ≤ 2.001 and δ ≤ 1e-5").And.Contain("berlin1.2351e-58").And.Not.Contain("Nothing limits"));
+            Does.Contain("ε ≤ 2.001 and δ ≤ 1e-5").And.Contain("berlin1.2351e-5 8").And.Not.Contain("Nothing limits"));
     }
 
     [Test]
@@ -143,8 +132,8 @@ public sealed partial class ReportTests
         Assert.That(Text(Page),
             Does.Contain("over at least 4 hospitals").And.Contain("the help of up to 3 hospitals").And.Contain(
                 "can lose up to 1 hospital "));
-        var off = MadeUpRun.Summary with { SecureAggregation = new SecureAggregationSummary(false, 0, 32, 0, 0) };
-        var text = Text(Report.Of(off, MadeUpRun.Rounds, MadeUpRun.Model, MadeUpRun.Extras));
+        var off = MadeUpRun.Result with { SecureAggregation = new SecureAggregationSummary(false, 0, 32, 0, 0) };
+        var text = Text(Render(off));
         Assert.That(text,
             Does.Contain("Secure aggregation was off. The coordinator could read the update of every hospital"));
         Assert.That(text, Does.Not.Contain("masked change").And.Not.Contain("Only the hospital itself"));
@@ -152,7 +141,7 @@ public sealed partial class ReportTests
 
     [Test]
     public void The_page_shows_how_to_repeat_the_run_and_where_the_data_come_from() =>
-        Assert.That(Text(Page), Does.Contain(MadeUpRun.Extras.Command)
+        Assert.That(Text(Page), Does.Contain("fedactors simulate job.conf --seed 1")
             .And.Contain(MadeUpRun.ModelSha256).And.Contain("CC BY 4.0").And.Contain("FedActors 0.").And.Contain(
                 "breast-tumour, 1"));
 
@@ -160,15 +149,6 @@ public sealed partial class ReportTests
     public void No_name_from_outside_becomes_markup()
     {
         const string evil = "<b onload=\"x()\">&'{0}";
-        var extras = MadeUpRun.Extras with
-        {
-            Title = evil,
-            Words = new CaseWords(evil, evil, evil),
-            Command = evil,
-            Attribution = evil,
-            Hospitals = [new HospitalCounts(evil, 3, 1)],
-            Notes = [evil],
-        };
         var summary = MadeUpRun.Summary with
         {
             Job = evil,
@@ -177,10 +157,11 @@ public sealed partial class ReportTests
             Alone = AloneSummary.Of([MadeUpRun.Summary.Alone.ByHospital[0] with { Hospital = evil }]),
             Privacy = new PrivacySummary(evil, 1, 1e-5, 1, [new HospitalPrivacy(evil, 1, 1e-5, 1)]),
         };
-        var rounds =
-            new[] { MadeUpRun.Round(1) with { Included = [evil], Dropped = [new DroppedHospital(evil, evil, evil)] } };
-
-        var page = Report.Of(summary, rounds, MadeUpRun.Model, extras);
+        var page = Pages.Render(MadeUpRun.Show(summary) with
+        {
+            Story = new DataStory(evil, evil, evil, evil, evil, evil),
+            Result = MadeUpRun.Result with { Job = evil, Warnings = [new(evil, evil)], Steps = [new(evil, 1, [evil])] },
+        });
 
         Assert.That(page.Contains("<b "), Is.False);
         Assert.That(Parse(page).Descendants().Attributes("onload"), Is.Empty);
@@ -190,8 +171,7 @@ public sealed partial class ReportTests
     [Test]
     public void The_page_is_readable_with_neutral_words_for_the_outcome()
     {
-        var extras = MadeUpRun.Extras with { Words = CaseWords.Neutral, Title = "" };
-        var text = Text(Report.Of(MadeUpRun.Summary, MadeUpRun.Rounds, MadeUpRun.Model, extras));
+        var text = Text(Pages.Render(MadeUpRun.Show(MadeUpRun.Summary) with { Story = DataStory.None }));
         Assert.That(text, Does.Contain("369 held-out patients (122 cases, 247 others)").And.Contain("Cases missed"));
     }
 
@@ -216,7 +196,7 @@ public sealed partial class ReportTests
             Alone =
             AloneSummary.Of([MadeUpRun.Summary.Alone.ByHospital[0] with { Auroc = double.NaN, Accuracy = double.NaN }]),
         };
-        var page = Report.Of(summary, [MadeUpRun.Round(2)], MadeUpRun.Model, MadeUpRun.Extras);
+        var page = Render(summary);
         Assert.That(Table(page, "Model")[1], Is.EqualTo((string[])["Federated model", "200 (90)", "–", "0", "0", "–"]));
         Assert.That(page.Contains("NaN") || page.Contains('∞'), Is.False);
         Assert.That(Parse(page).Descendants().Count(element => element.Attribute("role")?.Value == "img"),
@@ -234,7 +214,7 @@ public sealed partial class ReportTests
             Pooled = new ComparedMetrics(real) { MaxWeightDifference = 0 },
             Alone = AloneSummary.Of([new ComparedMetrics(real) { Hospital = "amsterdam", TrainedOn = 40 }]),
         };
-        var rows = Table(Report.Of(summary, MadeUpRun.Rounds, MadeUpRun.Model, NoPredictions), "Model");
+        var rows = Table(Render(summary), "Model");
         Assert.That(rows.Skip(1).Select(row => row[1]), Is.EqualTo((string[])["200", "200", "", "40", ""]));
     }
 
@@ -257,7 +237,7 @@ public sealed partial class ReportTests
             "The federated model has RMSE 1.4.");
 
         static void AssertNoComparison(RunSummary summary, string sentence) => Assert.That(
-            Text(Report.Of(summary, MadeUpRun.Rounds, MadeUpRun.Model, NoPredictions)),
+            Text(Render(summary)),
             Does.Contain(sentence).And.Not.Contain("The hospitals alone"));
     }
 
@@ -266,9 +246,7 @@ public sealed partial class ReportTests
     {
         ImmutableArray<ComparedMetrics> alone = [.. Enumerable.Range(1, 1000).Select(i =>
             MadeUpRun.Summary.Alone.ByHospital[0] with { Hospital = $"site-{i}", Auroc = 0.5 + i / 2500.0 })];
-        var page = Report.Of(
-            MadeUpRun.Summary with { Alone = AloneSummary.Of(alone) }, MadeUpRun.Rounds, MadeUpRun.Model,
-            MadeUpRun.Extras);
+        var page = Render(MadeUpRun.Summary with { Alone = AloneSummary.Of(alone) });
         Assert.That(Table(page, "Model").Skip(4).Select(row => row[0]), Is.EqualTo((string[])
         [
             "site-1000 alone", "site-999 alone", "site-998 alone", "site-3 alone", "site-2 alone", "site-1 alone",
@@ -287,8 +265,8 @@ public sealed partial class ReportTests
                 Has.None.EqualTo("fill").And.None.EqualTo("stroke"));
         }
         Assert.That(Labels(plots[0]), Is.SupersetOf((string[])["0 %", "100 %", "Found among the tumours", "from 45 % on"]));
-        Assert.That(Labels(plots[2]), Is.SupersetOf((string[])["0", "60", "Round", "AUROC", "federated", "pooled data"]));
-        Assert.That(Labels(plots[3]), Does.Contain("Log loss"));
+        Assert.That(Labels(plots[3]), Is.SupersetOf((string[])["0", "60", "Round", "AUROC", "federated", "pooled data"]));
+        Assert.That(Labels(plots[2]), Does.Contain("Training loss"));
     }
 
     [Test]
@@ -307,8 +285,11 @@ public sealed partial class ReportTests
             Assert.That(dots[i], Is.EqualTo(first.At + (auroc - first.Value) * perUnit).Within(0.2));
     }
 
-    // Predictions of tumours do not fit a model of another kind.
-    private static ReportExtras NoPredictions => MadeUpRun.Extras with { HeldOut = null };
+    private static string Render(RunSummary summary) => Pages.Render(MadeUpRun.Show(summary));
+
+    // The report of a real federation.
+    private static string Render(JobResult result) =>
+        Pages.Render(new ModelView(result, MadeUpRun.Model.Model, DataStory.None));
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
@@ -338,7 +319,7 @@ public sealed partial class ReportTests
                 [.. row.Elements().Where(cell => cell.Attribute("class")?.Value != "drawn").Select(cell => cell.Value)])])
             .First(rows => rows[0].Take(head.Length).SequenceEqual(head));
 
-    [GeneratedRegex("<(meta[^>]*|br)>")]
+    [GeneratedRegex("<(meta[^>/]*|br)>")]
     private static partial Regex Void();
 
     [GeneratedRegex("&(?!lt;|gt;|amp;|quot;|#)[a-z]+;")]

@@ -42,7 +42,7 @@ public sealed class ResultFolderTests
             "pooled", "alone",
             "ensemble", "secureAggregation", "privacy", "traffic", "participation", "modelSha256", "test",
             "peakMemoryMb",
-            "modelRound", "stoppedEarly", "byHospitals", "patients", "threshold", "atSpecificity", "coefficients",
+            "modelRound", "stoppedEarly", "byHospitals", "patients", "threshold", "atSpecificity",
             "warnings", "testSha256",
         ]));
         Assert.That((string?)summary["schema"], Is.EqualTo("fedactors.summary/2"));
@@ -228,7 +228,7 @@ public sealed class ResultFolderTests
     {
         var folder = new ResultFolder(_folder);
         folder.WriteModel(MadeUpRun.Rounds, MadeUpRun.Model);
-        folder.WriteComparison(summary ?? MadeUpRun.Summary, MadeUpRun.Rounds, MadeUpRun.Model, MadeUpRun.Extras);
+        folder.WriteReport(MadeUpRun.Show(summary ?? MadeUpRun.Summary));
     }
 
     private string PathOf(string file) => Path.Combine(_folder, file);
