@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
-using FedActors.Data.Queries;
 
 namespace FedActors.Reports.Comparisons;
 

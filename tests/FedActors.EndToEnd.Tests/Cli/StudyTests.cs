@@ -172,9 +172,9 @@ public sealed class StudyTests
         File.WriteAllText(job, File.ReadAllText(job).Replace(" AS ill", " AS ill, range >= 12 AS held_out", StringComparison.Ordinal));
         Simulate("--set", "job={ model.kind = linear-regression, target = age, inputs = [male] }",
             "--set", "job.training={ algorithm = newton, l2 = 0 }");
-        var male = Summary("")["coefficients"]![0]!;
+        var male = ReadLastTerm();
         // The ages 0 to 11 give the estimate 1 and the error sqrt(14 / 3). 2.228139 is the 97.5 % point for 10 degrees.
-        Assert.That((double)male["interval"]![1]!, Is.EqualTo(1 + 2.228139 * Math.Sqrt(14 / 3.0)).Within(1e-4));
+        Assert.That((double)male["high"]!, Is.EqualTo(1 + 2.228139 * Math.Sqrt(14 / 3.0)).Within(1e-4));
     }
 
     [Test]
@@ -192,7 +192,7 @@ public sealed class StudyTests
         var rows = Enumerable.Range(0, All).ToList();
         var mean = rows.Average(X);
         var slope = rows.Sum(row => (X(row) - mean) * Y(row)) / rows.Sum(row => (X(row) - mean) * (X(row) - mean));
-        Assert.That((double)Summary("")["coefficients"]![0]!["estimate"]!, Is.EqualTo(slope).Within(1e-4).Percent);
+        Assert.That((double)ReadLastTerm()["estimate"]!, Is.EqualTo(slope).Within(1e-4).Percent);
     }
 
     [Test]
@@ -203,7 +203,7 @@ public sealed class StudyTests
             "--set", "job.data.query=SELECT range AS patient, 'h' || range % 3 AS hospital, range % 37 = 0 AS shock, "
                 + "-ln((hash(range) % 9973 + 1) / 9974) * if(shock, 5, 100) AS days, range % 4 > 0 AS died FROM range(3000)");
         Assert.That(exit, Is.Zero, error);
-        Assert.That((double)Summary("")["coefficients"]![0]!["estimate"]!, Is.EqualTo(Math.Log(20)).Within(0.4));
+        Assert.That((double)ReadLastTerm()["estimate"]!, Is.EqualTo(Math.Log(20)).Within(0.4));
         Assert.That(Summary("")["warnings"]!.AsArray(), Is.Empty);
     }
 

@@ -54,7 +54,7 @@ public sealed class RehearseTests
     {
         using var job = new MadeUpJob();
 
-        AssertSameResult($"samples/{sample}/job.conf", job, "--data", SharedFolder.Data(data));
+        AssertSameResult($"samples/{sample}/job.conf", job, "--data", SharedFolder.Path($"data/{data}"));
     }
 
     [Test]

@@ -138,6 +138,14 @@ public static partial class OperatorPalette
         return new OperatorReply(document, string.Join('\n', lines));
     }
 
+    // Null if the job gives no reason to doubt its result.
+    private static async Task<string?> WarningAsync(
+        OperatorHub hub, JobScheduler.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
+    {
+        var result = await DescribeAsync(hub, job, records.Committed, cancel);
+        return result is { Warnings.IsEmpty: false } ? string.Join('\n', result.Warnings) : null;
+    }
+
     // The stored result. Before the job is done: what its rounds of training say, or null if there is none.
     private static async Task<JobResult?> DescribeAsync(
         OperatorHub hub, JobScheduler.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
