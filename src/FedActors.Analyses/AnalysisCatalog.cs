@@ -1,4 +1,5 @@
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
@@ -24,7 +25,10 @@ public static class AnalysisCatalog
     {
         var inputs = new PrepareInputs(job);
         yield return inputs;
-        yield return new TrainingRounds(job, inputs.PlanIn);
+        yield return job.IsExactFit ? new ExactFit(job, inputs.PlanIn) : new TrainingRounds(job, inputs.PlanIn);
+        // With local layers, each hospital has other coefficients.
+        if (ModelTraits.Of(job.Model.Kind).HasHessian && job.Training.LocalLayers.IsEmpty)
+            yield return new EstimateTerms(job, inputs.PlanIn);
         // Exact sums would reveal more than the epsilon of a job with noise says.
         if (job is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off })
             yield return new CoxBaseline(inputs.PlanIn);

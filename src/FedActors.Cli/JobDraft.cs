@@ -16,12 +16,6 @@ internal static partial class JobDraft
 
     private const int MostClasses = 10;
 
-    // Below this share of an outcome, gradient steps need hundreds of rounds.
-    private const double Rare = 0.1;
-
-    // Newton's method sends a number for each pair of inputs.
-    private const int MostForNewton = 100;
-
     // A column with fewer different values does not identify patients, whatever its name is.
     private const int MostVisits = 100;
 
@@ -248,14 +242,6 @@ internal static partial class JobDraft
                   : $"{{ time = {Hocon(time.Name)}, event = {Hocon(target.Name)} }}")}}
 
             """);
-        // With local steps, Cox regression ends beside the fit of pooled data.
-        if (inputs <= MostForNewton && (kind == "cox" || kind == "logistic-regression"
-            && rows.Select(table.Find(target.Name)!.Text).Count(values[target][0].Equals) < Rare * table.Rows))
-            job.Append("""
-                  # For this target, Newton's method comes closer to the best fit than gradient steps do.
-                  training { algorithm = newton, rounds = 15 }
-
-                """);
         var hospitals = hospital is not null ? values[hospital].Count : files?.Names.Words.Length;
         if (hospitals == 2)
             job.Append("""

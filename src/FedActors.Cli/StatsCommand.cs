@@ -56,8 +56,8 @@ internal static class StatsCommand
         var read = Actors.Configuration.JobFile.Open(file, []);
         var plan = read.ReadOrThrow();
         var name = DescribePatients.NameFor(plan);
-        // A later value of a key wins in HOCON.
-        text += $"\njob {{ analysis = describe, name = \"{name}\" }}\n";
+        text = Actors.Configuration.JobFile
+            .Of(text, file, [new("job.analysis", DescribePatients.Name), new("job.name", name)]).WriteForHub();
         var submitted = await OperatorCommands.AnswerAsync(node, new OperatorRequest.SubmitJob(text, file), cancel);
         terminal.ProgressText.WriteLine((bool?)submitted["new"] == false
             ? $"Job {name} was submitted earlier, and the hospitals count only once. If their data have changed, give "

@@ -19,7 +19,7 @@ namespace FedActors.Data;
 /// <param name="log">The hospital's own log.</param>
 public sealed class HospitalTrainers(
     TabularTrainer tables, ImmutableSortedDictionary<string, ProgramTrainer> programs, Action<string> log)
-    : ITrainer, IClipsPatients, ITrainsGroups
+    : ITrainer, IClipsPatients, ITrainsGroups, ITrainsTables
 {
     private ITrainer _current = tables;
 
@@ -75,6 +75,9 @@ public sealed class HospitalTrainers(
             ],
             [.. programs.All.Select(ProgramFiles.StartOf).OfType<Digest>()]);
     }
+
+    /// <inheritdoc />
+    public TabularTrainer Tables => tables;
 
     /// <inheritdoc />
     public int Patients => ((IClipsPatients)_current).Patients;

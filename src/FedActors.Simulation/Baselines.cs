@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;

@@ -62,7 +62,7 @@ internal static class RunMetrics
             new TestSummary(data.Test.Rows, data.Test.Positives),
             PeakMemoryMb(),
             (model.Result.KeptRound ?? records.Length),
-            StoppedEarly: records.Length < plan.LastRound,
+            StoppedEarly: !plan.IsExactFit && records.Length < plan.LastRound,
             evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.ByHospitals!))
         {
             Patients = PatientsOf(job, file.Preparation),

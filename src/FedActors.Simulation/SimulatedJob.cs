@@ -232,7 +232,7 @@ public sealed record SimulatedJob(
     {
         var secure = plan.SecureAggregation;
         if (largest.Value <= secure.WeightCap || largest.Value > 1 << 24 || plan.Privacy.Mode != PrivacyMode.Off
-            || secure.WeightCap != Reference.Config.GetInt("job.secure-aggregation.weight-cap"))
+            || plan.IsExactFit || secure.WeightCap != Reference.Config.GetInt("job.secure-aggregation.weight-cap"))
             return plan;
         secure = secure with { WeightCap = (int)BitOperations.RoundUpToPowerOf2((uint)largest.Value), RingBits = 64 };
         notes.Add(
@@ -286,7 +286,9 @@ public sealed record SimulatedJob(
         if (isNetwork)
             table = ImageCheck.Of(table, source, program!, notes, cancel);
         var key = KeyedHoldout.PublicKey(plan.Seed);
-        var holdout = options.Fold is var (parts, part) ? new KeyedHoldout(key, parts, part) : new KeyedHoldout(key);
+        var holdout = options.Fold is var (parts, part)
+            ? new KeyedHoldout(key, parts, part)
+            : new KeyedHoldout(key) { Share = plan.Evaluation.HeldOut };
         var ignoresHeldOut = options.Fold is not null && table.Find(PatientRoles.HeldOut) is not null;
         if (ignoresHeldOut)
             table = table with

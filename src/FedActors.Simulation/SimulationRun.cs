@@ -120,11 +120,11 @@ public static class SimulationRun
         var others = compares
             ? await (comparing ?? comparison.TrainOthersAsync(cancel)).WaitAsync(cancel)
             : Baselines.LeftOut(data);
-        // Noise keeps a model away from the best fit on purpose.
-        var warnings = plan.Privacy.Mode == PrivacyMode.Off ? new List<string>() : null;
+        var warnings = model!.Result.Warnings.Where(warning => !job.Notes.Contains(warning.Text))
+            .Select(warning => $"{warning.Code}: {warning.Text}").ToList();
         var summary = RunMetrics.SummaryOf(job, file, answers, threshold, records, model!, others, privacy) with
         {
-            Coefficients = Coefficient.Of(file, data, job.Cohort.Table, plan.Training.L2, warnings),
+            Coefficients = Coefficient.Of(file, model.Result, job.Cohort.Table),
         };
         var remarks = summary.Federated.Contradicting(summary.Alone.ByHospital).Union(SwappedTargets(job, file))
             .Select(hospital => $"{hospital}: {HospitalChecks.SwappedTarget}").ToList();
@@ -136,7 +136,7 @@ public static class SimulationRun
         if (plan.Evaluation.Keep == KeptModel.Best)
             remarks.Add($"The job keeps the model of round {model!.Result.KeptRound ?? records.Length:#,0} of "
                 + $"{records.Length:#,0}. The hospitals chose it on their test patients, so its figures are somewhat too good.");
-        summary = summary with { Warnings = [.. warnings ?? [], .. remarks], TestSha256 = tested };
+        summary = summary with { Warnings = [.. warnings, .. remarks], TestSha256 = tested };
         foreach (var warning in summary.Warnings)
             observer.Note(warning);
         var gallery = answers is null ? null : new ImageGallery(answers, plan.Model.Classes, threshold);
@@ -150,7 +150,7 @@ public static class SimulationRun
             HeldOut = answers,
             Images = gallery,
             Notes = [.. job.Notes, .. remarks],
-            Warnings = [.. warnings ?? []],
+            Warnings = [.. warnings],
             Characteristics = Characteristics.Of(
                 job.Cohort, file.Preparation, Report.Capital(words.Case), Report.Capital(story.Plural)),
             L2 = plan.Training.L2,
@@ -270,6 +270,7 @@ public static class SimulationRun
         hash.AppendData(MemoryMarshal.AsBytes(patients.Values));
         hash.AppendData(MemoryMarshal.AsBytes(patients.Labels));
         hash.AppendData(MemoryMarshal.AsBytes(patients.Outcomes.Times));
+        hash.AppendData(MemoryMarshal.AsBytes(patients.Outcomes.Entries));
     }
 
     // A job with noise may not reveal the share of positives among its training patients.

@@ -199,7 +199,6 @@ public sealed class HospitalAgentTests : ActorTest
             small with { SecureAggregation = small.SecureAggregation with { Range = 1e-6 } },
             small with { Training = small.Training with { Algorithm = Algorithm.Scaffold } },
             small with { Model = small.Model with { Kind = ModelKind.Mlp, Hidden = [3] } },
-            Plans.Small(secure: isSecure, algorithm: Algorithm.Newton),
         ];
         var (jobs, answered) = (0, new HashSet<string>());
         foreach (var shape in plans)

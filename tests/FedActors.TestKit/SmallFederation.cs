@@ -59,7 +59,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
           name = {{name}}, patients = 24
           target = y
           inputs { x { centre = 2, scale = 4 } }
-          training { rounds = 3, local-steps = 2 }
+          training { algorithm = fedavg, rounds = 3, local-steps = 2 }
           {{keys}}
         }
         """;

@@ -19,6 +19,13 @@ public sealed class JobFile
 
     private JobFile(string path, Config config) => (Path, _config) = (path, config);
 
+    // The keys that the text and its profile give, and those of the command line. Neither has defaults.
+    private HashSet<string> WrittenKeys { get; init; } = [];
+
+    private HashSet<string> OverriddenKeys { get; init; } = [];
+
+    private string Text { get; init; } = "";
+
     /// <summary>The path as it was given. Faults name this path.</summary>
     public string Path { get; }
 
@@ -50,12 +57,19 @@ public sealed class JobFile
                 own = Parse($"{key} = []", path).WithFallback(own);
             set = Merge(Parse($"{key} = {Hocon(value)}", $"--set {key}={value}"), set);
         }
+        var written = ListKeys(own);
+        var overridden = ListKeys(set);
         var kind = TextAt(Merge(set, own), "job.model.kind");
         if (Networks.ContainsKey(kind))
             set = Merge(Parse($"job.model {{ kind = external, network = {kind} }}", path), set);
-        var file = own.WithFallback(DefaultsOf(kind)).WithFallback(Reference.Config);
+        var given = Merge(set, own);
+        written.UnionWith(ListKeys(ProfileOf(given)));
+        var file = own.WithFallback(IsExactFit(given) ? ListExactDefaults() : DefaultsOf(kind))
+            .WithFallback(Reference.Config);
         var config = Merge(set, file);
-        return new JobFile(path, ProfileOf(config) is { } profile ? Merge(set, profile.WithFallback(file)) : config);
+        if (ProfileOf(config) is { } profile)
+            config = Merge(set, profile.WithFallback(file));
+        return new JobFile(path, config) { WrittenKeys = written, OverriddenKeys = overridden, Text = text };
     }
 
     /// <summary>Kinds of models that are short for an external program with a network.</summary>
@@ -65,6 +79,31 @@ public sealed class JobFile
     // Empty if the key holds no text. The reader reports that fault later.
     private static string TextAt(Config config, string path) =>
         config.HasPath(path) && config.GetValue(path).IsString() ? config.GetString(path) ?? "" : "";
+
+    // The keys of job and of its sections.
+    private static HashSet<string> ListKeys(Config? config)
+    {
+        if (config is null)
+            return [];
+        var job = HoconReader.Of(config, "job", "", []);
+        var inner = job.Keys.Where(job.HasSection)
+            .SelectMany(section => job.Section(section).Keys.Select(key => $"{section}.{key}"));
+        return [.. job.Keys, .. inner];
+    }
+
+    // A regression without noise gets its exact fit, unless the job names another algorithm.
+    private static bool IsExactFit(Config given)
+    {
+        var regressions = Enum.GetValues<ModelKind>().Where(kind => ModelTraits.Of(kind).HasHessian).Select(Names.Of);
+        return regressions.Append("").Contains(TextAt(given, "job.model.kind"))
+            && TextAt(given, "job.privacy.mode") is "" or "off"
+            && TextAt(given, "job.training.algorithm") is "" or "newton";
+    }
+
+    private static Config ListExactDefaults() => ConfigurationFactory.ParseString($$"""
+        job.training { algorithm = newton, rounds = {{TrainingPlan.RoundsOfExactFit}} }
+        job.evaluation.every = 1
+        """);
 
     // A program may train for hours. A network needs other steps than a regression.
     private static Config DefaultsOf(string kind) =>
@@ -123,6 +162,16 @@ public sealed class JobFile
         // A second reader would apply the profile again, and undo the overrides.
         (job["privacy"] as JsonObject)?.Remove("profiles");
         return job;
+    }
+
+    /// <summary>A job file with all settings that have an effect, and without the data section.</summary>
+    /// <exception cref="FaultException">The job has faults.</exception>
+    public string WriteForHub()
+    {
+        var job = ListSettings();
+        job.Remove("data");
+        IdleSettings.RemoveFrom(job, ReadOrThrow());
+        return HoconWriter.Write(new JsonObject { ["job"] = job });
     }
 
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
@@ -208,6 +257,23 @@ public sealed class JobFile
             job.Section(section);
         job.Done();
         HoconReader.ReportStrayKeys(_config, "job", Path, faults, "akka", "fedactors", "node");
+        // After another fault, the plan holds values that nobody wrote.
+        if (faults.Count > 0)
+            return;
+        foreach (var (key, reason, alternative) in IdleSettings.List(plan).Where(idle => IsMistake(idle.Key)))
+            job.Report(FaultNumber.NotAllowedTogether, $"{key} has no effect, because {reason}.",
+                key, $"Remove it, or {alternative}.");
+    }
+
+    // A command line cannot remove a key. So if it replaces a choice, it also replaces the settings of that choice.
+    private bool IsMistake(string idleKey)
+    {
+        if (OverriddenKeys.Contains(idleKey))
+            return true;
+        if (!WrittenKeys.Contains(idleKey))
+            return false;
+        return OverriddenKeys.Count == 0
+            || IdleSettings.List(Of(Text, Path, []).Read([])).Any(idle => idle.Key == idleKey);
     }
 
     private static void CheckName(HoconReader job, string name)

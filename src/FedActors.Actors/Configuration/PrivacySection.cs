@@ -15,10 +15,6 @@ internal static class PrivacySection
         foreach (var fault in JobPrivacy.OfPrivacy(plan with { Mode = mode ?? PrivacyMode.Off }).ToArray())
             if (!reader.IsFaulty(fault.Where))
                 reader.Report(fault.Number, fault.What, fault.Where, fault.Fix);
-        foreach (var key in (string[])["epsilon", "noise-multiplier"])
-            if (mode == PrivacyMode.Off && reader.Has(key))
-                reader.Report(FaultNumber.NotAllowedTogether, $"{key} has no effect, because mode = off adds no noise.",
-                    key, $"Set a mode, for example patient-local, or remove {key}.");
         reader.Done();
         return plan;
     }

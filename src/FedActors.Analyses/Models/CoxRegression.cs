@@ -2,18 +2,18 @@
 //      A patient's hazard is exp(w·x) times the baseline hazard of the stratum. This model does not fit the baseline.
 //      Parameters: w in the order of the features; there is no bias.
 //  Loss:     minus the log partial likelihood over the patients: a sum over events of
-//            log sum_{at risk} exp(w·x_j) - w·x_i. At risk are the stratum's patients whose time is not shorter.
-//            Ties follow Breslow: all patients of a tie are at risk for each of its events.
+//            log sum_{at risk} exp(w·x_j) - w·x_i. RiskSets.cs says who is at risk, with entry times and
+//            Efron's weights for ties.
 //            The loss is divided by the batch's size. A hospital compares only its own patients, so the sum over
 //            hospitals is the likelihood stratified by hospital.
-//  Source:   Cox, J. R. Stat. Soc. B 1972;34:187; Breslow, Biometrics 1974;30:89; Kalbfleisch, Prentice, "The
+//  Source:   Cox, J. R. Stat. Soc. B 1972;34:187; Lin, Wei, JASA 1989;84:1074 (scores); Kalbfleisch, Prentice, "The
 //            Statistical Analysis of Failure Time Data", 2002, 4.1-4.4.
 //  Repeats:  rows in the order of risk; the bits do not depend on vector widths or threads.
 //  Size:     O(n d) for the gradient, O((n + events) d²) for the Hessian.
 
-using System.Buffers;
 using System.Numerics.Tensors;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 
@@ -23,8 +23,12 @@ namespace FedActors.Analyses.Models;
 /// there is no gradient per patient.</summary>
 /// <param name="features">At least 1.</param>
 /// <exception cref="ArgumentOutOfRangeException">Fewer than 1 feature.</exception>
-public sealed class CoxRegression(int features) : SecondOrderModel(features, hasBias: false, OutcomeKind.Survival)
+public sealed class CoxRegression(int features)
+    : SecondOrderModel(features, ModelLayout.Linear([features], "bias", 0, OutcomeKind.Survival))
 {
+    // A variance below this share of the mean square is a rounding error.
+    private const double Rounding = 1e-12;
+
     /// <inheritdoc />
     public override string Formula =>
         "risk until a time = 1 - exp(-H * exp(sum of weight * input)), with H = cumulativeHazard at that time";
@@ -43,105 +47,115 @@ public sealed class CoxRegression(int features) : SecondOrderModel(features, has
     private protected override double Pass(
         ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient, Span<double> hessian)
     {
-        var ranks = ArrayPool<int>.Shared.Rent(batch.Count);
-        var numbers = ArrayPool<double>.Shared.Rent(2 * batch.Count + 2 * Features);
-        var order = ranks.AsSpan(0, batch.Count);
-        var scores = numbers.AsSpan(0, batch.Count);
-        var hazards = numbers.AsSpan(batch.Count, batch.Count);
-        InOrderOfRisk(batch, order);
-        for (var i = 0; i < order.Length; i++)
-            scores[i] = EightLanes.Dot(parameters, batch.Patients.Row(order[i]));
+        var patients = batch.Patients;
         var loss = 0.0;
-        for (int first = 0, end; first < order.Length; first = end)
+        foreach (var sets in RiskSets.Split(patients.Outcomes, SortByRisk(batch)))
         {
-            var strata = batch.Patients.Outcomes.Strata;
-            for (end = first + 1; end < order.Length && strata[order[end]] == strata[order[first]];)
-                end++;
-            loss += Stratum(batch.Patients, order[first..end], scores[first..end], hazards[first..end],
-                numbers.AsSpan(2 * batch.Count, 2 * Features), gradient, hessian);
+            var stratum = new Stratum(patients, sets, parameters.ToArray());
+            loss += stratum.Likelihood.Loss;
+            if (gradient.IsEmpty)
+                continue;
+            foreach (var (i, row) in sets.Rows.Index())
+                TensorPrimitives.MultiplyAdd(patients.Row(row), stratum.ComputeResidual(i), gradient, gradient);
+            if (!hessian.IsEmpty)
+                TensorPrimitives.Add(hessian, SumCovariances(stratum, hessian.Length), hessian);
         }
-        ArrayPool<int>.Shared.Return(ranks);
-        ArrayPool<double>.Shared.Return(numbers, clearArray: true);
         TensorPrimitives.Multiply(gradient, 1.0 / batch.Count, gradient);
         TensorPrimitives.Multiply(hessian, 1.0 / batch.Count, hessian);
         return loss / batch.Count;
     }
 
-    // The rows of a stratum start with the longest time. The pass back computes the cumulative hazard of each time, and
-    // from it the residual of every row: expected minus observed events.
-    private double Stratum(
-        PatientTable patients, ReadOnlySpan<int> rows, ReadOnlySpan<double> scores, Span<double> hazards,
-        Span<double> scratch, Span<double> gradient, Span<double> hessian)
+    // A row's score is a sum over events: (x - mean of the risk set) times (expected - observed events).
+    private protected override IEnumerable<double[]> ListScores(double[] parameters, PatientTable patients)
     {
-        var times = patients.Outcomes.Times;
-        var events = patients.Outcomes.Labels;
-        var largest = TensorPrimitives.Max(scores);
-        var weighted = scratch[..Features];
-        var mean = scratch[Features..];
-        weighted.Clear();
-        var (loss, atRisk) = (0.0, 0.0);
-        for (int first = 0, end; first < rows.Length; first = end)
+        var scores = Enumerable.Range(0, patients.Units).Select(_ => new double[Features]).ToArray();
+        foreach (var sets in RiskSets.Split(patients.Outcomes, patients.Outcomes.RiskOrder.ToArray()))
         {
-            var deaths = 0;
-            for (end = first; end < rows.Length && times[rows[end]] == times[rows[first]]; end++)
+            var stratum = new Stratum(patients, sets, parameters);
+            var (_, risks, totals) = stratum.Likelihood;
+            for (var k = 0; k < Features; k++)
             {
-                var risk = Math.Exp(scores[end] - largest);
-                atRisk += risk;
-                if (!hessian.IsEmpty)
-                    TensorPrimitives.MultiplyAdd(patients.Row(rows[end]), risk, weighted, weighted);
-                if (events[rows[end]] == 1)
-                {
-                    deaths++;
-                    loss -= scores[end] - largest;
-                }
+                var means = stratum.AverageRiskSets(k);
+                var observed = sets.AverageOwnTie(means);
+                var expected = sets.SumEventsAtRisk([.. means.Zip(totals, (mean, total) => mean / total)]);
+                foreach (var (i, row) in sets.Rows.Index())
+                    scores[patients.UnitOf(row)][k] +=
+                        stratum.ComputeResidual(i) * patients.Row(row)[k] - risks[i] * expected[i] + observed[i];
             }
-            loss += deaths * Math.Log(atRisk);
-            // Stores the hazard of this time alone, at the last row of the tie.
-            hazards[first..end].Clear();
-            hazards[end - 1] = deaths == 0 ? 0 : deaths / atRisk;
-            if (hessian.IsEmpty || deaths == 0)
-                continue;
-            TensorPrimitives.Multiply(weighted, 1 / atRisk, mean);
-            AddOuter(mean, -deaths, hessian);
         }
-        if (gradient.IsEmpty)
-            return loss;
-        var cumulative = 0.0;
-        for (var i = rows.Length - 1; i >= 0; i--)
-        {
-            cumulative += hazards[i];
-            var expected = Math.Exp(scores[i] - largest) * cumulative;
-            var row = patients.Row(rows[i]);
-            TensorPrimitives.MultiplyAdd(row, expected - events[rows[i]], gradient, gradient);
-            if (!hessian.IsEmpty)
-                AddOuter(row, expected, hessian);
-        }
-        return loss;
+        return scores;
     }
 
-    private static void AddOuter(ReadOnlySpan<double> x, double weight, Span<double> hessian)
+    // The Hessian is the sum, over the events, of the covariance of the inputs in the risk set.
+    private double[] SumCovariances(Stratum stratum, int length)
     {
-        var at = 0;
-        for (var k = 0; k < x.Length; k++)
+        var sum = new double[length];
+        foreach (var (i, row) in stratum.Sets.Rows.Index())
+            AddOuter(stratum.Patients.Row(row), stratum.Expected[i], sum);
+        double[] squares = [.. sum];
+        double[][] means = [.. Enumerable.Range(0, Features).Select(stratum.AverageRiskSets)];
+        var mean = new double[Features];
+        for (var e = 0; e < means[0].Length; e++)
         {
-            var into = hessian.Slice(at, x.Length - k);
-            TensorPrimitives.MultiplyAdd(x[k..], weight * x[k], into, into);
-            at += into.Length;
+            for (var k = 0; k < Features; k++)
+                mean[k] = means[k][e];
+            AddOuter(mean, -1, sum);
         }
+        // An input that varies within no risk set must have a variance of exactly 0, so that a fit can name it.
+        for (var k = 0; k < Features; k++)
+        {
+            var at = length == Features ? k : PackedUpper.RowStart(Features, k);
+            if (sum[at] < Rounding * squares[at])
+                sum[at] = 0;
+        }
+        return sum;
     }
 
-    private static void InOrderOfRisk(PatientBatch batch, Span<int> order)
+    private static int[] SortByRisk(PatientBatch batch)
     {
         var outcomes = batch.Patients.Outcomes;
         if (batch.IsAll)
+            return [.. outcomes.RiskOrder];
+        var ranks = new int[batch.Count];
+        for (var i = 0; i < ranks.Length; i++)
+            ranks[i] = outcomes.RiskRank[batch.RowAt(i)];
+        return [.. ranks.Order().Select(rank => outcomes.RiskOrder[rank])];
+    }
+
+    // One stratum under given parameters. Its rows have the order of RiskSets.Rows.
+    private sealed class Stratum
+    {
+        private double[]? _weighted;
+
+        public Stratum(PatientTable patients, RiskSets sets, double[] parameters)
         {
-            outcomes.RiskOrder.CopyTo(order);
-            return;
+            Patients = patients;
+            Sets = sets;
+            Likelihood = sets.Weigh(Array.ConvertAll(sets.Rows, row => EightLanes.Dot(parameters, patients.Row(row))));
+            Expected = sets.SumEventsAtRisk(Array.ConvertAll(Likelihood.Totals, total => 1 / total));
+            TensorPrimitives.Multiply<double>(Expected, Likelihood.Risks, Expected);
         }
-        for (var i = 0; i < order.Length; i++)
-            order[i] = outcomes.RiskRank[batch.RowAt(i)];
-        order.Sort();
-        for (var i = 0; i < order.Length; i++)
-            order[i] = outcomes.RiskOrder[order[i]];
+
+        public PatientTable Patients { get; }
+
+        public RiskSets Sets { get; }
+
+        public RiskSets.Likelihood Likelihood { get; }
+
+        /// <summary>The number of events that the model expects of each row.</summary>
+        public double[] Expected { get; }
+
+        public double ComputeResidual(int place) => Expected[place] - Patients.Labels[Sets.Rows[place]];
+
+        /// <summary>For each event: the mean of one input over the rows at risk, weighted by their hazards.</summary>
+        public double[] AverageRiskSets(int input)
+        {
+            _weighted ??= new double[Sets.Rows.Length];
+            for (var i = 0; i < _weighted.Length; i++)
+                _weighted[i] = Likelihood.Risks[i] * Patients.Row(Sets.Rows[i])[input];
+            var means = Sets.SumRowsAtRisk(_weighted);
+            TensorPrimitives.Divide<double>(means, Likelihood.Totals, means);
+            return means;
+        }
     }
 }

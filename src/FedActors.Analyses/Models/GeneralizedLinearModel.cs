@@ -50,7 +50,8 @@ public interface ILink
 /// <param name="features">At least 1.</param>
 /// <exception cref="ArgumentOutOfRangeException">Fewer than 1 feature.</exception>
 public abstract class GeneralizedLinearModel<TLink>(int features)
-    : SecondOrderModel(features, hasBias: true, TLink.Outcome), IPerPatientModel where TLink : struct, ILink
+    : SecondOrderModel(features, ModelLayout.Linear([features], "bias", 1, TLink.Outcome)), IPerPatientModel
+    where TLink : struct, ILink
 {
     private const int Lanes = EightLanes.Count;
 
@@ -229,19 +230,12 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
 
     private void AddHessian(PatientBatch batch, int start, ReadOnlySpan<double> curvatures, Span<double> hessian)
     {
+        var inputs = new double[Features + 1];
+        inputs[Features] = 1;
         for (var i = 0; i < curvatures.Length; i++)
         {
-            var row = Row(batch, start + i);
-            var at = 0;
-            for (var k = 0; k < Features; k++)
-            {
-                var scaled = curvatures[i] * row[k];
-                var into = hessian.Slice(at, Features - k);
-                TensorPrimitives.FusedMultiplyAdd(row[k..], scaled, into, into);
-                hessian[at + Features - k] += scaled;
-                at += Features - k + 1;
-            }
-            hessian[at] += curvatures[i];
+            Row(batch, start + i).CopyTo(inputs);
+            AddOuter(inputs, curvatures[i], hessian);
         }
     }
 

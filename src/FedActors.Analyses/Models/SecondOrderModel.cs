@@ -1,25 +1,69 @@
+using System.Numerics.Tensors;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Models;
 
-/// <summary>A convex model with one score for each patient. It has a Hessian, which Newton's method needs.</summary>
-/// <param name="hasBias">Whether a bias follows the weights. The penalty does not apply to the bias.</param>
-public abstract class SecondOrderModel(int features, bool hasBias, OutcomeKind outcome)
-    : CheckedModel(features, ModelLayout.Linear([features], "bias", hasBias ? 1 : 0, outcome))
+/// <summary>A regression: its loss is convex, and it has the Hessian that an exact fit needs.</summary>
+public abstract class SecondOrderModel(int features, ModelLayout layout) : CheckedModel(features, layout)
 {
     /// <summary>Mean loss over the batch, its gradient and its Hessian.</summary>
-    /// <param name="hessian">Packed upper triangle, row after row, length d(d+1)/2; overwritten.</param>
+    /// <param name="hessian">Overwritten. With length d(d+1)/2: the upper triangle, row after row. With length d: only
+    /// the diagonal.</param>
     /// <inheritdoc cref="IModel.LossAndGradient"/>
     public double LossGradientAndHessian(
         ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient, Span<double> hessian)
     {
         CheckLength(gradient.Length, Layout.Length, nameof(gradient));
-        CheckLength(hessian.Length, PackedUpper.Length(Layout.Length), nameof(hessian));
+        if (hessian.Length != Layout.Length)
+            CheckLength(hessian.Length, PackedUpper.Length(Layout.Length), nameof(hessian));
         CheckBatch(parameters, batch);
         gradient.Clear();
         hessian.Clear();
         return Pass(parameters, batch, gradient, hessian);
+    }
+
+    /// <summary>The sum of s sᵀ, where s is one patient's part of the gradient. Cluster-robust errors need it.
+    /// Source: Liang, Zeger, Biometrika 1986;73:13.</summary>
+    /// <returns>The upper triangle, row after row.</returns>
+    public double[] SumScoreProducts(double[] parameters, PatientTable patients)
+    {
+        var products = new double[PackedUpper.Length(Layout.Length)];
+        foreach (var score in ListScores(parameters, patients))
+            AddOuter(score, 1, products);
+        return products;
+    }
+
+    /// <summary>Adds weight × x xᵀ to an upper triangle, or to a diagonal.</summary>
+    private protected static void AddOuter(ReadOnlySpan<double> x, double weight, Span<double> matrix)
+    {
+        if (matrix.Length == x.Length)
+        {
+            for (var k = 0; k < x.Length; k++)
+                matrix[k] += weight * x[k] * x[k];
+            return;
+        }
+        for (var k = 0; k < x.Length; k++)
+        {
+            if (x[k] == 0)
+                continue;
+            var into = matrix.Slice(PackedUpper.RowStart(x.Length, k), x.Length - k);
+            TensorPrimitives.FusedMultiplyAdd(x[k..], weight * x[k], into, into);
+        }
+    }
+
+    /// <summary>Each patient's part of the gradient of the summed loss.</summary>
+    private protected virtual IEnumerable<double[]> ListScores(double[] parameters, PatientTable patients)
+    {
+        for (var unit = 0; unit < patients.Units; unit++)
+        {
+            var score = new double[Layout.Length];
+            var rows = new int[patients.RowsOf(unit).Count];
+            Pass(parameters, PatientBatch.OfUnits(patients, [unit], rows), score);
+            TensorPrimitives.Multiply(score, rows.Length, score);
+            yield return score;
+        }
     }
 
     private protected override double Pass(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)

@@ -15,7 +15,7 @@ using FedActors.Core.Privacy;
 namespace FedActors.Analyses.Models;
 
 /// <summary>Softmax regression over a fixed number of features and classes.</summary>
-public sealed class SoftmaxRegression : CheckedModel, IPerPatientModel
+public sealed class SoftmaxRegression : SecondOrderModel, IPerPatientModel
 {
     private readonly int _classes;
 
@@ -87,9 +87,9 @@ public sealed class SoftmaxRegression : CheckedModel, IPerPatientModel
         ArrayPool<double>.Shared.Return(rented, clearArray: true);
     }
 
-    private protected override double Pass(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
+    private protected override double Pass(
+        ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient, Span<double> hessian)
     {
-        gradient.Clear();
         var loss = 0.0;
         Span<double> residuals = stackalloc double[_classes];
         for (var i = 0; i < batch.Count; i++)
@@ -100,7 +100,35 @@ public sealed class SoftmaxRegression : CheckedModel, IPerPatientModel
                 AddGradient(batch.Patients.Row(row), residuals, gradient);
         }
         TensorPrimitives.Multiply(gradient, 1.0 / batch.Count, gradient);
+        if (!hessian.IsEmpty)
+            AddHessian(parameters, batch, hessian);
         return loss / batch.Count;
+    }
+
+    // A row adds (diag(p) - p pᵀ) ⊗ x xᵀ, where x ends with a 1 for the bias.
+    private void AddHessian(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> hessian)
+    {
+        var shares = new double[_classes];
+        var ofClass = new double[Layout.Length];
+        var mean = new double[Layout.Length];
+        var biases = _classes * Features;
+        for (var i = 0; i < batch.Count; i++)
+        {
+            var row = batch.Patients.Row(batch.RowAt(i));
+            Score(parameters, row, shares);
+            StableMath.Softmax(shares);
+            for (var k = 0; k < _classes; k++)
+            {
+                Array.Clear(ofClass);
+                row.CopyTo(ofClass.AsSpan(k * Features));
+                ofClass[biases + k] = 1;
+                AddOuter(ofClass, shares[k], hessian);
+            }
+            Array.Clear(mean);
+            AddGradient(row, shares, mean);
+            AddOuter(mean, -1, hessian);
+        }
+        TensorPrimitives.Multiply(hessian, 1.0 / batch.Count, hessian);
     }
 
     private double LossAndResidual(ReadOnlySpan<double> parameters, PatientTable patients, int row,

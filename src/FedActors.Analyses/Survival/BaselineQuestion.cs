@@ -85,11 +85,14 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
             var relative = Math.Exp(scores[row]);
             // An event at the end of an interval belongs to the interval. Time 0 counts as the first end.
             var at = Array.BinarySearch(Ends, time) is var found && found >= 0 ? found : ~found;
-            var start = at == 0 ? 0 : Ends[at - 1];
+            var entry = patients.Outcomes.Entries.IsEmpty ? 0 : patients.Outcomes.Entries[row];
             // Times such as whole years are rounded up. If all their events counted until the end, risks would be low.
             var isRounded = found >= 0 && patients.Labels[row] == 1;
-            spent[at] += isRounded ? relative / 2 : relative * (time - start) / (Ends[at] - start);
-            ending[at] += relative;
+            spent[at] += (isRounded ? relative / 2 : relative) * MeasureStay(at, entry, time);
+            if (entry <= 0)
+                ending[at] += relative;
+            for (var before = at - 1; entry > 0 && before >= 0 && Ends[before] > entry; before--)
+                spent[before] += relative * MeasureStay(before, entry, time);
             events[at] += (long)patients.Labels[row];
             leaving[at]++;
         }
@@ -109,11 +112,18 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     {
         var (times, hazards, left) = (new List<double>(), new List<double>(), new List<long>());
         var (hazard, patients, exposures) = (0.0, 0L, new List<double>());
-        for (var at = 0; at < Ends.Length && Digits.Real(sums[(at * Width + SpentAt)..]) is > 0 and var spent; at++)
+        var observed = Ends.Length;
+        while (observed > 0 && Digits.Real(sums[((observed - 1) * Width + SpentAt)..]) <= 0)
+            observed--;
+        for (var at = 0; at < observed; at++)
         {
+            // With entry times, an early interval can be empty.
+            var spent = Digits.Real(sums[(at * Width + SpentAt)..]);
+            if (spent > 0)
+                hazard += Digits.Count(sums[(at * Width + EventsAt)..]) / spent;
             times.Add(Ends[at]);
             exposures.Add(spent);
-            hazards.Add(hazard += Digits.Count(sums[(at * Width + EventsAt)..]) / spent);
+            hazards.Add(hazard);
             left.Add(patients += Digits.Count(sums[(at * Width + LeavingAt)..]));
         }
         if (times.Count == 0)
@@ -127,6 +137,14 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
         // The intervals before the first event say nothing.
         var first = Math.Max(0, hazards.FindIndex(sum => sum > 0) - 1);
         return new Baseline([.. times[first..]], [.. hazards[first..]], Math.Min(wanted ?? horizon, times[^1]));
+    }
+
+    // The share of an interval that lies between a row's entry and its time.
+    private static double MeasureStay(int interval, double entry, double time)
+    {
+        var start = interval == 0 ? 0 : Ends[interval - 1];
+        var stay = Math.Min(time, Ends[interval]) - Math.Max(entry, start);
+        return Math.Max(0, stay) / (Ends[interval] - start);
     }
 
     // Keeps the first digit only.

@@ -151,7 +151,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         for (var row = 0; row < table.Rows; row++)
         {
             var isTest = HospitalAt(row) < 0 && !isFold || (roles.HeldOutColumn is { } column
-                ? column.Number(row) == 1
+                ? column.Number(row) == 1 && holdout.Share != 0
                 : isHeldOut[patientOf[row]]);
             (isTest ? tests : trains)[patientOf[row]] = true;
         }

@@ -283,7 +283,8 @@ public static class PreparedTable
             OutcomeKind.Class => Outcomes.Class(labels, target.Classes.Length),
             OutcomeKind.Real => Outcomes.Real(labels, target.Scale!.Value),
             OutcomeKind.Survival => Outcomes.Survival(
-                Array.ConvertAll(records.Rows, records.Table.Find(target.Time)!.Number), labels),
+                Array.ConvertAll(records.Rows, records.Table.Find(target.Time)!.Number), labels, strata: null,
+                target.Start is null ? null : Array.ConvertAll(records.Rows, records.Table.Find(target.Start)!.Number)),
             _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),
         };
     }

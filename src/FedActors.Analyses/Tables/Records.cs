@@ -88,6 +88,7 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
             .Where(input => input.Missing == MissingRule.Drop || isPrivate && input.Missing == MissingRule.Refuse)
             .Select(input => (Input: input, Column: Table.Find(input.Column)!)).ToArray();
         var time = preparation.Target.Time.Length > 0 ? Table.Find(preparation.Target.Time) : null;
+        var entry = time is not null && preparation.Target.Start is { } start ? Table.Find(start) : null;
         if (Array.TrueForAll(InTableOrder.Rows, row => WhyNot(row).Length == 0))
             return this;
         var (rows, patients) = (new List<int>(Rows.Length), new List<int>(Rows.Length));
@@ -129,6 +130,8 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
                 if (PreparedTable.IsMissing(input, column, row))
                     return $"no value in '{column.Name}'";
             }
+            if (entry is not null && !(entry.Number(row) < time!.Number(row)))
+                return $"'{entry.Name}' is not before '{time.Name}'";
             return time is null || time.Number(row) >= 0 ? ""
                 : $"'{time.Name}' is {(time.Number(row) < 0 ? "below 0" : "not a number")}";
         }

@@ -2,7 +2,6 @@
 //      fedavg:  E steps w -= rate * (gradient of the mean log loss of the batch + (l2 / N) w, bias free); update = w -
 //               w0.
 //      fedprox: adds mu (w - w0) to the gradient.   scaffold: adds c - c_i (Scaffold.cs).
-//      newton:  update = gradient, then packed Hessian, of the mean log loss over all its patients; the hub adds l2.
 //  Source:   McMahan et al., AISTATS 2017 (FedAvg); Li et al., MLSys 2020, section 3 (FedProx).
 //  Penalty:  each step adds (l2 / 2N)|w|² to the batch's mean loss. N is the number of training patients at all
 //            hospitals. Summed over these N patients, the penalty is (l2/2)|w|², as in training on pooled data.
@@ -19,8 +18,7 @@ namespace FedActors.Analyses.Training;
 /// <summary>Local training as a pure function: the same plan, model, patients and seed give the same bits.</summary>
 public static class LocalTraining
 {
-    /// <summary>The length of an update: the change of all parameters, or the gradient and the packed
-    /// Hessian.</summary>
+    /// <summary>The length of an update: the change of all parameters.</summary>
     public static int LengthOf(TrainingPlan plan, IModel model) =>
         (plan with { LocalLayers = [] }).UpdateLength(model.Layout);
 
@@ -51,9 +49,7 @@ public static class LocalTraining
         if (update.Length != LengthOf(plan, model))
             throw new ArgumentException(
                 $"The update has {update.Length} coordinates instead of {LengthOf(plan, model)}.", nameof(update));
-        var loss = plan.Algorithm == Algorithm.Newton
-            ? Differentiate(model, parameters, patients, update)
-            : RunSgd(plan, totalPatients, model, parameters, patients, batchSeed, update, scratch, drift, onStep);
+        var loss = RunSgd(plan, totalPatients, model, parameters, patients, batchSeed, update, scratch, drift, onStep);
         if (double.IsFinite(loss) && TensorPrimitives.IsFiniteAll<double>(update))
             return new TrainingResult(patients.Rows, loss);
         update.Clear();
@@ -79,8 +75,8 @@ public static class LocalTraining
         Action? onStep = null)
     {
         var (loss, cause) = (double.PositiveInfinity, (Exception?)null);
-        // The largest number of steps known to succeed, and the smallest known to fail. Newton always has one step.
-        var steps = plan.Algorithm == Algorithm.Newton ? 1 : plan.LocalSteps;
+        // The largest number of steps known to succeed, and the smallest known to fail.
+        var steps = plan.LocalSteps;
         var (good, bad, next) = (0, steps + 1, steps);
         while (next > 0)
         {
@@ -104,15 +100,6 @@ public static class LocalTraining
         }
         update.Clear();
         return new TrainingResult(patients.Rows, loss, HasFailed: true) { Cause = cause };
-    }
-
-    private static double Differentiate(
-        IModel model, ReadOnlySpan<double> parameters, PatientTable patients, Span<double> update)
-    {
-        if (model is not SecondOrderModel secondOrder)
-            throw new ArgumentException("Newton needs a model with a Hessian.", nameof(model));
-        var d = model.Layout.Length;
-        return secondOrder.LossGradientAndHessian(parameters, PatientBatch.All(patients), update[..d], update[d..]);
     }
 
     private static double RunSgd(

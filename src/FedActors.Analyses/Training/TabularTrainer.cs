@@ -16,13 +16,17 @@ namespace FedActors.Analyses.Training;
 /// Trains regressions, survival models and perceptrons on a table of patients, in this process.
 /// The same job, round and patients give the same bits.
 /// </summary>
-public sealed class TabularTrainer : ITrainer, IClipsPatients
+public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
 {
     private const int RoundOfCheck = 5;
 
     // Thousands of hospitals share a few processors, so they also share the buffers. There are only as many buffers as
     // hospitals that trained at the same time.
     private static readonly ConcurrentBag<TrainingScratch> Idle = [];
+
+    private static readonly Fault NoPatients = new(FaultNumber.HospitalUnfit,
+        "No patient of this hospital has the job's target.", "job.target",
+        "Let the hospital's query return the target.");
 
     private readonly Records? _records;
     private readonly Records? _testRecords;
@@ -71,6 +75,27 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         });
     }
 
+    TabularTrainer ITrainsTables.Tables => this;
+
+    /// <summary>The training patients of a job without noise; null if the hospital has none.</summary>
+    /// <exception cref="FaultException">The hospital's columns do not fit the model.</exception>
+    internal PatientTable? PrepareTable(ModelPlan model)
+    {
+        if (Misfit(model, isPrivate: false) is not { } misfit)
+            return _table.Rows > 0 ? _table : null;
+        return misfit == NoPatients ? null : throw new FaultException(misfit);
+    }
+
+    /// <summary>Doubts about the prepared table, for the hospital's own log.</summary>
+    internal IEnumerable<string> Advise(JobPlan job, double[] parameters)
+    {
+        if (_log is null)
+            return [];
+        var notes = NotesOn(Preparation.Of(job.Model), job.Patients);
+        var isSwapped = HospitalChecks.IsWorseThanChance(ModelCatalog.Create(job.Model).Predict(parameters, _table));
+        return isSwapped ? notes.Append(HospitalChecks.SwappedTarget) : notes;
+    }
+
     private IEnumerable<string> NotesOn(Preparation preparation, long patients) =>
         PreparationStatistics.Differences(preparation, _records!, patients)
             .Append(ColumnChecks.WithoutTarget(preparation.Target, _records!.Table, mayQuote: false))
@@ -112,9 +137,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var usable = _records.Usable(preparation, leftOut, isPrivate);
         if (usable.Rows.Length == 0 && !isPrivate)
-            return new Fault(FaultNumber.HospitalUnfit,
-                "No patient of this hospital has the job's target.", "job.target",
-                "Let the hospital's query return the target.");
+            return NoPatients;
         // If this fails halfway, the tables belong to no job.
         _preparedFor = null;
         try

@@ -11,18 +11,16 @@ public static class AggregationStrategies
     /// </summary>
     public static IAggregationStrategy Create(JobPlan plan, ModelLayout layout)
     {
-        var strategy = Create(plan.Training, layout, plan.Patients, plan.Model.Features);
+        var strategy = Create(plan.Training, layout, plan.Patients);
         return plan.Privacy.IsDistributed ? new NoisyGradientStep(plan, layout, strategy) : strategy;
     }
 
     /// <summary>The strategy of <paramref name="plan"/>.</summary>
     /// <param name="patients">Number of training patients at all hospitals (<see cref="JobPlan.Patients"/>). SCAFFOLD
     /// uses it as a weight.</param>
-    /// <param name="inputs">The names of the model's inputs, for faults.</param>
-    public static IAggregationStrategy Create(
-        TrainingPlan plan, ModelLayout layout, long patients = 0, IReadOnlyList<string>? inputs = null)
+    public static IAggregationStrategy Create(TrainingPlan plan, ModelLayout layout, long patients = 0)
     {
-        var strategy = OfAllLayers(plan, layout, patients, inputs ?? []);
+        var strategy = OfAllLayers(plan, patients);
         return plan.LocalLayers.IsEmpty ? strategy : new SharedLayers(plan, layout, strategy);
     }
 
@@ -31,8 +29,7 @@ public static class AggregationStrategies
         this IAggregationStrategy strategy, ReadOnlySpan<double> parameters, AggregatedUpdate sum) =>
         strategy.Next(parameters, [], sum);
 
-    private static IAggregationStrategy OfAllLayers(
-        TrainingPlan plan, ModelLayout layout, long patients, IReadOnlyList<string> inputs)
+    private static IAggregationStrategy OfAllLayers(TrainingPlan plan, long patients)
     {
         var (algorithm, server) = (plan.Algorithm, plan.Server);
         return algorithm switch
@@ -45,7 +42,6 @@ public static class AggregationStrategies
                 new FederatedAdaptive(SecondMoment.Yogi, server.Rate, server.Beta1, server.Beta2, server.Tau),
             Algorithm.FedAdagrad => new FederatedAdaptive(SecondMoment.Adagrad, server.Rate, 0, 0, server.Tau),
             Algorithm.Scaffold => new Scaffold(server.Rate, plan.LocalSteps, plan.LearningRate, patients),
-            Algorithm.Newton => new FederatedNewton(layout.Tensors, plan.L2) { Inputs = inputs },
             // The robust rule has already combined all updates into one. The strategy only adds it to the model.
             _ when algorithm.IsRobust() => new FedAvg(),
             _ => throw new ArgumentOutOfRangeException(nameof(plan), algorithm, "Unknown algorithm."),

@@ -11,8 +11,7 @@ public static class Divergence
         + "1. Does the job give centre and scale of its inputs? Leave them out, and the hospitals compute them. "
         + "2. Do the data contain placeholder values such as 999999? Give the input a minimum and a maximum. "
         + "3. If the data are right, divide job.training.learning-rate by 10. "
-        + "Many inputs that resemble each other need short steps. newton has no learning rate: give skewed inputs "
-        + "transform = log instead.";
+        + "Many inputs that resemble each other need short steps.";
 
     /// <summary>The fault of a job whose model a program of the hospitals trains.</summary>
     public static Fault OfPrograms { get; } =

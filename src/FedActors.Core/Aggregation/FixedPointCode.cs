@@ -95,14 +95,6 @@ public sealed record FixedPointCode
     public int Bytes => checked(Words * (RingBits / 8));
 
     /// <summary>
-    /// The code for one party with this weight. The ring limits only weight times value, so a party with a small
-    /// weight can have a wider range. The scale and the layout stay the same, so the original code decodes the sum.
-    /// </summary>
-    /// <param name="weight">1 to <see cref="WeightCap"/>.</param>
-    public FixedPointCode WidestFor(int weight) =>
-        this with { WeightCap = weight, Range = Range * (WeightCap / weight) };
-
-    /// <summary>
     /// Moves a party's values into ±<see cref="Range"/>. The whole update is multiplied by one factor, so that its
     /// direction stays the same. The training loss is limited separately.
     /// </summary>

@@ -115,6 +115,8 @@ public static class ModelEvaluation
             {
                 if (i == j || times[j] < times[i] || (times[j] == times[i] && events[j] == 1))
                     continue;
+                if (!outcomes.HasEntered(j, times[i]))
+                    continue;
                 pairs++;
                 halves += hazards[i] > hazards[j] ? 2 : hazards[i] == hazards[j] ? 1 : 0;
             }

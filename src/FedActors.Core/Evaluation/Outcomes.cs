@@ -7,12 +7,16 @@ public sealed class Outcomes
 {
     private readonly double[] _labels;
     private readonly double[] _times;
+    private readonly double[] _entries;
     private readonly int[] _strata;
     private readonly int[] _riskOrder;
     private readonly int[] _riskRank;
 
-    private Outcomes(OutcomeKind kind, int classes, double unit, double[] labels, double[] times, int[] strata)
+    private Outcomes(
+        OutcomeKind kind, int classes, double unit, double[] labels, double[] times, int[] strata,
+        double[]? entries = null)
     {
+        _entries = entries ?? [];
         (Kind, Classes, Unit, _labels, _times, _strata) = (kind, classes, unit, labels, times, strata);
         (_riskOrder, _riskRank) = kind == OutcomeKind.Survival ? RiskOrderOf(times, strata) : ([], []);
     }
@@ -52,15 +56,19 @@ public sealed class Outcomes
     /// Owned from now on.</param>
     /// <param name="strata">Patients are compared only within a stratum. Null puts all into one
     /// stratum. Owned from now on.</param>
-    /// <exception cref="ArgumentException">Lengths differ, a time is below 0,
+    /// <param name="entries">See <see cref="Entries"/>. Owned from now on.</param>
+    /// <exception cref="ArgumentException">Lengths differ, a time is below 0 or not after its entry,
     /// or an event is neither 0 nor 1.</exception>
-    public static Outcomes Survival(double[] times, double[] events, int[]? strata = null)
+    public static Outcomes Survival(double[] times, double[] events, int[]? strata = null, double[]? entries = null)
     {
+        if (entries is not null && (entries.Length != times.Length || !entries.Zip(times).All(r => r.First < r.Second)))
+            throw new ArgumentException("Each time needs an entry before it.", nameof(entries));
         if (times.Length != events.Length || (strata is not null && strata.Length != times.Length))
             throw new ArgumentException($"{times.Length} times do not fit {events.Length} events.", nameof(times));
         return Array.TrueForAll(times, time => time >= 0 && double.IsFinite(time))
             ? new Outcomes(
-                OutcomeKind.Survival, 1, 1, Bits(events, nameof(events)), times, strata ?? new int[times.Length])
+                OutcomeKind.Survival, 1, 1, Bits(events, nameof(events)), times, strata ?? new int[times.Length],
+                entries)
             : throw new ArgumentException("A time is not a finite number from 0 on.", nameof(times));
     }
 
@@ -79,6 +87,12 @@ public sealed class Outcomes
 
     /// <summary>Survival only; else empty.</summary>
     public ReadOnlySpan<double> Times => _times;
+
+    /// <summary>The time after which each row is at risk. Empty if all rows are at risk from the beginning.</summary>
+    public ReadOnlySpan<double> Entries => _entries;
+
+    /// <summary>Whether a row's observation has begun before this time.</summary>
+    public bool HasEntered(int row, double time) => _entries.Length == 0 || _entries[row] < time;
 
     /// <summary>Survival only; else empty.</summary>
     public ReadOnlySpan<int> Strata => _strata;
@@ -106,7 +120,7 @@ public sealed class Outcomes
         }
         return new Outcomes(
             all[0].Kind, all[0].Classes, all[0].Unit, [.. all.SelectMany(one => one._labels)],
-            [.. all.SelectMany(one => one._times)], [.. strata]);
+            [.. all.SelectMany(one => one._times)], [.. strata], [.. all.SelectMany(one => one._entries)]);
     }
 
     private static double[] Bits(double[] labels, string name) => Array.TrueForAll(labels, label => label is 0 or 1)

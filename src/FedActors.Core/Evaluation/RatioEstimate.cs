@@ -96,6 +96,8 @@ public static class RatioEstimate
             {
                 if (i == j || times[j] < times[i] || (times[j] == times[i] && events[j] == 1))
                     continue;
+                if (!outcomes.HasEntered(j, times[i]))
+                    continue;
                 var isRight = hazards[i] > hazards[j] ? 1 : hazards[i] == hazards[j] ? 0.5 : 0;
                 (right[i], pairs[i]) = (right[i] + isRight, pairs[i] + 1);
                 (right[j], pairs[j]) = (right[j] + isRight, pairs[j] + 1);

@@ -50,37 +50,11 @@ internal sealed class SurvivalCounts(int weightCap) : OutcomeCounts
             };
     }
 
-    // Minus the log partial likelihood. The same operations in the same order as CoxRegression.Loss: the same bits.
     private static double PartialLogLoss(ReadOnlySpan<double> hazards, Outcomes truth)
     {
-        var (count, loss) = (hazards.Length, 0.0);
-        foreach (var stratum in truth.RiskOrder.ToArray().Where(row => row < count).GroupBy(row => truth.Strata[row]))
-            loss += PartialLogLoss(hazards, truth, [.. stratum]);
-        return loss;
-    }
-
-    // The same within one stratum. Its rows begin with the longest time; ties by Breslow.
-    private static double PartialLogLoss(ReadOnlySpan<double> hazards, Outcomes truth, ReadOnlySpan<int> rows)
-    {
-        var largest = double.NegativeInfinity;
-        foreach (var row in rows)
-            largest = Math.Max(largest, hazards[row]);
-        var (loss, atRisk) = (0.0, 0.0);
-        for (int first = 0, end; first < rows.Length; first = end)
-        {
-            var events = 0;
-            for (end = first; end < rows.Length && truth.Times[rows[end]] == truth.Times[rows[first]]; end++)
-            {
-                var hazard = hazards[rows[end]] - largest;
-                atRisk += Math.Exp(hazard);
-                if (truth.Labels[rows[end]] != 1)
-                    continue;
-                events++;
-                loss -= hazard;
-            }
-            loss += events * Math.Log(atRisk);
-        }
-        return loss;
+        var scores = hazards.ToArray();
+        return RiskSets.Split(truth, truth.RiskOrder.ToArray().Where(row => row < scores.Length))
+            .Sum(stratum => stratum.Weigh(Array.ConvertAll(stratum.Rows, row => scores[row])).Loss);
     }
 
     private Int128 Joined(ReadOnlySpan<long> counts, int at) => (Int128)counts[at] * weightCap + counts[at + 1];

@@ -64,7 +64,6 @@ public enum FaultNumber
     HospitalRequired = 4002,
     JobFailed = 4003,
     NotFinite = 4004,
-    Singular = 4005,
     Interrupted = 4006,
     SumContradicts = 4007,
     NoModelToStartFrom = 4008,
@@ -83,6 +82,13 @@ public enum FaultNumber
     TrainerHangs = 4053,
     TrainerResultUnfit = 4054,
     TrainerFolderUnusable = 4055,
+    Separation = 4060,
+    Aliased = 4061,
+    PenaltyDecides = 4062,
+    ScaleUnusable = 4063,
+    EntryTimesMissing = 4064,
+    FewClusters = 4065,
+    TooWideToCheck = 4066,
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,

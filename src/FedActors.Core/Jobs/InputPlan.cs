@@ -138,6 +138,10 @@ public sealed record TargetPlan
     [Setting("cox: the column that tells whether the event happened.", Example = "died", Of = ModelKind.Cox)]
     public string Event { get; init; } = "";
 
+    [Setting("cox: the column of the time after which a row is at risk, for late entry or for several periods of one "
+        + "patient. Left out: all rows are at risk from the beginning.", Example = "entry", Of = ModelKind.Cox)]
+    public string? Start { get; init; }
+
     /// <summary>Null until the target's column is known. Only a perceptron has a choice.</summary>
     public OutcomeKind? Kind { get; init; }
 
@@ -161,8 +165,13 @@ public sealed record TargetPlan
 
     /// <summary>The columns that hold the target.</summary>
     [JsonIgnore]
-    public ImmutableArray<string> Columns =>
-        Column.Length > 0 ? [Column] : Time.Length + Event.Length > 0 ? [Time, Event] : [];
+    public ImmutableArray<string> Columns => this switch
+    {
+        { Column.Length: > 0 } => [Column],
+        { Time: "", Event: "" } => [],
+        { Start: null } => [Time, Event],
+        _ => [Time, Start, Event],
+    };
 
     /// <summary>Whether the job's statistics have nothing left to decide.</summary>
     [JsonIgnore]

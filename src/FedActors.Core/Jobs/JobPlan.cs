@@ -98,6 +98,9 @@ public sealed record JobPlan(
     /// <summary>Whether these are the rules <see cref="ForSum"/>.</summary>
     public bool IsSum => Training.Algorithm == Algorithm.Sum;
 
+    /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
+    public bool IsExactFit => Training.Algorithm == Algorithm.Newton;
+
     /// <summary>Count of numbers in one hospital's update or answer.</summary>
     public int UpdateLength => IsSum ? Math.Max(1, AnswerLength) : Training.UpdateLength(Model.Layout);
 
@@ -168,8 +171,7 @@ public sealed record SecureAggregationPlan(
     int RingBits,
     [Setting("Largest absolute value of an update's coordinate. A hospital shortens an update that is beyond it: one "
         + "factor for the whole update, so that its direction stays. The round's record says how many hospitals "
-        + "did so. The training loss is capped by itself. With newton, the limit is range times weight-cap, divided by "
-        + "the hospital's patients.", Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
+        + "did so. The training loss is capped by itself.", Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
     double Range,
     [Setting("Largest number of patients that one hospital counts for in a weighted mean.",
         Default = "4096", Minimum = 1, Maximum = 1 << 24)]
@@ -198,7 +200,7 @@ public enum Metric
 public enum KeptModel { Last = 1, Best = 2 }
 
 public sealed record EvaluationPlan(
-    [Setting("Number of rounds between two evaluations. The last model is always evaluated.",
+    [Setting("Number of rounds between two evaluations. The last model is always evaluated. newton has the default 1.",
         Default = "5", Minimum = 1, Maximum = 1_000_000)]
     int Every,
     [Setting("The metric that tables and plots show, and by which the best model is chosen. For yes or no: auroc, "
@@ -235,6 +237,10 @@ public sealed record EvaluationPlan(
     [Setting("cox: the model predicts the risk of an event until this time, in the unit of the target's time. auto: a "
         + "round number near the median time of observation.", Minimum = 0.01, Maximum = 9e7, Word = "auto")]
     public double? Horizon { get; init; }
+
+    [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
+        + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
+    public double HeldOut { get; init; } = 0.2;
 
     /// <summary>Whether the hospitals' evaluations decide which model is kept or when the job stops.</summary>
     public bool Selects => Keep == KeptModel.Best || Patience > 0;

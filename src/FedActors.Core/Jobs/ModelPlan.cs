@@ -20,7 +20,7 @@ public enum ModelKind
 
 /// <summary>The abilities of a kind of model.</summary>
 /// <param name="Outcomes">The outcomes that the model can learn.</param>
-/// <param name="HasHessian">Whether the trainer computes second derivatives, for Newton's method.</param>
+/// <param name="HasHessian">Whether the model is a regression, which has an exact fit.</param>
 /// <param name="IsAdditive">Whether the loss is a sum over patients. Only then can a trainer limit the contribution of
 /// one patient.</param>
 public sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasHessian, bool IsAdditive)
@@ -28,7 +28,7 @@ public sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasH
     public static ModelTraits Of(ModelKind kind) => kind switch
     {
         ModelKind.LogisticRegression => new([OutcomeKind.Binary], HasHessian: true, IsAdditive: true),
-        ModelKind.Softmax => new([OutcomeKind.Class], HasHessian: false, IsAdditive: true),
+        ModelKind.Softmax => new([OutcomeKind.Class], HasHessian: true, IsAdditive: true),
         ModelKind.LinearRegression => new([OutcomeKind.Real], HasHessian: true, IsAdditive: true),
         ModelKind.Cox => new([OutcomeKind.Survival], HasHessian: true, IsAdditive: false),
         ModelKind.Mlp =>

@@ -56,9 +56,7 @@ public static class ModelRules
     public static Fault? LengthFault(JobPlan plan, string file) => IsTooLong(plan)
         ? new Fault(FaultNumber.ValueOutOfRange,
             $"An update of this model has more than {LongestUpdate:#,0} numbers.", $"{file}: job.model",
-            plan.Training.Algorithm == Algorithm.Newton
-                ? "Use fedavg, or fewer inputs."
-                : "Use fewer inputs, or smaller hidden layers.")
+            "Use fewer inputs, or smaller hidden layers.")
         : null;
 
     private static bool IsTooLong(JobPlan plan)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Jobs;
 
@@ -29,12 +28,14 @@ public static class Algorithms
 public sealed record TrainingPlan(
     [Setting("How updates become the next model. fedavg: local gradient steps, averaged by patients. fedprox, "
         + "scaffold: the same, held near the round's model, or corrected for each hospital's drift. fedavgm, "
-        + "fedadam, fedyogi, fedadagrad: the mean update drives an optimiser at the coordinator. newton: gradients "
-        + "and Hessians summed, solved at the coordinator. Without secure aggregation, one that a few faulty "
+        + "fedadam, fedyogi, fedadagrad: the mean update drives an optimiser at the coordinator. newton: the exact "
+        + "fit of a regression, as with pooled data. Without secure aggregation, one that a few faulty "
         + "hospitals cannot steer: median, trimmed-mean, krum, multi-krum, geometric-median, norm-bound. See "
-        + "docs/strategies.md.", Default = "fedavg")]
+        + "docs/strategies.md. A regression without noise has the default newton.", Default = "fedavg")]
     Algorithm Algorithm,
-    [Setting("Rounds of training.", Default = "60", Minimum = 1, Maximum = 1_000_000)] int Rounds,
+    [Setting("Rounds of training. newton stops as soon as it has converged; its default limit is 500.",
+        Default = "60", Minimum = 1, Maximum = 1_000_000)]
+    int Rounds,
     [Setting("Gradient steps that a hospital takes in a round. newton takes none.",
         Default = "5", Minimum = 1, Maximum = 1_000_000)]
     int LocalSteps,
@@ -48,6 +49,9 @@ public sealed record TrainingPlan(
         + "biases.", Default = "1.0", Maximum = 1e12)]
     double L2)
 {
+    /// <summary>The default limit of an exact fit. Newton needs about 7 rounds, L-BFGS can need hundreds.</summary>
+    public const int RoundsOfExactFit = 500;
+
     /// <summary>No training: a single sum. The privacy ledger counts it as one round of one step.</summary>
     public static TrainingPlan OneSum { get; } =
         new(Algorithm.Sum, Rounds: 1, LocalSteps: 1, LearningRate: 1, BatchSize: null, L2: 0);
@@ -75,14 +79,9 @@ public sealed record TrainingPlan(
     /// <summary>The robust rule that replaces the mean, or null for the mean.</summary>
     public RobustPlan? Robust { get; init; }
 
-    /// <summary>
-    /// Count of numbers in one hospital's update. Newton sends the gradient and the packed Hessian. The other
-    /// algorithms send the shared layers.
-    /// </summary>
-    public int UpdateLength(ModelLayout layout) => Algorithm == Algorithm.Newton
-        ? checked(layout.Length + PackedUpper.Length(layout.Length))
-        : layout.Length
-            - layout.Tensors.Where(tensor => LocalLayers.Contains(tensor.Name)).Sum(tensor => tensor.Length);
+    /// <summary>Count of numbers in one hospital's update: those of the shared layers.</summary>
+    public int UpdateLength(ModelLayout layout) =>
+        layout.Length - layout.Tensors.Where(tensor => LocalLayers.Contains(tensor.Name)).Sum(tensor => tensor.Length);
 
     /// <summary>
     /// Count of numbers that a hospital keeps between rounds: SCAFFOLD's control variate, or its local layers.

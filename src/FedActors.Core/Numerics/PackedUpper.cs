@@ -10,4 +10,8 @@ public static class PackedUpper
 
     /// <summary>Index of the first stored number of row <paramref name="row"/>, its diagonal element.</summary>
     public static int RowStart(int order, int row) => row * order - row * (row - 1) / 2;
+
+    /// <summary>Index of an element on either side of the diagonal.</summary>
+    public static int Locate(int order, int row, int column) =>
+        RowStart(order, Math.Min(row, column)) + Math.Abs(row - column);
 }

@@ -25,6 +25,10 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     /// <summary>Length of a hospital's key.</summary>
     public const int KeyBytes = 32;
 
+    /// <summary>The share of patients that is held out, instead of one part. A larger share holds out the patients of
+    /// a smaller one too.</summary>
+    public double? Share { get; init; }
+
     /// <summary>A key that everyone can compute. Simulations use it so that their results can be repeated.</summary>
     public static byte[] PublicKey(long seed) => new CanonicalWriter("FA/holdout-key/v1").Int64(seed).Seal().ToBytes();
 
@@ -49,7 +53,8 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     /// rounding.</summary>
     public static int PartOf(ulong lot, int parts) => (int)Math.BigMul(lot, (ulong)parts, out _);
 
-    private bool[] HoldsOut(ulong[] lots) => Array.ConvertAll(lots, lot => PartOf(lot, parts) == heldOut);
+    private bool[] HoldsOut(ulong[] lots) => Array.ConvertAll(
+        lots, lot => Share is { } share ? Math.ScaleB(lot, -64) < share : PartOf(lot, parts) == heldOut);
 
     private ulong[] Draw(string label, IReadOnlyList<string> patients) =>
         Draw(label, patients.Count, (input, i) => input.Text(patients[i]));

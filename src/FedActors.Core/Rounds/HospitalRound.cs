@@ -139,18 +139,9 @@ public sealed record HospitalRound(
         values[^1] = double.IsFinite(result.Loss) ? result.Loss : double.PositiveInfinity;
         // The cap limits the weight of a large hospital. A refusal would reveal its number of patients.
         var weight = (int)Math.Clamp(result.Patients, 1, Code.WeightCap);
-        var code = Code;
-        // Newton's method needs the exact sum over all patients. A large hospital makes up for the cap. A small one
-        // with unusual patients has a large mean Hessian, which needs a wider range.
-        if (Plan.Training.Algorithm == Algorithm.Newton)
-        {
-            code = Code.WidestFor(weight);
-            foreach (ref var value in values[..^1])
-                value *= Math.Max(1, (double)result.Patients / weight);
-        }
-        var isShortened = code.Shorten(values);
+        var isShortened = Code.Shorten(values);
         if (Plan.Training.Robust is null)
-            code.Encode(values, weight, encoded, counts, isShortened, hasFailed);
+            Code.Encode(values, weight, encoded, counts, isShortened, hasFailed);
         else
             RoundCode.SingleOf(Code).Encode(values, weight, encoded, isShortened, hasFailed);
         // SCAFFOLD's control follows from the update as sent, which may have been shortened.

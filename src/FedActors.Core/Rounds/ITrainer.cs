@@ -20,8 +20,8 @@ public interface ITrainer : IAsyncDisposable
     ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop);
 
     /// <summary>Trains for one round.</summary>
-    /// <param name="update">Overwritten with the change of the parameters, in numbers of the layout's type. For Newton,
-    /// the gradient and the packed Hessian.</param>
+    /// <param name="update">Overwritten with the change of the parameters, in numbers of the layout's type.
+    /// </param>
     /// <param name="stop">The round is over: nobody needs the update any more.</param>
     ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop);
 

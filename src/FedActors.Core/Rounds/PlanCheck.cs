@@ -50,7 +50,7 @@ public static class PlanCheck
                 $"{file}: job.training.faulty",
                 "Lower faulty (or selected), or use a rule that needs fewer updates: median or trimmed-mean.");
         var largest = patients.MaxBy(pair => pair.Value);
-        if (largest.Value > plan.SecureAggregation.WeightCap)
+        if (!plan.IsExactFit && largest.Value > plan.SecureAggregation.WeightCap)
             yield return new Fault(FaultNumber.ValueOutOfRange,
                 $"{largest.Key} trains on {largest.Value} patients, "
                     + $"above the cap of {plan.SecureAggregation.WeightCap}.",

@@ -6,7 +6,6 @@
 //            more than half of the gain is lost.
 //  FA-4031:  in more than half of the rounds, a hospital's update was longer than the range.
 //  FA-4032:  a round without dropouts counted fewer patients than the job has, probably because of the weight cap.
-//  FA-4033:  the loss of Newton's method still changed in the last round.
 
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
@@ -20,9 +19,6 @@ public static class TrainingCheck
     private const int FewestRounds = 3;
     private const int LastRounds = 5;
 
-    // The loss has settled if one round changes it by less than this share.
-    private const double Settled = 1e-5;
-
     // The default weight cap. A job with a smaller cap limits large hospitals on purpose.
     private const int UsualCap = 4096;
 
@@ -31,7 +27,7 @@ public static class TrainingCheck
     /// <param name="Failed">The number of hospitals whose training failed: weights or loss were not finite.</param>
     public readonly record struct Course(double Loss, int Shortened, int Failed);
 
-    /// <summary>FA-4004, or FA-4030 to FA-4033. Null if training goes well, or if noise hides the losses.</summary>
+    /// <summary>FA-4004, or FA-4030 to FA-4032. Null if training goes well, or if noise hides the losses.</summary>
     /// <param name="plan">Null if it is not known.</param>
     /// <param name="rounds">The committed rounds, from the first on.</param>
     public static Fault? Of(JobPlan? plan, IReadOnlyList<RoundRecord> rounds) =>
@@ -42,7 +38,7 @@ public static class TrainingCheck
                     + "A hospital without a result sends an update of zeros.",
             }
             : Of([.. rounds.Select(record => new Course(record.Loss, record.Shortened, record.Failed))])
-                ?? Capped(plan, rounds) ?? Unsettled(plan, rounds);
+                ?? Capped(plan, rounds);
 
     /// <summary>The same check for rounds that a result file describes.</summary>
     public static Fault? Of(IReadOnlyList<Course> rounds)
@@ -64,8 +60,7 @@ public static class TrainingCheck
                 $"In {shortened:#,0} of {rounds.Count:#,0} rounds an update was longer than "
                     + "job.secure-aggregation.range and was shortened.",
                 "job.training",
-                $"{Divergence.Checks} 4. Only if all three are right, raise job.secure-aggregation.range. "
-                    + "With newton, do not use the coefficients until this warning is gone.");
+                $"{Divergence.Checks} 4. Only if all three are right, raise job.secure-aggregation.range.");
     }
 
     private static Fault? Capped(JobPlan? plan, IReadOnlyList<RoundRecord> rounds)
@@ -83,18 +78,6 @@ public static class TrainingCheck
                 "Submit the job under another name, with ring-bits = 64 and a weight-cap above the largest hospital.")
             : null;
     }
-
-    // One step solves a linear regression. Two losses can be compared only if the same hospitals took part.
-    private static Fault? Unsettled(JobPlan? plan, IReadOnlyList<RoundRecord> rounds) =>
-        plan is { Training.Algorithm: Algorithm.Newton, Model.Kind: not ModelKind.LinearRegression }
-        && rounds.Count >= plan.Training.Rounds
-        && (rounds is not [.., var before, var last] || before.Included.SequenceEqual(last.Included)
-            && Math.Abs(before.Loss - last.Loss) > Settled * last.Loss)
-            ? new Fault(FaultNumber.NotConverged,
-                "The loss of Newton's method still changed in the last round, so the coefficients may be far off.",
-                "job.training.rounds", "Train at least 15 rounds. If the loss goes up and down, give skewed inputs "
-                    + "transform = log, or use the algorithm fedavg.")
-            : null;
 
     private static Fault RanAway(string what) =>
         new(FaultNumber.TrainingRanAway, $"Training ran away. {what}", "job.training", Divergence.Checks);

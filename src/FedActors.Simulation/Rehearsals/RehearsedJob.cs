@@ -122,6 +122,7 @@ public sealed class RehearsedJob
             job["secure-aggregation"]!["weight-cap"] = Plan.SecureAggregation.WeightCap;
             job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;
         }
+        IdleSettings.RemoveFrom(job, Plan);
         return HoconWriter.Write(new JsonObject { ["job"] = job });
     }
 

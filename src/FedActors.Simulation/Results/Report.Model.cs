@@ -199,10 +199,6 @@ internal sealed partial class Report
                 ? $"The penalty (l2 = {ResultText.Short(extras.L2, 1)}) pulls all "
                     + $"{(hasRatio ? "ratios towards 1" : "changes towards 0")}, so the intervals are approximate. With many more patients than inputs, exact ones are possible: "
                     + $"{(summary.Algorithm == "newton" ? "" : "--set job.training.algorithm=newton ")}--set job.training.l2=0. "
-                : "")}{(ranked.FindAll(one => one.LeansOnPenalty) is [_, ..] weak
-                ? $"The data say little about {HospitalChecks.Some([.. weak.Select(one => $"“{one.Input}”")], 3)}, "
-                    + "so the penalty shapes these numbers. Other inputs may repeat them, or all patients with such an "
-                    + "input have the same outcome. "
                 : "")}Numbers are compared for one standard deviation. The file summary.json has them for one unit of each
             column.{(summary.Patients.Rows > summary.Patients.Total
                 ? " Some patients have several records, so the intervals are cluster-robust."

@@ -1,6 +1,8 @@
 using System.Numerics.Tensors;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
@@ -14,7 +16,17 @@ internal static class BareFederation
     public static TrainingPlan FedAvg(int rounds, int localSteps = 5) =>
         new(Algorithm.FedAvg, rounds, localSteps, 0.5, null, 1.0);
 
-    public static TrainingPlan Newton(int rounds) => new(Algorithm.Newton, rounds, 1, 1.0, null, 1.0);
+    /// <summary>The parameters of the federation's exact fit.</summary>
+    /// <param name="job">Null for a logistic regression.</param>
+    public static double[] FitExactly(FederatedData data, JobPlan? job = null)
+    {
+        job ??= Job(data);
+        job = job with { Training = job.Training with { Algorithm = Algorithm.Newton, Rounds = 12 } };
+        var hospitals = data.Hospitals.Select(one =>
+            new JobPatients(one.TrainRecords!, one.TestRecords!, new TabularTrainer(one.Train)));
+        var (state, _) = DirectFederation.RunAsync(job, new ExactFit(job, _ => job), [.. hospitals]).GetAwaiter().GetResult();
+        return [.. state.Weights.Parameters];
+    }
 
     /// <summary>The model after each round.</summary>
     /// <param name="start">The initial model; null for a job's default.</param>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
@@ -57,10 +58,7 @@ public class BreastSurvivalTests
         var data = Load();
         var job = Job(data, 10);
         var pooled = Baselines.Of(data, job).PooledParameters;
-        Assert.That(
-            BareFederation.Rounds(data, BareFederation.Newton(10) with { L2 = 10 },
-                new CoxRegression(data.Test.Features)).Last(),
-            Is.EqualTo(pooled).Within(1e-8));
+        Assert.That(BareFederation.FitExactly(data, job), Is.EqualTo(pooled).Within(1e-8));
     }
 
     [Test]

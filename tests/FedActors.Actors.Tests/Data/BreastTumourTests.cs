@@ -57,10 +57,10 @@ public class BreastTumourTests
     }
 
     [Test]
-    public void Federated_newton_is_the_pooled_model_after_eight_rounds()
+    public void Federated_newton_is_the_pooled_model()
     {
         var pooled = Baselines.Of(Data, BareFederation.Job(Data)).PooledParameters;
-        Assert.That(BareFederation.Rounds(Data, BareFederation.Newton(8)).Last(), Is.EqualTo(pooled).Within(1e-8));
+        Assert.That(BareFederation.FitExactly(Data), Is.EqualTo(pooled).Within(1e-8));
     }
 
     private static void AssertFigures(

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;

@@ -48,7 +48,7 @@ public class StrokeTests
         var reference = SharedFolder.Reference("ist5k_d14_weights.csv");
         var pooled = Baselines.Of(data, BareFederation.Job(data)).PooledParameters;
         Assert.That(pooled, Is.EqualTo(reference.Select(row => SharedFolder.Number(row[1]))).Within(1e-8));
-        Assert.That(BareFederation.Rounds(data, BareFederation.Newton(8)).Last(), Is.EqualTo(pooled).Within(1e-8));
+        Assert.That(BareFederation.FitExactly(data), Is.EqualTo(pooled).Within(1e-8));
     }
 
     [Test]

@@ -56,7 +56,7 @@ public sealed class BadInputTests
             Settings =
             [
                 "job.model.kind=linear-regression", "job.target=DAYS", "job.training.learning-rate=1e6",
-                "job.training.local-steps=200",
+                "job.training.local-steps=200", "job.training.algorithm=fedavg",
             ],
             IsFoundByTraining = true,
         },

@@ -25,9 +25,7 @@ public sealed class InProcessFederationTests
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
     [TestCase(Algorithm.FedAvg, false)]
-    [TestCase(Algorithm.Newton, false)]
     [TestCase(Algorithm.FedAvg, true)]
-    [TestCase(Algorithm.Newton, true)]
     [TestCase(Algorithm.FedAvgM, true)]
     [TestCase(Algorithm.FedAdam, true)]
     [TestCase(Algorithm.FedAdagrad, false)]
@@ -276,37 +274,6 @@ public sealed class InProcessFederationTests
 
         Assert.That(fault.Number, Is.EqualTo(FaultNumber.HospitalUnfit));
         Assert.That(fault.What, Does.Contain("Round 1, attempt 1").And.Contain("h03").And.Contain("job.inputs"));
-    }
-
-    [Test]
-    public async Task A_column_that_never_changes_at_one_hospital_is_learned_from_the_others()
-    {
-        var sites = Plans.Sites();
-        var small = Plans.Small(rounds: 2, algorithm: Algorithm.Newton);
-        sites[3] = sites[3] with { Patients = Constant(sites[3].Patients) };
-
-        var records = await Run(small with { Training = small.Training with { L2 = 0 } }, sites);
-
-        Assert.That(records.Select(record => record.Included.Length), Is.All.EqualTo(5));
-        Assert.That(FinalWeights, Is.All.Matches<double>(double.IsFinite));
-    }
-
-    [Test]
-    public async Task A_column_that_is_constant_everywhere_fails_the_job_and_the_last_good_model_stays()
-    {
-        var sites = Plans.Sites();
-        var small = Plans.Small(rounds: 2, algorithm: Algorithm.Newton);
-        var plan = small with { Training = small.Training with { L2 = 0 } };
-        var good = await Run(plan, sites);
-        Plans.SampleSite[] constant = [.. sites.Select(site => site with { Patients = Constant(site.Patients) })];
-
-        var failure = Assert.ThrowsAsync<FaultException>(() =>
-            Run(plan with { Training = plan.Training with { Rounds = 4 } }, constant))!;
-
-        Assert.That(failure.Message,
-            Does.Contain("FA-4005").And.Contain("Round 3").And.Contain("job.training.l2"));
-        await Run(plan, sites);
-        Assert.That(_finished!.Model, Is.EqualTo(good[^1].Model));
     }
 
     [Test]

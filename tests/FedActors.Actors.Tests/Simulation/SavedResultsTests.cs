@@ -12,8 +12,8 @@ public sealed class SavedResultsTests
 
     private const string Scaled = "inputs { AGE { centre = 60, scale = 12 }, CRP { centre = 20, scale = 20 }, SEX { values = [F, M] } }";
 
-    // All patients of cork count as old. So cork cannot fit the model alone.
-    private const string WithOld = $"SELECT *, hospital = 'cork' OR AGE > 60 AS old FROM ({Hospitals})";
+    // At cork, exactly the old patients die. So cork cannot fit the model alone.
+    private const string WithOld = $"SELECT *, if(hospital = 'cork', died, AGE > 60) AS old FROM ({Hospitals})";
     private const string Newton = "training { algorithm = newton, rounds = 15, l2 = 0 }\ninputs { SEX { values = [F, M, X] }, \"*\" {} }";
 
     private const string Pima =
@@ -33,7 +33,7 @@ public sealed class SavedResultsTests
     {
         var outcome = await Run(Flaw.OwnCategory, Newton, WithOld);
 
-        Assert.That(outcome.Summary.Alone.ByHospital.Select(one => one.Failed), Has.Some.StartsWith("FA-4005"));
+        Assert.That(outcome.Summary.Alone.ByHospital.Select(one => one.Failed), Has.Some.StartsWith("FA-4060"));
         Assert.That(outcome.Summary.Federated.Auroc, Is.GreaterThan(0.5));
         foreach (var file in (string[])["model.json", "model.safetensors", "summary.json", "report.html"])
             Assert.That(Path.Combine(_folder, "out", file), Does.Exist);
@@ -52,7 +52,7 @@ public sealed class SavedResultsTests
     }
 
     [TestCase("inputs { \"*\" { centre = 0, scale = 1 } }")]
-    [TestCase("inputs { \"*\" { centre = 0, scale = 1 } }\nsecure-aggregation.range = 1000")]
+    [TestCase("inputs { \"*\" { centre = 0, scale = 1 } }")]
     [Category(Needs.SharedData)]
     public async Task Training_on_unscaled_real_patients_is_reported_as_diverging_at_any_range(string keys) =>
         AssertDiverged(await Run(SharedFolder.Path("cases/first-hour"), Pima, keys));
@@ -60,7 +60,7 @@ public sealed class SavedResultsTests
     [TestCase(Flaw.Placeholders, Scaled + "\ndata.keep-placeholders = on")]
     [TestCase(Flaw.Placeholders, Scaled
         + "\ndata.keep-placeholders = on\nsecure-aggregation { range = 100000, ring-bits = 64 }")]
-    [TestCase(Flaw.OwnCategory, "training.learning-rate = 1000000")]
+    [TestCase(Flaw.OwnCategory, "training { algorithm = fedavg, learning-rate = 1000000 }")]
     public async Task Diverging_training_is_reported_at_any_range(Flaw flaw, string keys) =>
         AssertDiverged(await Run(flaw, keys));
 

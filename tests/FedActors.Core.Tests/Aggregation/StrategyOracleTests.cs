@@ -118,7 +118,7 @@ public class StrategyOracleTests
     [Test]
     public void Scaffold_comes_to_the_pooled_model_where_FedAvg_drifts()
     {
-        var pooled = NewtonFit.Run(Model, PatientTable.Concat(Hospitals), L2);
+        var pooled = LocalFit.Minimise(Model, PatientTable.Concat(Hospitals), L2);
         var plan = Plan(Algorithm.Scaffold) with { LocalSteps = 20, Server = Server with { Rate = 1 } };
         double Distance(Algorithm algorithm) =>
             Run(plan with { Algorithm = algorithm }, _ => [0, 1, 2], rounds: 400).Zip(pooled, (a, b) => Math.Abs(a - b))

@@ -162,24 +162,6 @@ public sealed class HospitalRoundTests
         Assert.That(outcome.Refusal?.Number, Is.EqualTo(refusal));
     }
 
-    [TestCase(10, 100)]
-    [TestCase(30_000, 0.25)]
-    public async Task Newton_gets_the_sum_over_all_patients_of_a_small_and_of_a_large_hospital(int patients, double mean)
-    {
-        var plan = Plan with
-        {
-            Training = Plan.Training with { Algorithm = Algorithm.Newton },
-            SecureAggregation = Plan.SecureAggregation with { RingBits = 64, Range = 8, WeightCap = 4096 },
-        };
-        var (_, sum) = await RunAsync(plan, new Trainer((_, into) =>
-        {
-            ElementType.Float64.Write([.. Enumerable.Repeat(mean, plan.UpdateLength)], into);
-            return new TrainingResult(patients, Loss: 0.5);
-        }));
-
-        Assert.That(sum.Mean[..^1].Select(one => one * sum.TotalWeight), Is.All.EqualTo(patients * mean).Within(1e-6));
-    }
-
     private static Task<(RoundOutcome Outcome, DecodedSum Sum)> RunAsync(
         JobPlan plan, ITrainer trainer, double[]? own = null, CancellationToken stop = default) =>
         (TestRound.Of(plan, trainer) with { Own = own ?? [] }).RunAsync(stop);

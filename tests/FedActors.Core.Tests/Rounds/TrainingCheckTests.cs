@@ -84,18 +84,6 @@ public sealed class TrainingCheckTests
         Assert.That(Of(plan, [round])?.Number, Is.EqualTo(warns ? FaultNumber.WeightCapped : null));
     }
 
-    [TestCase(4, 1.3150, true)]
-    [TestCase(4, 1.2995, false)]
-    [TestCase(5, 1.3150, false)]
-    public void A_finished_Newton_job_whose_loss_still_changes_has_not_converged(int planned, double third, bool warns)
-    {
-        var plan = PrivatePlans.Of(3) with { Privacy = new PrivacyPlan(PrivacyMode.Off) };
-        plan = plan with { Training = plan.Training with { Algorithm = Algorithm.Newton, Rounds = planned } };
-        RoundRecord[] rounds = [.. new[] { 1.4, 1.8, third, 1.2995 }.Select((loss, k) => new RoundRecord(
-            new RoundId("job", k + 1, 1), [], [], default, loss, null, 100, 0, 0, TimeSpan.Zero, default))];
-        Assert.That(Of(plan, rounds)?.Number, Is.EqualTo(warns ? FaultNumber.NotConverged : null));
-    }
-
     private static Course[] Rounds(double[] losses, int shortened = 0) =>
         [.. losses.Select(loss => new Course(loss, shortened, Failed: 0))];
 }

@@ -110,23 +110,13 @@ public class LocalTrainingTests
     }
 
     [Test]
-    public void Newton_sends_gradient_and_hessian_without_the_penalty()
-    {
-        var start = MadeUpPatients.Normals(new SplitMix64(6), Features + 1);
-        var (gradient, hessian) = (new double[Features + 1], new double[PackedUpper.Length(Features + 1)]);
-        Model.LossGradientAndHessian(start, PatientBatch.All(Patients), gradient, hessian);
-        var (_, update) = Run(Newton(l2: 5), start, Patients);
-        Assert.That(update, Is.EqualTo((double[])[.. gradient, .. hessian]));
-    }
-
-    [Test]
     public void Training_that_overflows_reports_divergence_and_gives_an_update_of_zeros()
     {
         var start = new double[Features + 1];
         Array.Fill(start, 1e300);
         var huge = new PatientTable(
             [.. Enumerable.Range(0, Features).Select(k => $"x{k}")], [.. Enumerable.Repeat(1e300, Features)], [0]);
-        foreach (var plan in new[] { FedAvg(2, null, 1), Newton(1) })
+        foreach (var plan in new[] { FedAvg(2, null, 1), FedAvg(1, null, 1) })
         {
             var (outcome, update) = Run(plan, start, huge);
             Assert.That(outcome.HasFailed, Is.True);
@@ -165,7 +155,7 @@ public class LocalTrainingTests
         var huge = new PatientTable(
             [.. Enumerable.Range(0, Features).Select(k => $"x{k}")], [.. Enumerable.Repeat(1e300, Features)], [0]);
         double[] start = [.. Enumerable.Repeat(1e300, Features + 1)];
-        foreach (var plan in new[] { FedAvg(2, null, 1), Newton(1) })
+        foreach (var plan in new[] { FedAvg(2, null, 1), FedAvg(1, null, 1) })
         {
             double[] update = [.. Enumerable.Repeat(1.0, plan.UpdateLength(Model.Layout))];
             Assert.That(
@@ -227,33 +217,6 @@ public class LocalTrainingTests
                 new double[Features], new TrainingScratch()),
         Throws.ArgumentException);
 
-    [Test]
-    public void Federated_newton_over_unlike_hospitals_reaches_the_pooled_model(
-        [Values] bool aColumnIsConstantAtOneHospital)
-    {
-        var third = MadeUpPatients.Of(15, Features, 3);
-        var hospitals =
-            new[] { MadeUpPatients.Of(40, Features, 1), MadeUpPatients.Of(90, Features, 2),
-                aColumnIsConstantAtOneHospital ? WithConstantColumn(third) : third };
-        // Without a penalty, such a hospital has no unique fit on its own. The pooled fit is unique.
-        var l2 = aColumnIsConstantAtOneHospital ? 0 : 1;
-        var pooled = NewtonFit.Run(Model, PatientTable.Concat(hospitals), l2);
-        var strategy = AggregationStrategies.Create(Newton(l2), Model.Layout);
-        var parameters = new double[Features + 1];
-        for (var round = 0; round < 8; round++)
-        {
-            var mean = new double[Newton(1).UpdateLength(Model.Layout)];
-            foreach (var hospital in hospitals)
-            {
-                var (_, update) = Run(Newton(l2), parameters, hospital);
-                for (var k = 0; k < mean.Length; k++)
-                    mean[k] += update[k] * hospital.Rows / 145;
-            }
-            parameters = strategy.Next(parameters, new AggregatedUpdate(mean, 145, 3));
-        }
-        Assert.That(parameters, Is.EqualTo(pooled).Within(1e-8));
-    }
-
     private static readonly PatientTable Numbers = new(
         Patients.FeatureNames, Patients.Values.ToArray(),
         Outcomes.Real([.. Patients.Labels.ToArray().Select(y => 2 * y)]));
@@ -294,8 +257,6 @@ public class LocalTrainingTests
 
     private static TrainingPlan FedAvg(int steps, int? batch, double l2) =>
         new(Algorithm.FedAvg, 1, steps, 0.1, batch, l2);
-
-    private static TrainingPlan Newton(double l2) => new(Algorithm.Newton, 8, 1, 1, null, l2);
 
     private static (
         TrainingResult Outcome, double[] Update) Run(TrainingPlan plan, double[] start, PatientTable patients,

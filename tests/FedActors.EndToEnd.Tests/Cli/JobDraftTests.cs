@@ -131,7 +131,7 @@ public sealed class JobDraftTests
     [Test]
     public void A_table_of_CDISC_gives_a_survival_model_whose_event_is_not_censored() => Assert.That(
         Draft(Words("site", "x,y,z"), Numbers("AVAL"), Words("CNSR", "1,0,0"), Words("arm", "a,a,b")),
-        Does.Contain("time = AVAL").And.Contain("\"CNSR\" = '0'").And.Contain("algorithm = newton"));
+        Does.Contain("time = AVAL").And.Contain("\"CNSR\" = '0'"));
 
     [Test]
     public void Two_hospitals_can_train()
@@ -153,14 +153,6 @@ public sealed class JobDraftTests
     [Test]
     public void A_box_that_is_ticked_or_empty_becomes_yes_or_no() => Assert.That(
         Draft(Words("died", "yes,no,no"), MarkedOrEmpty("smokes")), Does.Contain("\"smokes\" IS NOT NULL AS \"smokes\""));
-
-    [Test]
-    public void A_rare_outcome_is_learnt_with_Newtons_method()
-    {
-        Column Died(int every) => new("died", [.. Enumerable.Range(0, 30).Select(i => i % every == 0 ? 1.0 : 0)]);
-        Assert.That(Draft(Numbers("age"), Died(15)), Does.Contain("algorithm = newton"));
-        Assert.That(Draft(Numbers("age"), Died(3)), Does.Not.Contain("newton"));
-    }
 
     private static string Draft(params Column[] columns)
     {

@@ -22,7 +22,7 @@ internal sealed class MadeUpJob : IDisposable
         File.WriteAllLines(PathOf("patients.csv"), rows.Prepend("hospital,patient,sex,crp,age,days,sick"));
         File.WriteAllText(JobFile, $$"""
             job {
-              name = trial, target = sick, training.rounds = 3
+              name = trial, target = sick, training { algorithm = fedavg, rounds = 3 }
               data.query = "FROM 'patients.csv'"
               {{settings}}
             }

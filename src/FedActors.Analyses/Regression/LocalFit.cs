@@ -1,29 +1,29 @@
 //  A fit to one table of patients
-//      A model with a Hessian is fitted with Newton's method, to the minimum. Any other model takes as many full-batch
+//      A regression gets the same exact fit as in a federation. Any other model takes as many full-batch
 //      steps as a hospital in the whole federated job (rounds × local-steps), with the job's learning rate and initial
 //      weights. There is no randomness: the same patients and plan give the same bits.
 
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 
-namespace FedActors.Analyses.Training;
+namespace FedActors.Analyses.Regression;
 
 /// <summary>Fits a job's model to pooled data or to one hospital alone.</summary>
 public static class LocalFit
 {
     /// <summary>The parameters.</summary>
-    /// <exception cref="FaultException">FA-4005 or FA-4004: the objective has no single finite minimum, or the steps
+    /// <exception cref="FaultException">FA-4060, FA-4033 or FA-4004: the fit finds no minimum, or the steps
     /// diverge.</exception>
     public static double[] Run(IModel model, PatientTable patients, JobPlan plan)
     {
         if (OneClass(model, patients) is { } constant)
             return constant;
         if (model is SecondOrderModel secondOrder)
-            return NewtonFit.Run(secondOrder, patients, plan.Training.L2);
+            return Minimise(secondOrder, patients, plan.Training.L2);
         double[] parameters = [.. model.Layout.Start(plan.Seed)];
         var update = new double[model.Layout.Length];
         var whole = plan.Training with
@@ -41,6 +41,25 @@ public static class LocalFit
                 Divergence.Fault("The training of a model for the comparison diverged: its weights are not finite."));
         System.Numerics.Tensors.TensorPrimitives.Add(parameters, update, parameters);
         return parameters;
+    }
+
+    /// <summary>The parameters of the exact fit. Those of aliased inputs are 0.</summary>
+    /// <exception cref="FaultException">FA-4060 or FA-4033: the fit finds no minimum.</exception>
+    public static double[] Minimise(SecondOrderModel model, PatientTable patients, double l2)
+    {
+        var minimiser = new Minimiser(new Objective(model.Layout, l2), mostSums: 10 * TrainingPlan.RoundsOfExactFit);
+        var search = Search.Begin(model.Layout.Length);
+        while (search.Status == FitStatus.Running)
+        {
+            var sums = Derivatives.Compute(model, search.Propose(), patients);
+            search = minimiser.Advance(search, Array.TrueForAll(sums.ToNumbers(), double.IsFinite) ? sums : null);
+        }
+        if (search.Status == FitStatus.Converged)
+            return search.Point;
+        var (number, what) = search.Status == FitStatus.Separated
+            ? (FaultNumber.Separation, "The inputs separate the outcomes, so no finite fit exists.")
+            : (FaultNumber.NotConverged, $"The fit has not converged in {search.Sums} steps.");
+        throw new FaultException(ExitCode.Failed, new Fault(number, what, "job.training.l2", "Raise job.training.l2."));
     }
 
     // If all patients have the same label, there is no finite fit, because the bias has no penalty. The model then only

@@ -1,0 +1,68 @@
+//  Real numbers in a sum of whole numbers
+//      A number has seven digits in base 2^36, each from -2^35 to 2^35. A hospital adds 2^35 to each digit, so that
+//      none is negative. Digits are added without a carry, so the sum over the hospitals cannot overflow.
+//  Size:     up to 2^131, about 2.7e39.
+//  Error:    none from 2^-68 on. A smaller number is rounded to a multiple of 2^-120. Reading rounds to a double.
+
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Numerics;
+
+/// <summary>Writes a hospital's real numbers for a <see cref="SumStep"/>, and reads their totals.</summary>
+public static class WideNumbers
+{
+    private const int Digits = 7;
+    private const double Base = SumStep.LargestNumber;
+    private const double Offset = Base / 2;
+
+    // An answer begins with two counts: all hospitals, and those whose numbers do not fit.
+    private const int HospitalsAt = 0, OverflowsAt = 1, NumbersAt = 2;
+
+    private static readonly double FirstUnit = Math.ScaleB(1, 96);
+    private static readonly double LastUnit = Math.ScaleB(1, -120);
+
+    /// <summary>A smaller number loses digits.</summary>
+    public static double SmallestExact { get; } = Math.ScaleB(1, -68);
+
+    /// <summary>The length of an answer with this many real numbers.</summary>
+    public static int Measure(int numbers) => checked(NumbersAt + Digits * numbers);
+
+    /// <summary>Writes the numbers. If one is too large or not finite, the answer says only this.</summary>
+    /// <param name="answer">All zeros.</param>
+    public static void Write(double[] numbers, Span<double> answer)
+    {
+        answer[HospitalsAt] = 1;
+        if (!Array.TrueForAll(numbers, number => Math.Abs(number) <= Offset * FirstUnit))
+        {
+            answer[OverflowsAt] = 1;
+            return;
+        }
+        var at = NumbersAt;
+        foreach (var number in numbers)
+        {
+            var rest = number / FirstUnit;
+            for (var k = 0; k < Digits; k++)
+            {
+                var digit = Math.Round(rest);
+                answer[at++] = digit + Offset;
+                rest = (rest - digit) * Base;
+            }
+        }
+    }
+
+    /// <summary>The sums of the hospitals' numbers; null if a hospital's numbers did not fit.</summary>
+    public static double[]? Read(ReadOnlySpan<double> totals)
+    {
+        if (totals[OverflowsAt] > 0)
+            return null;
+        var offsets = totals[HospitalsAt] * Offset;
+        var sums = new double[(totals.Length - NumbersAt) / Digits];
+        for (var i = 0; i < sums.Length; i++)
+        {
+            foreach (var digit in totals.Slice(NumbersAt + i * Digits, Digits))
+                sums[i] = sums[i] * Base + (digit - offsets);
+            sums[i] *= LastUnit;
+        }
+        return sums;
+    }
+}
