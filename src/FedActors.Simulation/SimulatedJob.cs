@@ -101,6 +101,11 @@ public sealed record SimulatedJob(
                 + "model learns from. In a federation, the job must give constants in its section 'inputs'.");
         preparation = Preparation.Of(plan.Model);
         var data = FederatedData.Of(cohort, preparation, source.Where);
+        if (data.TestsOnTraining && options.Fold is not null)
+            throw new FaultException(new Fault(FaultNumber.EmptyHospital,
+                "No patient is held out, so nothing can test the models.", source.Where, "Choose fewer folds."));
+        if (data.TestsOnTraining)
+            notes.Add("No patient is held out. All models are tested on training patients, so they look too good.");
         if (options.Fold is not null && cohort.Patients - cohort.PatientsOf(cohort.OfHospitals) is > 0 and var others)
             data = data with { LeftOut = data.LeftOut.Add(new("", others, "no hospital trains on them")) };
         plan = plan with { Patients = PatientsOf(data, plan, said, path) };
@@ -121,7 +126,8 @@ public sealed record SimulatedJob(
         var leftOut = data.LeftOut.IsEmpty ? 0 : cohort.Patients - PatientsIn(cohort, preparation);
         if (cohort.Patients < cohort.Table.Rows && cohort.Table.Files is null
             && cohort.OfHospitals.Append(cohort.OfNoHospital).Sum(one => one.Rows.Length)
-                - data.Hospitals.Sum(one => one.Train.Rows) - data.Test.Rows is > 0 and var records)
+                - data.Hospitals.Sum(one => one.Train.Rows) - (data.TestsOnTraining ? 0 : data.Test.Rows)
+                is > 0 and var records)
             notes.Add($"Records without a usable value in '{string.Join("' or '", preparation.Needed)}': "
                 + $"{records:#,0}. They are left out. A patient with other records still counts.");
         return new SimulatedJob(plan, source, cohort, data, [.. notes])

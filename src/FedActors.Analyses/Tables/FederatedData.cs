@@ -29,9 +29,12 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
     /// <summary>The records behind <see cref="Test"/>, in the same order.</summary>
     public ImmutableArray<Records> TestRecords { get; init; } = [];
 
+    /// <summary>Whether nobody is held out, so that <see cref="Test"/> has the training patients.</summary>
+    public bool TestsOnTraining { get; init; }
+
     /// <summary>The outcome of the preparation for a simulation.</summary>
     /// <param name="where">The query, for faults.</param>
-    /// <exception cref="FaultException">FA-20nn: the patients cannot be trained on or tested on.</exception>
+    /// <exception cref="FaultException">FA-20nn: the patients cannot be trained on.</exception>
     public static FederatedData Of(Cohort cohort, Preparation preparation, string where)
     {
         var leftOut = new List<PatientsLeftOut>();
@@ -47,14 +50,16 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
             TrainRecords = one.Train,
             TestRecords = one.Test,
         }).Where(one => one.Train.Rows > 0).ToImmutableArray();
-        if (training.IsEmpty || tests.All(test => test.Rows == 0))
-            throw new FaultException(new Fault(FaultNumber.EmptyHospital, training.IsEmpty
-                ? "No patient is left to train on."
-                : "No patient is held out, so nothing can test the models.", where,
-                training.IsEmpty
-                    ? "The target, or an input that may not be missing, is missing for all patients."
-                    : "Let the column held_out be true for some patients, or leave the column out. If you use "
-                        + "--folds, choose a smaller number."));
+        if (training.IsEmpty)
+            throw new FaultException(new Fault(FaultNumber.EmptyHospital, "No patient is left to train on.", where,
+                "The target, or an input that may not be missing, is missing for all patients."));
+        if (tests.All(test => test.Rows == 0))
+            return new FederatedData(training, PatientTable.Concat([.. training.Select(one => one.Train)]))
+            {
+                LeftOut = [.. leftOut],
+                TestRecords = [.. training.Select(one => one.TrainRecords!)],
+                TestsOnTraining = true,
+            };
         return new FederatedData(training, PatientTable.Concat([.. tests.Where(test => test.Rows > 0)]))
         {
             LeftOut = [.. leftOut],
