@@ -274,6 +274,7 @@ public static class SimulationRun
         hash.AppendData(MemoryMarshal.AsBytes(patients.Values));
         hash.AppendData(MemoryMarshal.AsBytes(patients.Labels));
         hash.AppendData(MemoryMarshal.AsBytes(patients.Outcomes.Times));
+        hash.AppendData(MemoryMarshal.AsBytes(patients.Outcomes.Entries));
     }
 
     // A job with noise may not reveal the share of positives among its training patients.

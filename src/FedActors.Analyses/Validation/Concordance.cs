@@ -34,7 +34,8 @@ internal sealed class Concordance
     public double[] Pairs { get; }
 
     /// <summary>The row is at risk after this time.</summary>
-    public static double GetEntry(Outcomes truth, int row) => double.NegativeInfinity;
+    public static double GetEntry(Outcomes truth, int row) =>
+        truth.Entries.IsEmpty ? double.NegativeInfinity : truth.Entries[row];
 
     private void Sweep(Outcomes truth)
     {

@@ -72,7 +72,7 @@ public static class RoundSummary
         var rows = result.Hospitals.Select(name => new ResultRow([name], [included.GetValueOrDefault(name)]));
         result = result.Add(new ResultTable("participation", ["hospital", "rounds"], [.. rows]));
 
-        if (TrainingCheck.Of(plan, rounds) is { } fault)
+        if (!plan.IsExactFit && TrainingCheck.Of(plan, rounds) is { } fault)
             result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
         if (plan.Privacy.Mode == PrivacyMode.Off)
             return result;

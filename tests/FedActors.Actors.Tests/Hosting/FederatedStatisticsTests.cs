@@ -179,7 +179,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         await Task.WhenAll(said);
         Assert.That(_federation.ReadResult("small")!.Warnings.Select(warning => warning.Text),
-            Does.Contain("3 of 24 patients are left out, because they have no usable value in 'y'."));
+            Does.Contain("Some patients are left out, because they have no usable value in 'y'."));
     }
 
     [TestCase("AS dose", "FA-4010", "'dose' is a number in the job and a word here.")]

@@ -241,6 +241,9 @@ public sealed class StudyTests
         return JsonNode.Parse(output)!.AsArray();
     }
 
+    private JsonNode ReadLastTerm() =>
+        JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "out", "result.json")))!["terms"]!.AsArray()[^1]!;
+
     private JsonNode Summary(string run) =>
         JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "out", run, "summary.json")))!;
 }
