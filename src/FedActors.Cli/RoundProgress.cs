@@ -58,7 +58,7 @@ internal sealed class RoundProgress : IRunObserver
             _started = _terminal.Clock.GetTimestamp();
             _figure = header.Figure;
             _title = $"{header.Job}: {header.Algorithm}, {header.Hospitals:#,0} hospitals, "
-                + Simulation.Results.ResultText.Plural(header.Rounds, "round");
+                + ResultText.Plural(header.Rounds, "round");
             if (header.CommittedRounds > 0 && header.CommittedRounds < header.Rounds)
                 _title += $", continuing after round {header.CommittedRounds:#,0}";
             if (_live is null)

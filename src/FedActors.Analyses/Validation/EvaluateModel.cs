@@ -13,7 +13,7 @@ namespace FedActors.Analyses.Validation;
 /// <param name="planIn">The job with its inputs decided.</param>
 public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
 {
-    internal const string TestedOnTraining = "The metrics come from the training patients, so they are too good.";
+    internal const string TestedOnTraining = "The hospitals' own test uses training patients, so it looks too good.";
 
     public Disclosure Limits { get; } = new(MostRounds: 2);
 
