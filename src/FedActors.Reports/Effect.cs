@@ -9,6 +9,9 @@ namespace FedActors.Reports;
 /// <param name="StepText">That change in words; empty if it is one unit.</param>
 public sealed record Effect(JobResult.Term Term, string Name, string Per, double Step = 1, string StepText = "")
 {
+    /// <summary>The change that <see cref="Per"/> names. It is 1, unless the column varies far less.</summary>
+    public double Unit { get; private init; } = 1;
+
     /// <summary>The terms without intercepts, in their order. A model of classes has all inputs for each class.</summary>
     public static List<Effect> List(JobResult result, Preparation preparation)
     {
@@ -38,6 +41,8 @@ public sealed record Effect(JobResult.Term Term, string Name, string Per, double
         if (step == 1 && !column.Shares.IsEmpty)
             return new Effect(term, input, "yes instead of no");
         var unit = column.Unit.Length > 0 ? $" ({column.Unit})" : "";
-        return new Effect(term, input, $"1 more{unit}", step, $"{ResultText.Short(step)} more");
+        var change = step < 0.2 ? Math.Pow(10, Math.Round(Math.Log10(step))) : 1;
+        var per = $"{ResultText.Short(change)} more{unit}";
+        return new Effect(term, input, per, step, $"{ResultText.Short(step)} more") { Unit = change };
     }
 }
