@@ -113,10 +113,10 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void Newton_equals_the_pooled_model_after_nine_rounds()
+    public void Newton_equals_the_pooled_model()
     {
         var (exit, output, error) = Fedactors.RunHere(
-            "simulate", Job, "--out", Out(), "--rounds", "9", "--set", "job.training.algorithm=newton", "--json");
+            "simulate", Job, "--out", Out(), "--set", "job.training.algorithm=newton", "--json");
 
         Assert.That(exit, Is.Zero, error);
         using var document = JsonDocument.Parse(output);

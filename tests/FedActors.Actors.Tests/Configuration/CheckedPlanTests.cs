@@ -16,7 +16,7 @@ public sealed class CheckedPlanTests
     {
         ["patients"] = ["1", "500", "1000000000000"],
         ["model.kind"] = ["logistic-regression", "mlp"],
-        ["training.algorithm"] = ["fedavg", "newton", "scaffold", "fedadam", "median", "krum"],
+        ["training.algorithm"] = ["fedavg", "scaffold", "fedadam", "median", "krum"],
         ["training.learning-rate"] = ["1e-12", "0.5", "1e6"],
         ["cohort.minimum"] = ["1", "3", "4", "7"],
         ["cohort.fraction"] = ["0.000001", "0.5", "1"],
@@ -42,13 +42,13 @@ public sealed class CheckedPlanTests
     [TestCase("secure-aggregation { ring-bits = 64, range = 1e-6 }")]
     [TestCase("secure-aggregation { ring-bits = 64, range = 1e-6, weight-cap = 1 }")]
     public void A_tiny_range_in_a_large_ring_opens_a_round(string setting) =>
-        Open(FederationJob.Parse($"job {{ name = x, patients = 100\n{setting}\n{Columns} }}", "job.conf", Members(5)),
+        Open(FederationJob.Parse($"job {{ name = x, patients = 100, training.algorithm = fedavg\n{setting}\n{Columns} }}", "job.conf", Members(5)),
             5);
 
     [TestCase("model { kind = mlp, hidden = [65536, 65536, 65536] }")]
     [TestCase("model { kind = mlp, hidden = [65536, 65536] }\ncohort.minimum = 4")]
     public void A_model_that_no_memory_holds_is_refused(string setting) => Assert.That(
-        () => FederationJob.Parse($"job {{ name = x, patients = 100\n{setting}\n{Columns} }}", "job.conf", Members(5)),
+        () => FederationJob.Parse($"job {{ name = x, patients = 100, training.algorithm = fedavg\n{setting}\n{Columns} }}", "job.conf", Members(5)),
         Throws.TypeOf<FaultException>().With.Message.Contain("FA-1005").And.Message.Contain("job.model"));
 
     [Test]
@@ -59,7 +59,7 @@ public sealed class CheckedPlanTests
         {
             var chosen = Settings.Where(_ => random.Next(2) == 0)
                 .Select(setting => $"{setting.Key} = {random.GetItems(setting.Value, 1)[0]}").ToArray();
-            var text = $"job {{ name = x, patients = 100\n{string.Join('\n', chosen)}\n{Columns} }}";
+            var text = $"job {{ name = x, patients = 100, training.algorithm = fedavg\n{string.Join('\n', chosen)}\n{Columns} }}";
             var hospitals = random.Next(1, 9);
             JobPlan plan;
             try

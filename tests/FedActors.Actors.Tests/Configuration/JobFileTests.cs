@@ -15,9 +15,9 @@ public sealed class JobFileTests
     public void RemoveFile() => File.Delete(_file);
 
     [Test]
-    public void A_file_that_says_only_its_name_gets_every_default()
+    public void A_file_that_says_only_its_name_and_algorithm_gets_every_default()
     {
-        var (plan, faults) = Read("name = small");
+        var (plan, faults) = Read("name = small, training.algorithm = fedavg");
 
         Assert.That(faults, Is.Empty);
         Assert.That(plan.Training with { LocalLayers = [] },
@@ -197,7 +197,7 @@ public sealed class JobFileTests
     [TestCase("training.norm-bound = 0", "FA-1005", "job.training.norm-bound", "0")]
     [TestCase("training.algorithm = median", "FA-1050", "job.training.algorithm", "median")]
     [TestCase("training.algorithm = multi-krum", "FA-1050", "job.training.algorithm", "multi-krum")]
-    [TestCase("training.local-layers = [bias, bias]", "FA-1009", "job.training.local-layers", "twice")]
+    [TestCase("training { algorithm = fedavg, local-layers = [bias, bias] }", "FA-1009", "job.training.local-layers", "twice")]
     [TestCase("training.local-layers = bias", "FA-1004", "job.training.local-layers", "bias")]
     [TestCase("training { algorithm = scaffold, local-layers = [bias] }", "FA-1008", "job.training.local-layers",
         "scaffold")]

@@ -188,9 +188,9 @@ public sealed class OwnTablesTests
     {
         var options = MadeUp("range % 47 AS age, hash(range) % 1000 < range % 47 * 2 AS died");
         await SimulationRun.RunAsync(
-            options with { Overrides = [new("job.training.algorithm", algorithm), new("job.training.rounds", "8")] },
+            options with { Overrides = [new("job.training.algorithm", algorithm), new("job.training.rounds", "10")] },
             new Silence(), default);
-        Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")).Contains("not reached the best fit"),
+        Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")).Contains("has not converged"),
             Is.EqualTo(warns));
     }
 
@@ -200,10 +200,10 @@ public sealed class OwnTablesTests
         var options = MadeUp("range % 47 AS age, range % 9 = 0 AS athlete, range % 9 > 0 AND hash(range) % 3 = 0 AS died");
         await SimulationRun.RunAsync(options with
         {
-            Overrides = [new("job.training.algorithm", "newton"), new("job.training.l2", "0"), new("job.training.rounds", "12")],
+            Overrides = [new("job.training.algorithm", "newton"), new("job.training.l2", "0")],
         }, new Silence(), default);
         Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")),
-            Does.Match("No ratio can be estimated for [^ ]*athlete"));
+            Does.Match("no finite estimate exists for [^ ]*athlete"));
     }
 
     [Test]

@@ -69,10 +69,19 @@ public class FederatedEvaluationTests
             model.Predict(parameters, hospital, hazards);
             for (var i = 0; i < hospital.Rows; i++)
             {
-                var atRisk = 0.0;
+                var (atRisk, tiedRisk, tied, earlier) = (0.0, 0.0, 0, 0);
                 for (var j = 0; j < hospital.Rows; j++)
-                    atRisk += times[j] >= times[i] && strata[j] == strata[i] ? Math.Exp(hazards[j]) : 0;
-                loss += hospital.Labels[i] == 1 ? Math.Log(atRisk) - hazards[i] : 0;
+                {
+                    if (times[j] < times[i] || strata[j] != strata[i])
+                        continue;
+                    atRisk += Math.Exp(hazards[j]);
+                    if (times[j] > times[i] || hospital.Labels[j] == 0)
+                        continue;
+                    tiedRisk += Math.Exp(hazards[j]);
+                    tied++;
+                    earlier += j < i ? 1 : 0;
+                }
+                loss += hospital.Labels[i] == 1 ? Math.Log(atRisk - tiedRisk * earlier / tied) - hazards[i] : 0;
                 for (var j = 0; j < hospital.Rows; j++)
                 {
                     var isLonger = times[j] > times[i] || (times[j] == times[i] && hospital.Labels[j] == 0);

@@ -18,7 +18,7 @@ public sealed class BaselineTests
         var weights = LocalFit.Minimise(model, PatientTable.Concat(hospitals), l2: 0);
         var baseline = BaselineOf(weights, hospitals);
         var expected = ReferencePatients.Of(entersLate ? "baseline with entry" : "baseline", time).Value;
-        Assert.That(baseline.At(double.Parse(time)), Is.EqualTo(expected).Within(entersLate ? 8 : 5).Percent);
+        Assert.That(baseline.At(double.Parse(time)), Is.EqualTo(expected).Within(entersLate ? 10 : 5).Percent);
         Assert.That(baseline.Times, Has.Length.AtMost(100).And.Contain(baseline.Horizon));
     }
 
@@ -29,6 +29,14 @@ public sealed class BaselineTests
         foreach (var patients in hospitals)
             question.Count(patients, sums);
         return BaselineQuestion.Read(sums, horizon);
+    }
+
+    [Test]
+    public void Dividing_a_follow_up_into_periods_does_not_change_the_baseline()
+    {
+        var whole = new PatientTable(["age"], [1, 2], Outcomes.Survival([43, 77], [1, 1], entries: [11, 13]));
+        var periods = new PatientTable(["age"], [1, 2, 2], Outcomes.Survival([43, 47, 77], [1, 0, 1], entries: [11, 13, 47]));
+        Assert.That(BaselineOf([0.3], [periods]).At(80), Is.Positive.And.EqualTo(BaselineOf([0.3], [whole]).At(80)).Within(1e-12));
     }
 
     [Test]

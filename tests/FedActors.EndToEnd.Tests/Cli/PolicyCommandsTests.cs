@@ -129,7 +129,7 @@ public sealed class PolicyCommandsTests
         var (policy, job) = (Path.Combine(_folder, "policy.conf"), Path.Combine(_folder, "job.conf"));
         File.WriteAllText(policy,
             $"policy {{ scope = ward, nominal-patients = 2000, without-noise = any-hospitals\n{rule} }}");
-        File.WriteAllText(job, "job { name = small, target = y, inputs = [age] }");
+        File.WriteAllText(job, "job { name = small, target = y, inputs = [age], training.algorithm = fedavg }");
 
         var exit = await Run("policy", "test", "--policy", policy, "--job", job);
 

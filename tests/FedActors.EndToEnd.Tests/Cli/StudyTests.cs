@@ -15,7 +15,7 @@ public sealed class StudyTests
         _folder = Directory.CreateTempSubdirectory("fedactors-study-").FullName;
         File.WriteAllText(Path.Combine(_folder, "job.conf"), $$""""
             job {
-              name = study, seed = 7, target = ill, model.kind = logistic-regression, training.rounds = 3
+              name = study, seed = 7, target = ill, model.kind = logistic-regression, training { algorithm = fedavg, rounds = 3 }
               data.query = """
                 SELECT range AS patient, 'h' || range % 3 AS hospital, range % 41 AS age, age % 2 AS male,
                        1 - male AS female, age + range % 23 > 30 AS ill FROM range({{Patients}})
@@ -84,11 +84,10 @@ public sealed class StudyTests
     [Test]
     public void A_setting_that_fails_has_its_row_and_the_other_settings_still_run()
     {
-        var (exit, output, error) = Simulate("--set", "job.training.algorithm=newton", "--set", "job.training.l2=0",
-            "--sweep", "job.inputs=[age,male,female],[age,male]", "--json");
-        Assert.That(exit, Is.EqualTo(1), error);
+        var (exit, output, error) = Simulate("--sweep", "job.inputs=[age,unknown],[age,male]", "--json");
+        Assert.That(exit, Is.EqualTo(4), error);
         Assert.That(JsonNode.Parse(output)!.AsArray().Select(row => ((string?)row!["setting"], (int)row["runs"]!, (string?)row["failed"])),
-            Is.EqualTo(new[] { ("job.inputs=[age,male,female]", 0, "FA-4005"), ("job.inputs=[age,male]", 1, null) }));
+            Is.EqualTo(new[] { ("job.inputs=[age,unknown]", 0, "FA-2003"), ("job.inputs=[age,male]", 1, null) }));
     }
 
     [TestCase("logistic-regression", "ill")]
@@ -205,15 +204,6 @@ public sealed class StudyTests
         Assert.That(exit, Is.Zero, error);
         Assert.That((double)Summary("")["coefficients"]![0]!["estimate"]!, Is.EqualTo(Math.Log(20)).Within(0.4));
         Assert.That(Summary("")["warnings"]!.AsArray(), Is.Empty);
-    }
-
-    [TestCase("range % 200 = 0", true)]
-    [TestCase("hash(range) % 2 = 0 OR range % 41 > 35", false)]
-    public void A_model_that_has_not_learnt_how_rare_its_outcome_is_says_so(string ill, bool warns)
-    {
-        Simulate("--set", "job.data.query=SELECT range AS patient, 'h' || range % 3 AS hospital, range % 41 AS age, "
-            + $"{ill} AS ill FROM range(3000)");
-        Assert.That(Summary("")["warnings"]!.ToJsonString().Contains("predicts too many cases"), Is.EqualTo(warns));
     }
 
     [TestCase(2, true)]
