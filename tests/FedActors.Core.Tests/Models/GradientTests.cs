@@ -72,9 +72,11 @@ public class GradientTests
         }
     }
 
+    // Cox regression builds the risk sets of each batch.
+    private static IEnumerable<string> AdditiveModels => MadeUpOutcomes.Models.Except(["cox"]);
+
     [Test]
-    public void A_step_allocates_nothing(
-        [ValueSource(typeof(MadeUpOutcomes), nameof(MadeUpOutcomes.Models))] string name)
+    public void A_step_allocates_nothing([ValueSource(nameof(AdditiveModels))] string name)
     {
         var model = MadeUpOutcomes.Model(name, 12);
         var patients = MadeUpOutcomes.Patients(model, 90, 12, 1);
