@@ -419,6 +419,6 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         }
     }
 
-    private static async Task<IEnumerable<string>> ExportWarnings(Node hub) =>
+    private async Task<IEnumerable<string>> ExportWarnings(OperatorHub hub) =>
         (await One(hub, "job export", "small")).Document["warnings"]!.AsArray().Select(one => $"{one!["text"]}");
 }

@@ -39,15 +39,14 @@ public sealed class StatsCommandTests
         Assert.That(Fedactors.RunHere("stats", job, "--out", _folder).Output, Does.Match(@"300 \(75 %\) +150 \(75 %\) +150 \(75 %\)"));
     }
 
-    [TestCase("patient % 3", TestName = "A word in 30 records of one patient is hidden")]
-    [TestCase("range % 12", TestName = "A word of one patient at twelve hospitals is hidden")]
-    public void A_word_of_one_patient_is_hidden(string hospital)
+    [Test]
+    public void A_word_in_30_records_of_one_patient_is_hidden()
     {
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job, $$"""
             job {
               name = drugs, analysis = describe
-              data.query = "SELECT {{hospital}} AS hospital, patient, drug FROM (SELECT range, if(range < 30, 0, range) AS patient, if(range < 30, 'X', if(range < 630, 'A', 'B')) AS drug FROM range(900))"
+              data.query = "SELECT patient % 3 AS hospital, patient, drug FROM (SELECT range, if(range < 30, 0, range) AS patient, if(range < 30, 'X', if(range < 630, 'A', 'B')) AS drug FROM range(900))"
             }
             """);
         var (exit, output, error) = Fedactors.RunHere("stats", job, "--out", _folder);

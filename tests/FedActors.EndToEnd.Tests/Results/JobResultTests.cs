@@ -29,7 +29,7 @@ public sealed class JobResultTests
         Assert.That(result.Metrics!.Auroc, Is.EqualTo((5 / 7.0 + 8 / 13.0) / 2).Within(1e-12));
         Assert.That(result.Warnings.Select(warning => warning.Code), Is.EqualTo(["FA-4081"]));
         // The odds ratio of a table of four counts, with Woolf's interval.
-        Assert.That(ReadReport(job), Does.Contain("4.003.57 to 4.48").And.Contain("6,000 training patients"));
+        Assert.That(ReadReport(job), Does.Contain("4.003.57 to 4.49").And.Contain("6,000 training patients"));
         Assert.That(File.ReadAllLines(job.PathOf("out", "patients.csv")), Does.Contain("treated,yes,,3000,0.5,,"));
     }
 

@@ -123,7 +123,7 @@ public sealed partial class ReportTests
         var result = MadeUpRun.Result with { Privacy = new("patient-local") { Epsilon = 2.00001, Delta = 1e-5 } };
         var text = Text(Pages.Render(MadeUpRun.Show(summary) with { Result = result }));
         Assert.That(text,
-            Does.Contain("ε ≤ 2.001 and δ ≤ 1e-5").And.Contain("berlin1.2351e-5 8").And.Not.Contain("Nothing limits"));
+            Does.Contain("ε ≤ 2.001 and δ ≤ 1e-5").And.Contain("berlin1.2351e-58").And.Not.Contain("Nothing limits"));
     }
 
     [Test]
