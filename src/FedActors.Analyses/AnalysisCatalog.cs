@@ -12,7 +12,9 @@ namespace FedActors.Analyses;
 public static class AnalysisCatalog
 {
     /// <inheritdoc cref="AnalysisFactory"/>
-    public static IAnalysis Create(JobPlan job) => job.Analysis switch
+    public static IAnalysis Create(JobPlan job) => new Sequence(new CountSelection(job), CreateNamed(job));
+
+    private static Sequence CreateNamed(JobPlan job) => job.Analysis switch
     {
         JobPlan.Train => new Sequence(ListTrainingParts(job)),
         DescribePatients.Name => new Sequence(new DescribePatients(job)),

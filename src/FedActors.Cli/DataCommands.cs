@@ -25,7 +25,10 @@ internal static partial class DataCommands
     private static partial Regex NoTable();
 
     public static Command Data(Terminal terminal, Option<bool> json) =>
-        new("data", "Looks at tables of patients.") { Describe(terminal, json) };
+        new("data", "Looks at tables of patients.")
+        {
+            Describe(terminal, json), DictionaryCommands.Check(terminal, json), DictionaryCommands.Mock(terminal, json),
+        };
 
     private static CommandWithExample Describe(Terminal terminal, Option<bool> json)
     {
@@ -35,13 +38,22 @@ internal static partial class DataCommands
             Arity = ArgumentArity.ZeroOrMore,
         };
         var query = Query();
-        var write = Optional<string?>("--write", "JOB.conf", "Writes a job that can be trained at once.");
+        var write = Optional<string?>("--write", "JOB.conf", "Drafts a job and, beside it, a dictionary.");
+        var target = Optional<string?>("--target", "COLUMN",
+            "With --write: the outcome. Write COLUMN=VALUE to say which value is the event.");
+        var time = Optional<string?>("--time", "COLUMN", "With --write: the time until the event or the last visit.");
         var command = new CommandWithExample(
             "describe",
             "Shows each column of a table: what it holds, missing values, range, and anything suspicious.",
-            "fedactors data describe patients.csv --write job.conf") { files, query, write };
+            "fedactors data describe patients.csv --write job.conf --target died")
+        {
+            files, query, write, target, time,
+        };
         command.SetAction((parsed, cancel) =>
         {
+            if (parsed.GetValue(write) is null && (parsed.GetValue(target) ?? parsed.GetValue(time)) is not null)
+                throw new FaultException(new Fault(FaultNumber.Usage,
+                    "--target and --time have no effect without --write.", "command line", "Add --write JOB.conf."));
             string[] names = [.. (parsed.GetValue(files) ?? []).SelectMany(FilesOf)];
             var source = SourceOf(names, parsed.GetValue(query));
             var (table, others) = PatientQuery.ReadAny(source, stop: cancel);
@@ -63,10 +75,17 @@ internal static partial class DataCommands
                         ? profile with { Remark = advice }
                         : profile;
                 }).ToList();
-            terminal.Answer(parsed.GetValue(json), new { table.Rows, Columns = profiles },
-                () => Print(terminal.Output, table.Rows, profiles));
+            // The table helps a person to answer the draft's questions. JSON has one document: the table or a fault.
+            if (!parsed.GetValue(json))
+                Print(terminal.Output, table.Rows, profiles);
             if (parsed.GetValue(write) is { } path)
-                Write(terminal, path, names, marks, source, table, profiles);
+            {
+                var outcome = TargetDraft.Read(table, parsed.GetValue(target), parsed.GetValue(time));
+                var folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
+                var drafted = DraftQuery(folder, names, marks, source, table) with { Others = [.. others.Keys] };
+                Write(terminal, path, drafted, outcome, names.Length > 0 ? source with { Folders = [folder] } : source);
+            }
+            terminal.Answer(parsed.GetValue(json), new { table.Rows, Columns = profiles }, () => { });
             return Task.FromResult((int)ExitCode.Done);
         });
         return command;
@@ -119,14 +138,9 @@ internal static partial class DataCommands
         console.Write(grid);
     }
 
-    private static void Write(
-        Terminal terminal, string path, string[] files, List<string> marks, PatientSource source,
-        Analyses.Tables.Table table, List<ColumnProfile> profiles)
+    private static QueryDraft DraftQuery(
+        string folder, string[] files, List<string> marks, PatientSource source, Analyses.Tables.Table table)
     {
-        if (File.Exists(path))
-            throw new FaultException(new Fault(FaultNumber.OutputUnwritable, "The file exists already.", path,
-                "Give another name, or delete the file."));
-        var folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
         var relative = files.Select(file => Path.GetRelativePath(folder, file)).ToList();
         var isCsv = files.Length > 0 && files.All(PatientQuery.IsCsv);
         var hasFileNames = files.Length > 1 && files.Select(PatientQuery.ReaderOf).Distinct().Count() == 1;
@@ -142,34 +156,45 @@ internal static partial class DataCommands
             && relative.Select(Path.GetFileName).Distinct().Count() < files.Length
                 ? "parse_filename(parse_dirpath(filename))"
                 : "parse_filename(filename, true)";
-        (Column, string)? fileNames = !hasFileNames ? null : (PatientQuery.ReadAny(source with
-        {
-            Query = $"SELECT {placeOfFile} AS f FROM "
-                + Reading(files.Select(Path.GetFullPath), marks, "filename = true"),
-        }).Table.Columns[0], placeOfFile);
+        var draft = new QueryDraft(from, table) { Points = isCsv ? [] : points };
+        if (!hasFileNames)
+            return draft;
+        var all = Reading(files.Select(Path.GetFullPath), marks, "filename = true");
+        var places = source with { Query = $"SELECT {placeOfFile} AS {Sql.Name(placeOfFile)} FROM {all}" };
+        return draft with { Files = PatientQuery.ReadAny(places).Table.Columns[0] };
+    }
+
+    private static void Write(
+        Terminal terminal, string path, QueryDraft query, TargetDraft target, PatientSource source)
+    {
+        var dictionary = Path.ChangeExtension(path, ".dictionary.conf");
+        RequireNew(path);
+        RequireNew(dictionary);
         var name = new string(
             [.. Path.GetFileNameWithoutExtension(path).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')]);
-        var (job, predicts, makesUpHospitals) = JobDraft.Of(HospitalId.IsPlain(name) ? name : "job", from, table,
-            profiles, fileNames, isCsv ? [] : points) ?? throw new FaultException(
-                new Fault(FaultNumber.OneClassOnly,
-                    "No column looks like an outcome or a measurement, so none can be the target of a first job.",
-                    path, "Write a condition in a query: --query \"SELECT *, stage > 2 AS late FROM 'FILE'\"."));
-        try
-        {
-            File.WriteAllText(path, job);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
-                $"The job cannot be written: {e.Message.TrimEnd('.')}.", path, "Give a file in another folder."));
-        }
-        terminal.ProgressText.WriteLine(
-            $"{path} is written. Its model predicts {predicts}. "
-            + (makesUpHospitals ? "No column names the hospitals, so the job makes up three. " : "")
-            + $"If this is right, run: fedactors simulate {path}"
-            + (table.Files is not null ? " --data FOLDER_OF_THE_IMAGES"
-                // The files of a query are named from the current folder.
-                : files.Length > 0 || folder == Environment.CurrentDirectory ? "" : " --data ."));
+        var draft = new JobDraft(query, target, source);
+        using (var file = Create(path))
+            file.Write(draft.WriteJob(HospitalId.IsPlain(name) ? name : "job", Path.GetFileName(dictionary)));
+        using (var file = Create(dictionary))
+            file.Write(draft.WriteDictionary());
+        terminal.Notes(draft.Questions.Values);
+        var said = terminal.ProgressText;
+        if (draft.Questions.Count > 0)
+            said.WriteLine($"These columns are not inputs. To use one, remove the # before its entry in {dictionary}.");
+        if (query.MakesUpHospitals)
+            said.WriteLine("No column names the hospitals, so the job makes up three.");
+        // The files of a query are named from the current folder.
+        var data = source.Folders[0] == Path.GetDirectoryName(Path.GetFullPath(path)) ? "" : " --data .";
+        if (query.Table.Files is not null)
+            data = " --data FOLDER_OF_THE_IMAGES";
+        said.WriteLine($"{path} and {dictionary} are written. Check both, then run: fedactors simulate {path}{data}");
+    }
+
+    internal static void RequireNew(string path)
+    {
+        if (File.Exists(path))
+            throw new FaultException(new Fault(FaultNumber.OutputUnwritable, "The file exists already.", path,
+                "Give another name, or delete the file."));
     }
 
     private static List<string> NamesWithPoints(PatientSource source)
@@ -179,7 +204,7 @@ internal static partial class DataCommands
             Query = "SELECT string_agg(column_name, chr(10)) FROM "
                 + $"(DESCRIBE SELECT * FROM (\n{source.Query}\n)) WHERE column_type IN ('DOUBLE', 'FLOAT')",
         }).Table.Columns[0];
-        return [.. names.Words.SelectMany(word => word.Split('\n')).Where(JobDraft.IsName)];
+        return [.. names.Words.SelectMany(word => word.Split('\n')).Where(QueryDraft.IsName)];
     }
 
     public static Command Predict(Terminal terminal, Option<bool> json)
@@ -196,15 +221,12 @@ internal static partial class DataCommands
         var report = Optional<string?>("--report", "PAGE.html",
             "Also writes a page with the images on which the model is right, wrong or unsure. The table "
                 + "needs the columns file and the target.");
-        var keeps = Switch("--keep-placeholders",
-            "Takes values such as 999 as numbers, not as missing. Use this if the job had "
-                + "keep-placeholders = on.");
         var command = new CommandWithExample(
             "predict",
             "Applies a trained model to new patients. Repeats their table with one more column, prediction: "
             + "the probability, the number, the class, or the risk until the model's horizon.",
             "fedactors predict out/breast-tumour --data new.csv --out answers.csv")
-        { result, data, query, output, report, keeps };
+        { result, data, query, output, report };
         command.SetAction(async (parsed, cancel) =>
         {
             var model = TrainedModel.Read(parsed.GetValue(result)!);
@@ -229,12 +251,11 @@ internal static partial class DataCommands
                 .Select(column => ColumnChecks.PointsAdvice(column, table) is { } advice
                     ? $"'{column.Name}': {advice}"
                     : null).OfType<string>());
-            notes.AddRange(UnitsIn(table, preparation));
             table = model.Known(table);
             ImmutableArray<string> folders = [.. images.Select(Path.GetFullPath), .. FoldersOf(files)];
             var numbers = model.Model.Network.Length > 0
                 ? await NetworkPrediction.PredictAsync(model, table, folders, notes, cancel)
-                : model.Predict(Placeholders.Remove(table, preparation, notes, parsed.GetValue(keeps)));
+                : model.Predict(table);
             var answers = AnswersOf(model, numbers, table.Rows);
             if (page is not null)
             {
@@ -247,6 +268,7 @@ internal static partial class DataCommands
             var records = new Records(table, rows, rows);
             terminal.Notes(notes.Concat(ColumnChecks.WordsAmongNumbers(preparation, records))
                 .Concat(ColumnChecks.OutOfRange(preparation, table))
+                .Concat(ColumnChecks.FarFromModel(preparation, records))
                 .Concat(ColumnChecks.RowsThatTrainingDrops(preparation, table))
                 .Concat(ColumnChecks.UnusualCells(preparation, records))
                 .Concat(ColumnChecks.UnknownWords(preparation, records)));
@@ -282,16 +304,6 @@ internal static partial class DataCommands
         return command;
     }
 
-    // The model knows its inputs only as the job's query returned them.
-    private static IEnumerable<string> UnitsIn(Analyses.Tables.Table table, Preparation preparation) =>
-        from input in preparation.Inputs
-        where input.Kind == ColumnKind.Number
-        let column = table.Find(input.Column)
-        where column is { IsText: true } && column.NumbersOfWords.Any(double.IsNaN)
-        let advice = Units.Advice(column)
-        where advice is not null
-        select $"'{column.Name}': {advice} Give this query with --query.";
-
     private static string Document(TrainedModel model, double[] numbers, object?[] answers)
     {
         var classes = model.Model.Outcome == OutcomeKind.Class ? model.Model.Classes.ToArray() : null;
@@ -319,7 +331,7 @@ internal static partial class DataCommands
             classes[ComparedMetrics.MostProbable(answers, row, classes.Length)])];
     }
 
-    private static StreamWriter Create(string path)
+    internal static StreamWriter Create(string path)
     {
         try
         {
@@ -343,7 +355,7 @@ internal static partial class DataCommands
                 .Append(Field(Convert.ToString(answers[row], CultureInfo.InvariantCulture)!))));
     }
 
-    private static string Field(string text) => text.AsSpan().ContainsAny("\",\r\n")
+    internal static string Field(string text) => text.AsSpan().ContainsAny("\",\r\n")
         ? $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
         : text;
 
@@ -378,7 +390,6 @@ internal static partial class DataCommands
         {
             Folders = [Environment.CurrentDirectory],
             MayQuote = true,
-            KeepsPlaceholders = true,
         };
     }
 }

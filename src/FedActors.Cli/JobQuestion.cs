@@ -29,6 +29,10 @@ internal sealed class JobQuestion
         var overrides = OverridesIn(parsed);
         var (faults, file) = (new List<Fault>(), JobFile.Open(job, overrides));
         var read = file.Read(faults);
+        // The hub completes the job in the same way. Only a table tells which columns a pattern stands for.
+        var needsTable = Preparation.Of(read.Model).TakesAllColumns && read.Dictionary.Any(entry => entry.IsPattern);
+        if (faults.Count == 0 && !read.Dictionary.IsEmpty && !needsTable)
+            read = DeclaredInputs.Bind(read, job);
         if (faults.Count == 0 && read.Model.Kind == ModelKind.None)
             return (read, null);
         try

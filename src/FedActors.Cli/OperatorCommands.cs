@@ -162,37 +162,11 @@ internal static class OperatorCommands
         return (int)ExitCode.Done;
     }
 
-    /// <summary>If a job lists no inputs, adds those of a simulation on this machine. A hub has no table, so it cannot
-    /// find them. Without local data, the text stays unchanged and the hub reports the missing inputs.</summary>
-    /// <param name="text">The text of the job file.</param>
-    /// <param name="path">Its path.</param>
-    /// <param name="terminal">Shows the number of inputs.</param>
-    /// <param name="cancel">Stops the job's query.</param>
-    internal static string WithInputs(string text, string path, Terminal terminal, CancellationToken cancel)
-    {
-        try
-        {
-            var model = JobFile.Of(text, path, []).ReadOrThrow().Model;
-            if (model.Kind is ModelKind.External or ModelKind.None || !Preparation.Of(model).Inputs.IsEmpty)
-                return text;
-            var inputs = Preparation.Of(SimulatedJob.Load(new(path, null, null, [], Fresh: false), cancel).Plan.Model)
-                .Inputs.Select(input => input.Column).ToList();
-            terminal.ProgressText.WriteLine(
-                $"The job lists no inputs. It gets those of its simulation: {HospitalChecks.Some(inputs)}.");
-            return $"{text}\n# Added at submission.\njob.inputs = {JsonSerializer.Serialize(inputs)}\n";
-        }
-        catch (FaultException)
-        {
-            return text;
-        }
-    }
-
     // A job of the hospitals' own program starts from weights that only this machine has.
     private static async Task<OperatorRequest.SubmitJob> PrepareAsync(
         string node, OperatorRequest.SubmitJob job, Terminal terminal, CancellationToken cancel)
     {
-        var text = WithInputs(job.File, job.FilePath, terminal, cancel);
-        var submission = JobSubmission.Of(text, job.FilePath, ProgramFiles.DigestOf);
+        var submission = JobSubmission.Of(job.File, job.FilePath, ProgramFiles.DigestOf);
         if (submission.Start is { } start)
             await OperatorClient.SendWeightsAsync(UriOf(node), start, cancel);
         return job with { File = submission.Text };

@@ -52,7 +52,7 @@ internal static class StatsCommand
     private static async Task<DescribedPatients> AskAsync(
         Terminal terminal, string node, string file, CancellationToken cancel)
     {
-        var text = OperatorCommands.WithInputs(OperatorRequest.SubmitJob.Read(file).File, file, terminal, cancel);
+        var text = Actors.Configuration.JobSubmission.IncludeDictionary(OperatorRequest.SubmitJob.Read(file).File, file);
         var read = Actors.Configuration.JobFile.Open(file, []);
         var plan = read.ReadOrThrow();
         var name = DescribePatients.NameFor(plan);

@@ -6,10 +6,8 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
-using FedActors.Data.Queries;
 
 namespace FedActors.Data;
 
@@ -21,45 +19,50 @@ public sealed class HospitalTrainers(
     TabularTrainer tables, ImmutableSortedDictionary<string, ProgramTrainer> programs, Action<string> log)
     : ITrainer, IClipsPatients, ITrainsGroups
 {
+    private static readonly Records Nobody = new(new Table([], 0), [], []);
+    private static readonly PatientFolder NoFiles = new(Nobody, Nobody, new PatientSource("", ""));
+
+    private TabularTrainer _tables = tables;
     private ITrainer _current = tables;
 
     /// <summary>For nodes whose patients are in tables.</summary>
     public static TrainerKind Kind { get; } = new(Load, AnalysisCatalog.Create, ProgramFiles.DigestOf);
 
-    /// <summary>Reads a hospital's patients. See <see cref="TrainerFactory"/>.</summary>
-    /// <exception cref="FaultException">FA-20nn: the query or its result cannot be used.</exception>
-    public static LoadedTrainer Load(PatientSource patients, HospitalPrograms programs, byte[] holdoutKey)
+    internal bool HasPrograms => !programs.IsEmpty;
+
+    /// <summary>Checks a hospital's datasets, and opens its trainers. See <see cref="TrainerFactory"/>.</summary>
+    /// <exception cref="FaultException">A file of a program cannot be read.</exception>
+    public static LoadedTrainer Load(
+        ImmutableArray<DatasetPlan> datasets, HospitalPrograms programs, byte[] holdoutKey, SnapshotFolder snapshots)
     {
-        var table = PatientQuery.Read(patients, PatientRoles.IsName);
-        if (table.Find(PatientRoles.Hospital) is not null)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                "The query has a column 'hospital'. Only a simulation needs it, because all patients of a node "
-                + "belong to one hospital.", patients.Where, "Leave the column out: SELECT * EXCLUDE (hospital)."));
-        var cohort = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout(holdoutKey),
-            !patients.KeepsPatientsApart && !patients.KeepsPlaceholders, patients.Where);
-        var own = cohort.Hospitals[0];
-        var tables = new TabularTrainer(own.Train, own.Test, programs.Log, patients.Query);
-        var (trainer, notes, starts) = Open(tables, programs, new PatientFolder(own.Train, own.Test, patients));
-        var data = new JobPatients(own.Train, own.Test, trainer) { WantsAdvice = true };
-        return new LoadedTrainer(data, own.Train.Count, own.Test.Count)
-        {
-            Notes =
-            [
-                .. cohort.Notes, .. cohort.HasPatientIds ? [] : HospitalChecks.RepeatedIds(table),
-                .. ColumnChecks.Useless(own.Train), .. notes,
-            ],
-            Starts = starts,
-            PatientId = cohort.HasPatientIds ? PatientRoles.Patient : null,
-        };
+        var (trainers, ofPrograms, starts) = Open(new TabularTrainer(Nobody, Nobody), programs, NoFiles);
+        var store = new SnapshotStore(snapshots.Path, snapshots.Flush);
+        var data = new HospitalDatasets(datasets, trainers, holdoutKey, store, programs.Log);
+        var notes = new List<string>();
+        var findings = datasets.Select(dataset => data.Check(dataset, notes)).ToImmutableArray();
+        return new LoadedTrainer(data, findings) { Notes = [.. notes, .. ofPrograms], Starts = starts };
+    }
+
+    /// <summary>Frees the patients of the last job, before those of the next one are read.</summary>
+    internal void Forget()
+    {
+        Use(new TabularTrainer(Nobody, Nobody));
+        Use(NoFiles);
+    }
+
+    internal void Use(TabularTrainer ofJob) => _current = _tables = ofJob;
+
+    internal void Use(PatientFolder ofJob)
+    {
+        foreach (var program in programs.Values)
+            program.Use(ofJob);
     }
 
     /// <summary>The node's trainer, what its log should say, and the start weights among the programs' files.</summary>
     /// <exception cref="FaultException">A file of a program cannot be read.</exception>
-    public static (ITrainer Trainer, ImmutableArray<string> Notes, ImmutableArray<Digest> Starts) Open(
+    public static (HospitalTrainers Trainer, ImmutableArray<string> Notes, ImmutableArray<Digest> Starts) Open(
         TabularTrainer tables, HospitalPrograms programs, PatientFolder patients)
     {
-        if (programs.All.IsEmpty)
-            return (tables, [], []);
         var all = programs.All.ToImmutableSortedDictionary(program => program.Name, program => new ProgramTrainer(
             program, patients, Path.Combine(programs.Folder, program.Name), programs.Log));
         return (new HospitalTrainers(tables, all, programs.Log),
@@ -71,7 +74,6 @@ public sealed class HospitalTrainers(
                             + $"{ProgramFiles.DigestOf(program)}. ")
                     + $"Its output goes to {Path.Combine(programs.Folder, program.Name, ProgramProcess.LogFile)}."),
                 .. all.Values.SelectMany(one => one.WhatIsNotEnforced()),
-                .. patients.Unlisted(),
             ],
             [.. programs.All.Select(ProgramFiles.StartOf).OfType<Digest>()]);
     }
@@ -82,7 +84,7 @@ public sealed class HospitalTrainers(
     /// <inheritdoc />
     public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
     {
-        var next = job.Model.Kind != ModelKind.External ? tables
+        var next = job.Model.Kind != ModelKind.External ? _tables
             : programs.TryGetValue(job.Model.Trainer, out var program) ? (ITrainer)program
             : null;
         if (next is null)
@@ -127,6 +129,6 @@ public sealed class HospitalTrainers(
     {
         foreach (var program in programs.Values)
             await program.DisposeAsync();
-        await tables.DisposeAsync();
+        await _tables.DisposeAsync();
     }
 }

@@ -1,5 +1,7 @@
+using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
 
 namespace FedActors.Simulation;
 
@@ -50,6 +52,15 @@ public sealed class OutputFolder : IDisposable
     public static string Beside(string path, string job) =>
         System.IO.Path.Combine(System.IO.Path.GetDirectoryName(System.IO.Path.TrimEndingDirectorySeparator(
             System.IO.Path.GetFullPath(path))) ?? path, job);
+
+    /// <summary>Writes the dictionary that the run uses. It never replaces a file that a person has written.</summary>
+    public void WriteDictionary(IEnumerable<DeclaredColumn> entries)
+    {
+        const string Heading = "# The dictionary of this run. Each run replaces this file, so edit a copy.";
+        var file = System.IO.Path.Combine(Path, DictionaryFile.UsualName);
+        if (!File.Exists(file) || File.ReadLines(file).FirstOrDefault(Heading) == Heading)
+            File.WriteAllText(file, $"{Heading}\n{DictionaryFile.Write(entries)}");
+    }
 
     public void Dispose() => _lock.Dispose();
 

@@ -4,6 +4,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Analyses;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
@@ -12,6 +13,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
+using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Simulation.Results;
@@ -87,18 +89,9 @@ public sealed record SimulatedJob(
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether, "A statistics job trains no model.",
                 $"{path}: job.analysis", $"Run 'fedactors stats {path}', or remove the key."));
         var isDecided = plan.Model.IsDecided;
-        if (preparation.Target.Kind is OutcomeKind.Binary or OutcomeKind.Survival
-            && plan.Privacy.Mode == PrivacyMode.Off
-            && HospitalChecks.OwnTarget(cohort.Table.Find(preparation.Target.Name)!, RowsOf(cohort), source.Where)
-                is { } ownTarget)
-            throw new FaultException(ownTarget);
-        if (isDecided)
-            plan = plan.With(preparation);
-        else
-            plan = Prepare(plan, MayDecide(plan, cohort), notes);
-        if (!isDecided && plan.Privacy.Mode != PrivacyMode.Off)
-            notes.Add("The test patients decided how inputs are scaled, because epsilon protects the patients that the "
-                + "model learns from. In a federation, the job must give constants in its section 'inputs'.");
+        if (new CountSelection(plan).Limits.MostRounds > 0)
+            Analyse(WithoutMasks(plan) with { Start = null }, job => new CountSelection(job), cohort);
+        plan = isDecided ? plan.With(preparation) : Prepare(plan, cohort, notes);
         preparation = Preparation.Of(plan.Model);
         var data = FederatedData.Of(cohort, preparation, source.Where);
         if (options.Fold is not null && cohort.Patients - cohort.PatientsOf(cohort.OfHospitals) is > 0 and var others)
@@ -126,7 +119,7 @@ public sealed record SimulatedJob(
                 + $"{records:#,0}. They are left out. A patient with other records still counts.");
         return new SimulatedJob(plan, source, cohort, data, [.. notes])
         {
-            Submitted = isDecided || plan.Privacy.Mode != PrivacyMode.Off
+            Submitted = isDecided
                 ? plan
                 : opened.Plan with { SecureAggregation = plan.SecureAggregation },
             Start = earlier,
@@ -144,7 +137,7 @@ public sealed record SimulatedJob(
     private static List<(string Hospital, int[] Rows)> RowsOf(Cohort cohort) =>
         [.. cohort.Hospitals.Select(one => ($"{one.Hospital}", (int[])[.. one.Train.Rows, .. one.Test.Rows]))];
 
-    // Columns that a hospital fills in its own way, and numbers with a unit.
+    // Columns that a hospital fills in its own way.
     private static IEnumerable<string> FormsOf(Cohort cohort, IEnumerable<Column> columns)
     {
         var hospitals = RowsOf(cohort);
@@ -152,8 +145,6 @@ public sealed record SimulatedJob(
         {
             if (HospitalChecks.OwnWords(column, hospitals) is { } difference)
                 yield return difference;
-            if (Units.Advice(column) is { } advice)
-                yield return $"'{column.Name}': {advice}";
         }
     }
 
@@ -245,11 +236,6 @@ public sealed record SimulatedJob(
     private static int PatientsIn(Cohort cohort, Preparation preparation) => cohort.PatientsOf(
         cohort.OfHospitals.Append(cohort.OfNoHospital).Select(records => records.Usable(preparation)));
 
-    // The patients whose values decide how inputs are prepared. Exact sums over training patients would reveal more
-    // than a job with noise promises.
-    private static Cohort MayDecide(JobPlan plan, Cohort cohort) =>
-        plan.Privacy.Mode == PrivacyMode.Off ? cohort : cohort.OfTestPatients;
-
     /// <summary>Reads the job and runs its query.</summary>
     internal static OpenedJob Open(SimulationOptions options, bool isStatistics, CancellationToken cancel)
     {
@@ -276,8 +262,8 @@ public sealed record SimulatedJob(
         var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
         var earlier = isStatistics ? null : EarlierOf(plan, options, table);
         var (notes, target) = (new List<string>(), Preparation.Of(plan.Model).Target);
-        if (!plan.Model.IsUnknownProgram)
-            table = table.WithTarget(target);
+        var columns = new SimulatedColumns(plan, table, source);
+        table = columns.Table;
         // The count of patients who are left out does not cover single images of a patient.
         if (table.Files is not null && ColumnChecks.WithoutTarget(target, table, mayQuote: true) is { } note)
             notes.Add(note);
@@ -294,8 +280,7 @@ public sealed record SimulatedJob(
                 Columns = [.. table.Columns.Where(column =>
                     !string.Equals(column.Name, PatientRoles.HeldOut, StringComparison.OrdinalIgnoreCase))],
             };
-        var cleans = !source.KeepsPlaceholders && plan.Privacy.Mode == PrivacyMode.Off;
-        var cohort = Cohort.Of(table, only: null, holdout, cleans, source.Where, isFold: options.Fold is not null);
+        var cohort = Cohort.Of(table, only: null, holdout, source.Where, isFold: options.Fold is not null);
         notes.AddRange(cohort.Notes);
         if (isNetwork)
             notes.AddRange(new PatientFolder(cohort.OfNoHospital, cohort.OfNoHospital, source).Unlisted());
@@ -304,14 +289,18 @@ public sealed record SimulatedJob(
         else if (options.IsRepeated && table.Find(PatientRoles.HeldOut) is not null)
             notes.Add("The column held_out decides who tests, so the test patients are the same with every seed. "
                 + "To draw others, leave the column out.");
-        var preparation = earlier?.Preparation
-            ?? InputsOf(plan.Model, MayDecide(plan, cohort), source.Where, isStatistics ? null : notes);
+        var dataset = cohort;
+        var dictionary = columns.Choose(cohort, trains: !isStatistics && !isExternal, notes);
+        plan = DeclaredInputs.Bind(plan with { Dictionary = dictionary.Entries }, path);
+        var preparation = earlier?.Preparation ?? Preparation.Of(plan.Model);
+        plan = plan with { Model = preparation.In(plan.Model) };
+        cohort = cohort.Select(RowFilter.Parse(plan).Apply, isExternal ? JobColumns.ListUsed(plan) : dictionary);
         if (plan.Model.Kind != ModelKind.External)
-            notes.AddRange(FormsOf(MayDecide(plan, cohort), preparation.Target.Columns
+            notes.AddRange(FormsOf(cohort, preparation.Target.Columns
                 .Concat(preparation.Inputs.Select(input => input.Column)).Select(cohort.Table.Find).OfType<Column>()));
         var start = earlier?.Parameters
             ?? (file.Start is { } given ? [.. given.Model.Parameters] : null);
-        return new(plan with { Model = preparation.In(plan.Model) }, source, cohort, [.. notes], start, program);
+        return new(plan, source, cohort, [.. notes], start, program) { Dataset = dataset };
     }
 
     /// <summary>The parameters that training starts from: an earlier job's, or those of a program. Null: they follow
@@ -350,13 +339,7 @@ public sealed record SimulatedJob(
     // The comparisons need the model's inputs before the run, so that they can train at the same time.
     private static JobPlan Prepare(JobPlan plan, Cohort cohort, List<string> notes)
     {
-        var quick = plan with
-        {
-            Cohort = plan.Cohort with { Minimum = 1, Require = [] },
-            SecureAggregation = plan.SecureAggregation with { Enabled = false },
-            Privacy = new PrivacyPlan(PrivacyMode.Off),
-        };
-        var state = Analyse(quick, job => new PrepareInputs(job), cohort).State;
+        var state = Analyse(WithoutMasks(plan), job => new PrepareInputs(job), cohort).State;
         notes.AddRange(state.Find<PreparedInputs>()!.Notes);
         return new PrepareInputs(plan).PlanIn(state);
     }
@@ -364,92 +347,19 @@ public sealed record SimulatedJob(
     private static JobProtocol.JobFinished Analyse(JobPlan plan, AnalysisFactory analyses, Cohort cohort)
     {
         var hospitals = cohort.Hospitals.ToDictionary(one => one.Hospital,
-            IHospitalData (one) => new JobPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test)));
+            IHospitalData (one) => new JobPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test))
+            {
+                Excluded = one.Excluded,
+            });
         return InProcessFederation.AnalyseAsync(SimulationRun.WithLongDeadlines(plan), analyses, hospitals)
             .GetAwaiter().GetResult();
     }
 
-    // The job's inputs, or all columns that have no other meaning. Without notes, suspicious columns stay.
-    private static Preparation InputsOf(ModelPlan model, Cohort cohort, string where, List<string>? notes)
+    private static JobPlan WithoutMasks(JobPlan plan) => plan with
     {
-        var (wanted, table) = (Preparation.Of(model), cohort.Table);
-        foreach (var name in wanted.Target.Columns.Where(name => name.Length > 0 && table.Find(name) is null))
-            throw new FaultException(Unknown(name, table, where, "job.target"));
-        if (model.Kind == ModelKind.External)
-            return wanted;
-        var others = wanted.Inputs.FirstOrDefault(input => input.Column == InputPlan.AllColumns);
-        var listed = wanted.Inputs.Where(input => input != others).ToList();
-        foreach (var input in listed.Where(input => table.Find(input.Column) is null))
-            throw new FaultException(Unknown(input.Column, table, where, "job.inputs"));
-        if (PreparedTable.Misfit(wanted with { Inputs = [.. listed.Select(one => Known(one, table))] }, table)
-            is { } fault)
-            throw new FaultException(fault with { Where = where });
-        if (listed.Count > 0 && others is null)
-            return wanted with { Inputs = [.. listed.Select(input => Known(input, table))] };
-        var rows = Records.All(cohort.Hospitals.Select(one => one.Train)).InTableOrder.Rows;
-        var before = notes?.Count ?? 0;
-        // The name of an image is not a measurement. The report shows the image.
-        var free = table.Columns.Where(column =>
-            !wanted.Target.Columns.Contains(column.Name, StringComparer.OrdinalIgnoreCase)
-            && !column.NamesFiles).ToList();
-        foreach (var dates in free.FindAll(ColumnChecks.LooksLikeDates))
-        {
-            notes?.Add($"'{dates.Name}' holds {ColumnChecks.DateKind(dates)}s, so it is not an input. "
-                + ColumnChecks.DateAdvice(dates));
-            free.Remove(dates);
-        }
-        var inputs = ImmutableArray.CreateBuilder<InputPlan>();
-        int[][] rowsOf = [.. cohort.Hospitals.Select(one => one.Train.Rows)];
-        int[][] firstRowsOf = [.. cohort.Hospitals.Select(one => one.Train.FirstRows)];
-        var firstRows = cohort.Patients == table.Rows ? rows
-            : cohort.Together(cohort.Hospitals.Select(one => one.Train)).FirstRows;
-        var suspicions = notes is null ? []
-            : free.AsParallel().AsOrdered().Select(column =>
-                ColumnChecks.Suspicion(column, wanted.Target, table, rows, rowsOf)
-                    ?? (!cohort.HasPatientIds ? HospitalChecks.TellsPatients(column, table, rows)
-                        : cohort.Patients == table.Rows ? null
-                        : ColumnChecks.NumbersPatients(column, firstRows)
-                            ?? ColumnChecks.NumbersPatients(column, firstRowsOf))).ToList();
-        foreach (var (k, column) in free.Index())
-        {
-            if (listed.Find(input => string.Equals(input.Column, column.Name, StringComparison.OrdinalIgnoreCase))
-                is { } own)
-                inputs.Add(Known(own, table));
-            else if (notes is not null && suspicions[k] is { } suspicion)
-                notes.Add($"'{column.Name}' {suspicion}. It is not an input. To use it all the same, add it: "
-                    + $"inputs {{ \"*\" {{}}, \"{column.Name}\" {{}} }}.");
-            else
-                inputs.Add(Known((others ?? new InputPlan("")) with { Column = column.Name }, table));
-        }
-        // A survival curve needs no other column.
-        if (inputs.Count > 0 || notes is null && wanted.Target.Time.Length > 0)
-            return wanted with { Inputs = inputs.ToImmutable() };
-        throw new FaultException(new Fault(
-            FaultNumber.MissingColumn, "No column is left to be an input of the model."
-                + string.Concat((notes ?? []).Skip(before).Select(note => $" {note}")), where,
-            "Let the query return measurements of the patients beside the target."));
-    }
-
-    // Knowing what a column holds keeps the questions to the hospitals short.
-    private static InputPlan Known(InputPlan input, Table table)
-    {
-        var column = table.Find(input.Column)!;
-        input = input with { Column = column.Name };
-        if (input.Kind != ColumnKind.Auto && (input.Kind == ColumnKind.Category || !column.HoldsWords))
-            return input;
-        // A template for all columns may describe numbers, but the column holds words.
-        return column.HoldsWords
-            ? new InputPlan(input.Column) { Kind = ColumnKind.Category, Missing = input.Missing }
-            : input with { Kind = ColumnKind.Number };
-    }
-
-    private static Fault Unknown(string name, Table table, string where, string key)
-    {
-        var nearest = Core.Numerics.NearestName.Of(name, table.Columns.Select(column => column.Name));
-        return new Fault(FaultNumber.UnknownColumn, $"The query returns no column '{name}'.", where,
-            (nearest is null ? "" : $"Did you mean '{nearest}'? ")
-                + $"Correct {key}. The columns are: {string.Join(", ", table.Columns.Select(column => column.Name))}.");
-    }
+        Cohort = plan.Cohort with { Minimum = 1, Require = [] },
+        SecureAggregation = plan.SecureAggregation with { Enabled = false },
+    };
 
     // Without noise, the mean is over rows. Privacy protects patients, so noise counts patients.
     private static int CountOf(JobPlan plan, PatientTable patients) =>

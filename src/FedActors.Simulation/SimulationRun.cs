@@ -84,7 +84,10 @@ public static class SimulationRun
             : job.ProgramsIn(folder.Trainers, observer.Note, fault => failure.TrySetException(fault));
         var rows = job.Cohort.Hospitals.ToDictionary(one => one.Hospital);
         var hospitals = trainers.ToDictionary(pair => pair.Key,
-            IHospitalData (pair) => new JobPatients(rows[pair.Key].Train, rows[pair.Key].Test, pair.Value));
+            IHospitalData (pair) => new JobPatients(rows[pair.Key].Train, rows[pair.Key].Test, pair.Value)
+            {
+                Excluded = rows[pair.Key].Excluded,
+            });
         var federation = InProcessFederation.Start(
             unhurriedPlan, AnalysisCatalog.Create, hospitals, storage, comparison.TestPatients, privacy);
         ImmutableArray<RoundRecord> records;
@@ -168,6 +171,7 @@ public static class SimulationRun
             switch (message)
             {
                 case JobProtocol.JobStarted started:
+                    folder.WriteDictionary(plan.Dictionary);
                     // After a restart, the coordinator reports all committed rounds again.
                     (committedBefore, releases) = (started.Committed.Count(record => record.Iteration > 0), 0);
                     lines.Clear();

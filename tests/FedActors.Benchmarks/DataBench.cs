@@ -34,15 +34,19 @@ internal static class DataBench
                 Folders = ["/"],
                 MayQuote = true,
             };
-            var loaded = HospitalTrainers.Load(source, new HospitalPrograms([], folder.FullName, Console.WriteLine), [1]);
+            var dictionary = new DataDictionary(new("c*", ColumnType.Number), new("y", ColumnType.Boolean));
+            var loaded = HospitalTrainers.Load([new DatasetPlan("made-up", source, () => dictionary)],
+                new HospitalPrograms([], folder.FullName, Console.WriteLine), [1], new(folder.FullName, _ => { }));
             await using var hospital = loaded.Data;
             Tell("read, check, hold out and sort");
             var job = PlanOf(new Preparation(
                 [.. Enumerable.Range(0, Columns).Select(k => new InputPlan($"c{k}"))],
                 new TargetPlan { Column = "y", Kind = OutcomeKind.Binary }));
+            job = job with { Dataset = "made-up", Dictionary = dictionary.Entries };
             var questions = PreparationStatistics.Before(job);
             var sums = new double[questions.Length];
             var data = await hospital.OpenAsync(job, CancellationToken.None);
+            Tell("take the snapshot of a job");
             var trainer = data.Trainer;
             await data.AnswerAsync(questions, sums, CancellationToken.None);
             Tell("count");
@@ -51,7 +55,7 @@ internal static class DataBench
             Tell("scale, and compare with the other hospitals");
             using var process = Process.GetCurrentProcess();
             Console.WriteLine(FormattableString.Invariant(
-                $"{loaded.Trained:#,0} patients train, {loaded.HeldOut:#,0} test, {job.Model.Features.Length} inputs: {all.Elapsed.TotalSeconds:F1} s, ")
+                $"{loaded.Trained:#,0} patients train, {loaded.Datasets[0].HeldOut:#,0} test, {job.Model.Features.Length} inputs: {all.Elapsed.TotalSeconds:F1} s, ")
                 + FormattableString.Invariant(
                     $"CPU {(Environment.CpuUsage.TotalTime - cpu).TotalSeconds:F1} s, at most {process.PeakWorkingSet64 / 1e6:F0} MB"));
 

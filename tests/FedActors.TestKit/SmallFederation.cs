@@ -34,6 +34,10 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     /// <summary>The settings that name a hospital's policy and ledger.</summary>
     public const string PrivacySection = "privacy { policy = policy.conf, ledger = ward.ledger }";
 
+    /// <summary>The section that declares the columns of the dataset <c>ward</c>.</summary>
+    public const string Dictionary =
+        "dictionary { x { type = number, minimum = 0, maximum = 10, step = 1 }, y { type = boolean } }";
+
     private readonly Dictionary<string, Node> _nodes = [];
 
     public Office Office { get; } = new(hospitals.Length > 0 ? hospitals : Hospitals);
@@ -58,6 +62,8 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         job {
           name = {{name}}, patients = 24
           target = y
+          dataset = ward
+          {{Dictionary}}
           inputs { x { centre = 2, scale = 4 } }
           training { rounds = 3, local-steps = 2 }
           {{keys}}
@@ -126,7 +132,10 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             hospital {
               without-noise = any-hospitals
               {{section}}
-              patients { query = "SELECT x, y = 'a' AS y, {{heldOut}} AS held_out FROM 'p.csv'" }
+              datasets.ward {
+                query = "SELECT x, y = 'a' AS y, {{heldOut}} AS held_out FROM 'p.csv'"
+                {{Dictionary}}
+              }
             }
             {{node}}
             """);
@@ -220,7 +229,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             new Column("y", [.. rows.Select(row => row.Y == "a" ? 1.0 : 0)]),
             new Column("held_out", new double[rows.Length]),
         ], rows.Length);
-        var own = Cohort.Of(table, new HospitalId(hospital), new KeyedHoldout([]), cleans: false, "").Hospitals[0];
+        var own = Cohort.Of(table, new HospitalId(hospital), new KeyedHoldout([]), "").Hospitals[0];
         return new TabularTrainer(own.Train, own.Test);
     }
 

@@ -7,16 +7,28 @@ namespace FedActors.Actors.Configuration;
 public static class ConfigFile
 {
     /// <summary>Checks the whole file. For a hub's node file, also checks the job file that it names.</summary>
-    /// <returns>The kind of file: <c>node</c>, <c>job</c> or <c>policy</c>.</returns>
+    /// <returns>The kind of file: <c>node</c>, <c>job</c>, <c>policy</c> or <c>dictionary</c>.</returns>
     /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
     public static string Check(string path)
     {
         var kind = KindOf(path);
         if (kind == "policy")
             PolicyFile.Read(path);
-        else if ((kind == "job" ? path : NodeFile.Read(path).Hub?.Job) is { } job)
-            CheckJob(job);
+        else if (kind == DictionaryFile.Key)
+            DictionaryFile.Read(path);
+        else if (kind == "job")
+            CheckJob(path);
+        else
+            CheckNode(NodeFile.Read(path));
         return kind;
+    }
+
+    private static void CheckNode(NodePlan node)
+    {
+        if (node.Hub?.Job is { } job)
+            CheckJob(job);
+        foreach (var dataset in node.Hospital?.Datasets ?? [])
+            dataset.ReadDictionary();
     }
 
     private static void CheckJob(string path)
@@ -37,7 +49,8 @@ public static class ConfigFile
         var text = HoconStructure.ReadFile(
             path, FaultNumber.NodeFileMissing, "Give the path of a node, job or policy file.");
         var keys = HoconReader.Of(JobFile.Parse(text, path).Root.AtKey("root"), "root", path, []).Keys;
-        return keys.FirstOrDefault(key => key is "node" or "job" or "policy") ?? throw new FaultException(new Fault(
+        return keys.FirstOrDefault(key => key is "node" or "job" or "policy" or DictionaryFile.Key)
+            ?? throw new FaultException(new Fault(
             FaultNumber.ConfigOfNoKind, "The file has no section 'node', 'job' or 'policy'.", path,
             $"{(keys.Count == 0 ? "The file is empty" : $"The file has these keys: {string.Join(", ", keys)}")}. Start "
                 + "from one of the example files in hocon/."));

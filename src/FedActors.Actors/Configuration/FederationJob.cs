@@ -21,11 +21,11 @@ public static class FederationJob
     /// <param name="members">The hospitals of the federation.</param>
     /// <exception cref="FaultException">The job has faults. The exception holds all of them.</exception>
     public static JobPlan Parse(string text, string path, ImmutableArray<HospitalId> members) =>
-        Read(JobFile.Of(text, path, []), members);
+        Read(OpenText(text, path), members);
 
     /// <summary>Reads a job that was accepted earlier. The hospitals may have changed since.</summary>
     /// <exception cref="FaultException">This version can no longer read the text.</exception>
-    public static JobPlan Parse(string text, string path) => Read(JobFile.Of(text, path, []));
+    public static JobPlan Parse(string text, string path) => Read(OpenText(text, path));
 
     /// <summary>The problems with training the plan at these hospitals; empty if there are none.</summary>
     public static IEnumerable<Fault> Faults(JobPlan plan, ImmutableArray<HospitalId> members, string path)
@@ -46,6 +46,9 @@ public static class FederationJob
     {
         var (path, faults) = (file.Path, new List<Fault>());
         var plan = file.ReadOrThrow();
+        if (ListMissingKeys(plan, path).ToList() is [_, ..] missing)
+            throw new FaultException(missing);
+        plan = DeclaredInputs.Bind(plan, path);
         if (ModelRules.LengthFault(plan, path) is { } tooLong)
             throw new FaultException(tooLong);
         var preparation = Preparation.Of(plan.Model);
@@ -54,12 +57,6 @@ public static class FederationJob
             plan = plan.With(preparation);
             faults.AddRange(ExternalFaults(plan, path));
         }
-        else if (preparation.Inputs.IsEmpty || preparation.Inputs.Any(input => input.Column == InputPlan.AllColumns))
-            faults.Add(new Fault(FaultNumber.JobNotForFederation,
-                "The job does not name its inputs. A hub has no patients, so it cannot read the names from a query.",
-                $"{path}: job.inputs",
-                "List the columns that every hospital's query returns: inputs = [age, sex]. "
-                + "'fedactors simulate' shows them."));
         else if (plan.Model.Kind != ModelKind.None && preparation.IsDecided)
         {
             if (plan.Patients == 0)
@@ -71,15 +68,6 @@ public static class FederationJob
             plan = plan.With(preparation);
             faults.AddRange(ModelRules.Faults(plan, path));
         }
-        else if (plan.Privacy.Mode != PrivacyMode.Off
-            && (plan.Model.Kind != ModelKind.None || preparation.Inputs.Any(input => !input.IsBounded)))
-            faults.Add(ConstantsNeeded(plan.Model.Kind, preparation, path));
-        else if (plan.Privacy.Mode != PrivacyMode.Off && preparation.Target.Time is { Length: > 0 } time
-            && !preparation.Inputs.Any(input => input.Column == time && input.Maximum is not null))
-            faults.Add(new Fault(FaultNumber.NotAllowedTogether,
-                $"A survival curve with noise needs the range of its times, but the job does not bound '{time}'.",
-                $"{path}: job.inputs",
-                $"Add the longest time: inputs {{ {time} {{ minimum = 0, maximum = 3650 }} }}."));
         return faults.Count == 0 ? plan : throw new FaultException(faults);
     }
 
@@ -99,21 +87,26 @@ public static class FederationJob
             yield return fault;
     }
 
-    /// <summary>A job with noise cannot ask for statistics without noise, because they would reveal more than its
-    /// epsilon says.</summary>
-    /// <param name="path">The job file.</param>
-    public static Fault ConstantsNeeded(ModelKind kind, Preparation preparation, string path)
+    // The journal keeps only the text. A file on the hub's machine could change while the job runs.
+    private static JobFile OpenText(string text, string path)
     {
-        if (kind == ModelKind.None)
-            return new Fault(FaultNumber.NotAllowedTogether,
-                "Statistics with noise count patients in groups, but the job does not bound "
-                    + $"'{preparation.Inputs.First(input => !input.IsBounded).Column}'.", $"{path}: job.inputs",
-                "Give minimum and maximum for each number, and values for each category.");
-        var open = preparation.Inputs.FirstOrDefault(input => !input.IsDecided)?.Column ?? preparation.Target.Name;
-        return new Fault(FaultNumber.NotAllowedTogether,
-            $"The job protects patients with noise, but does not say how to scale '{open}'. "
-            + "Means over all patients have no noise.", $"{path}: job.inputs",
-            "Give public constants: inputs { " + open + " { centre = 60, scale = 12 } }, or values for a category. "
-                + "inputs { \"*\" { centre = 0, scale = 1 } } takes all other columns as the query returns them.");
+        var file = JobFile.Of(text, path, []);
+        if (file.NamesDictionary)
+            throw new FaultException(new Fault(FaultNumber.JobNotForFederation,
+                "The job names the file of its dictionary, but a hub reads no files of a job.",
+                $"{path}: job.dictionary",
+                "Send the job with 'fedactors job submit', or copy the section dictionary { ... } into the job."));
+        return file;
+    }
+
+    private static IEnumerable<Fault> ListMissingKeys(JobPlan plan, string path)
+    {
+        if (plan.Dataset.Length == 0)
+            yield return new Fault(FaultNumber.JobNotForFederation, "The job names no dataset.", $"{path}: job.dataset",
+                "Write dataset = NAME, with the name that the hospitals use in node.hospital.datasets.");
+        if (plan.Dictionary.IsEmpty)
+            yield return new Fault(FaultNumber.JobNotForFederation, "The job has no dictionary.",
+                $"{path}: job.dictionary",
+                "Write dictionary = FILE, with the hospitals' dictionary. 'fedactors simulate' writes a draft.");
     }
 }

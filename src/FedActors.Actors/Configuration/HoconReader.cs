@@ -72,6 +72,9 @@ public sealed class HoconReader
     /// <summary>The keys of this section, sorted by name.</summary>
     public IReadOnlyList<string> Keys => [.. _values.Keys.Order(StringComparer.Ordinal)];
 
+    /// <summary>The keys of this section, in the order of the file.</summary>
+    public IReadOnlyList<string> KeysAsWritten => [.. _values.Keys];
+
     /// <summary>The path of this section or of one of its keys.</summary>
     public string PathOf(string key = "") => key.Length == 0 ? _path : $"{_path}.{key}";
 
@@ -239,9 +242,9 @@ public sealed class HoconReader
     public JsonObject ToTree()
     {
         var tree = new JsonObject();
-        foreach (var key in _values.Keys.Where(Has))
+        foreach (var key in _values.Keys.Where(key => Has(key) || _values[key].IsObject()))
         {
-            if (HasSection(key))
+            if (_values[key].IsObject())
                 tree[key] = Section(key).ToTree();
             else if (Entries(key) is [_, ..] entries)
                 tree[key] = new JsonArray([.. entries.Select(entry => entry.ToTree())]);

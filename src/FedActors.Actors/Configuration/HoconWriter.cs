@@ -1,10 +1,7 @@
-using System.Collections.Immutable;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Actors.Configuration;
 
@@ -18,36 +15,22 @@ public static partial class HoconWriter
     public static string Write(JsonObject settings) =>
         string.Concat(settings.Select(setting => WriteSetting(setting) + "\n"));
 
+    /// <summary>A section on one line.</summary>
+    public static string WriteLine(string key, JsonObject section) => $"{WriteText(key)} {WriteValue(section)}";
+
     /// <summary>A list of texts, as a value in a tree of settings.</summary>
     public static JsonArray List(IEnumerable<string> texts) => [.. texts.Select(text => (JsonNode)text)];
 
-    /// <summary>The settings of a plan's record that differ from those of <paramref name="defaults"/>.</summary>
-    public static JsonObject ListSettings<T>(T record, T defaults)
-    {
-        var settings = new JsonObject();
-        foreach (var field in PlanFields.Of(typeof(T)).Where(field => field.Setting is not null))
-        {
-            var value = ToNode(field.Property.GetValue(record));
-            if (!JsonNode.DeepEquals(value, ToNode(field.Property.GetValue(defaults))))
-                settings[field.Key] = value;
-        }
-        return settings;
-    }
-
-    private static JsonNode? ToNode(object? value) => value switch
-    {
-        Enum name => EnumText.Of(name),
-        ImmutableArray<string> texts => List(texts),
-        _ => JsonSerializer.SerializeToNode(value),
-    };
-
     private static string WriteSetting(KeyValuePair<string, JsonNode?> setting)
     {
-        var key = Word().IsMatch(setting.Key) ? setting.Key : Quote(setting.Key);
+        var key = WriteText(setting.Key);
         return setting.Value is JsonObject section
             ? $"{key} {{{Indent(section.Select(WriteSetting))}}}"
             : $"{key} = {WriteValue(setting.Value!)}";
     }
+
+    /// <summary>A key or a text, in quotes unless it is one word.</summary>
+    public static string WriteText(string key) => Word().IsMatch(key) ? key : Quote(key);
 
     private static string WriteValue(JsonNode value) => value switch
     {

@@ -25,23 +25,17 @@ internal static class InputSection
     private static InputPlan Input(HoconReader reader, string column)
     {
         var input = SettingReader.Read<InputPlan>(reader) with { Column = column };
-        var isNumber = input.Centre is not null || input.Scale is not null || input.Minimum is not null
-            || input.Maximum is not null || input.Transform != Transform.None;
-        if (isNumber && !input.Values.IsEmpty)
-            reader.Report(FaultNumber.NotAllowedTogether, $"'{column}' has values, but also a key for numbers.",
-                "values", "Remove values, or remove the other keys.");
-        if (input.Values.Length == 1 || input.Values.Distinct().Count() < input.Values.Length)
-            reader.Report(FaultNumber.ValueOutOfRange, "A category needs at least two different values.",
-                "values", "Write values = [F, M].");
+        var isNumber = input.Centre is not null || input.Scale is not null || input.Transform != Transform.None;
+        foreach (var key in reader.Keys.Intersect(["unit", "minimum", "maximum", "values"]).Where(reader.Has))
+            reader.Report(FaultNumber.UnknownKey, $"'{key}' belongs in the dictionary, not in a job.", key,
+                "Declare it in the file that job.dictionary names. To select patients, write job.where.");
         if (input.Scale == 0)
             reader.Report(FaultNumber.ValueOutOfRange, "A scale of 0 divides by zero.",
                 "scale", "Write the column's standard deviation, or auto.");
-        if (input.Minimum >= input.Maximum)
-            reader.Report(FaultNumber.ValueOutOfRange, "minimum is not below maximum.", "minimum", "Swap them.");
         reader.Done();
         return input with
         {
-            Kind = isNumber ? ColumnKind.Number : input.Values.IsEmpty ? ColumnKind.Auto : ColumnKind.Category,
+            Kind = isNumber ? ColumnKind.Number : ColumnKind.Auto,
             Fill = input.Centre ?? 0,
         };
     }

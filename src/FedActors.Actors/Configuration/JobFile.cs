@@ -46,7 +46,7 @@ public sealed class JobFile
         foreach (var (key, value) in overrides)
         {
             // HOCON merges two sections. But a new list of inputs must not keep the old ones.
-            if (key.Trim() is "job.inputs" or "job.target")
+            if (key.Trim() is "job.inputs" or "job.target" or "job.dictionary")
                 own = Parse($"{key} = []", path).WithFallback(own);
             set = Merge(Parse($"{key} = {Hocon(value)}", $"--set {key}={value}"), set);
         }
@@ -128,6 +128,9 @@ public sealed class JobFile
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _config.HasPath("job.data");
 
+    /// <summary>Whether the job's dictionary is in another file.</summary>
+    public bool NamesDictionary => TextAt(_config, $"job.{DictionaryFile.Key}").Length > 0;
+
     /// <summary>The query that presents a simulation's patients.</summary>
     /// <param name="folder">The folder of the data files; null for the folder of the job file.</param>
     public PatientSource ReadPatients(List<Fault> faults, string? folder = null) =>
@@ -154,6 +157,7 @@ public sealed class JobFile
         var (model, start) = ReadModel(job);
         var plan = SettingReader.Read<JobPlan>(job) with
         {
+            Dictionary = ReadDictionary(job, faults),
             Start = start,
             Model = model,
             Training = training,
@@ -184,6 +188,7 @@ public sealed class JobFile
         var secure = ReadSecureAggregation(job.Section("secure-aggregation"), Algorithm.Sum);
         var plan = SettingReader.Read<JobPlan>(job) with
         {
+            Dictionary = ReadDictionary(job, faults),
             Cohort = ReadAll<CohortPlan>(job.Section("cohort")),
             SecureAggregation = secure,
             Evaluation = ReadAll<EvaluationPlan>(job.Section("evaluation")),
@@ -208,6 +213,21 @@ public sealed class JobFile
             job.Section(section);
         job.Done();
         HoconReader.ReportStrayKeys(_config, "job", Path, faults, "akka", "fedactors", "node");
+    }
+
+    private static ImmutableArray<DeclaredColumn> ReadDictionary(HoconReader job, List<Fault> faults)
+    {
+        if (!job.Has(DictionaryFile.Key))
+            return [];
+        try
+        {
+            return DictionaryFile.Locate(job)().Entries;
+        }
+        catch (FaultException e)
+        {
+            faults.AddRange(e.Faults);
+            return [];
+        }
     }
 
     private static void CheckName(HoconReader job, string name)

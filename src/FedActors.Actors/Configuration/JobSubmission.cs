@@ -17,6 +17,7 @@ public sealed record JobSubmission(string Text, GlobalModel? Start)
     /// <exception cref="FaultException">The job has faults, or a file cannot be read.</exception>
     public static JobSubmission Of(string text, string path, Func<TrainerProgram, Digest> versionOf)
     {
+        text = IncludeDictionary(text, path);
         var (file, faults) = (JobFile.Of(text, path, []), new List<Fault>());
         var plan = file.Read(faults);
         // The hub reports the faults of the job. Here, only the files matter.
@@ -42,5 +43,15 @@ public sealed record JobSubmission(string Text, GlobalModel? Start)
             }
 
             """, start.Model);
+    }
+
+    /// <summary>The text with the content of the dictionary that it names.</summary>
+    /// <exception cref="FaultException">The job or its dictionary has faults.</exception>
+    public static string IncludeDictionary(string text, string path)
+    {
+        var file = JobFile.Of(text, path, []);
+        if (!file.NamesDictionary)
+            return text;
+        return $"{text}\n# Added at submission.\njob.{DictionaryFile.Write(file.ReadOrThrow().Dictionary)}";
     }
 }

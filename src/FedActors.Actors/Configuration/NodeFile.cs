@@ -153,11 +153,12 @@ public static class NodeFile
         {
             var attachment = Names.Read<Attachment>(reader, "attachment");
             var cluster = ReadCluster(reader.Section("cluster"));
+            var privacy = ReadPrivacy(reader.Section("privacy"));
             var hospital = new HospitalPlan(
                 [.. reader.Texts("hub").Select(text => HostPort.Read(reader, "hub", text)).OfType<HostPort>()],
                 ProxyPlan.Read(reader.Section("proxy")),
                 reader.Switch("secure-sums-only"), Names.Read<WithoutNoise>(reader, "without-noise"),
-                PatientSection.Read(reader.Section("patients")), ReadPrivacy(reader.Section("privacy")), cluster)
+                PatientSection.ReadDatasets(reader.Section("datasets"), privacy is not null), privacy, cluster)
             {
                 Trainers = [.. reader.Section("trainers").Keys.Select(name =>
                     TrainerSection.Read(reader.Section("trainers").Section(name), name))],
@@ -172,10 +173,7 @@ public static class NodeFile
                 reader.Report(FaultNumber.SettingOfAnotherRole,
                     "A hospital with attachment = outbound is not in the hub's cluster.",
                     "cluster", "Remove the section, or set attachment = member.");
-            return hospital with
-            {
-                Patients = hospital.Patients with { KeepsPatientsApart = hospital.Privacy is not null },
-            };
+            return hospital;
         }
 
         PrivacyFiles? ReadPrivacy(HoconReader reader)

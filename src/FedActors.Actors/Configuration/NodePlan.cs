@@ -98,12 +98,12 @@ public enum Attachment
 /// <param name="Proxy">The proxy between the hospital and the hub.</param>
 /// <param name="SecureSumsOnly">Whether updates leave the hospital only in secure sums.</param>
 /// <param name="WithoutNoise">The rule for jobs without noise, if the hospital has no policy.</param>
-/// <param name="Patients">The query that presents the patients.</param>
+/// <param name="Datasets">The queries that present the patients, with their dictionaries.</param>
 /// <param name="Privacy">The privacy policy and ledger. Null if the hospital declines all jobs with noise.</param>
 /// <param name="Cluster">The hub's cluster if the hospital is a member of it; else null.</param>
 public sealed record HospitalPlan(
     ImmutableArray<HostPort> Hubs, ProxyPlan Proxy, bool SecureSumsOnly, WithoutNoise WithoutNoise,
-    PatientSource Patients, PrivacyFiles? Privacy = null, ClusterPlan? Cluster = null)
+    ImmutableArray<DatasetPlan> Datasets, PrivacyFiles? Privacy = null, ClusterPlan? Cluster = null)
 {
     /// <summary>The hospital's own training programs.</summary>
     public ImmutableArray<TrainerProgram> Trainers { get; init; } = [];

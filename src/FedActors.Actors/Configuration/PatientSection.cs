@@ -6,7 +6,7 @@ using FedActors.Core.Jobs;
 namespace FedActors.Actors.Configuration;
 
 /// <summary>
-/// Reads the query that presents the patients: <c>job.data</c> of a simulation, or <c>node.hospital.patients</c>.
+/// Reads the query that presents the patients: <c>job.data</c> of a simulation, or a hospital's dataset.
 /// </summary>
 public static class PatientSection
 {
@@ -35,13 +35,29 @@ public static class PatientSection
             Folders = folder is null ? [own] : [folder, own],
             Sha256 = Sums(data.Section("sha256")),
             Story = story,
-            KeepsPlaceholders = data.Switch("keep-placeholders", false),
             MemoryMegabytes = (int)data.Integer("memory", 64, 1 << 20, 4096),
             TimeLimit = data.Duration("time-limit", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1),
                 TimeSpan.FromMinutes(10)),
         };
         data.Done();
         return source;
+    }
+
+    /// <summary>Reads <c>node.hospital.datasets</c>.</summary>
+    /// <param name="hasLedger">Whether the hospital has a privacy ledger.</param>
+    internal static ImmutableArray<DatasetPlan> ReadDatasets(HoconReader section, bool hasLedger)
+    {
+        if (section.Keys.Count == 0)
+            section.Report(FaultNumber.MissingKey, "The hospital has no dataset.", "",
+                "Write datasets { NAME { query = \"SELECT * FROM 'patients.csv'\", dictionary = FILE } }.");
+        return [.. section.Keys.Select(ReadDataset)];
+
+        DatasetPlan ReadDataset(string name)
+        {
+            var dictionary = DictionaryFile.Locate(section.Section(name));
+            var source = Read(section.Section(name)) with { KeepsPatientsApart = hasLedger };
+            return new DatasetPlan(name, source, dictionary);
+        }
     }
 
     private static (string Query, string Where) Query(HoconReader data, string folder)

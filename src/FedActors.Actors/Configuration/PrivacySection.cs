@@ -10,6 +10,8 @@ internal static class PrivacySection
     public static PrivacyPlan Read(HoconReader reader)
     {
         var plan = SettingReader.Read<PrivacyPlan>(reader);
+        if (!reader.IsFaulty("clip") && reader.Text("clip", "auto") == "auto")
+            plan = plan with { Clip = 1, DerivesClip = true };
         CheckProfiles(reader.Section("profiles"));
         var mode = reader.IsFaulty("mode") ? (PrivacyMode?)null : plan.Mode;
         foreach (var fault in JobPrivacy.OfPrivacy(plan with { Mode = mode ?? PrivacyMode.Off }).ToArray())

@@ -295,8 +295,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
 
     private async Task CheckHospitalAsync(NodePlan plan, HospitalPlan hospital, Kit? kit, ECDsa? key, bool isRunning)
     {
-        var patients = Check("patients", () => HospitalPatients.Load(plan, trainers, isOnScreen: true).Loaded,
-            loaded => $"{loaded.Trained} available for training");
+        var patients = CheckDatasets(plan);
         foreach (var note in patients?.Notes ?? [])
             Add("note", note);
         if (hospital.SecureSumsOnly)
@@ -320,6 +319,27 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             return;
         foreach (var hub in hospital.Hubs.IsEmpty ? [kit.HubAddress] : hospital.Hubs)
             await CheckHubAsync(hub, hospital.Proxy, kit, key);
+    }
+
+    private LoadedTrainer? CheckDatasets(NodePlan plan)
+    {
+        try
+        {
+            var loaded = HospitalPatients.Load(plan, trainers, isOnScreen: true).Loaded;
+            foreach (var dataset in loaded.Datasets)
+            {
+                if (dataset.Faults.IsEmpty)
+                    Add("patients", $"{dataset.Trained} available for training in dataset {dataset.Name}");
+                else
+                    Fail("patients", dataset.Faults);
+            }
+            return loaded;
+        }
+        catch (FaultException refused)
+        {
+            Fail("patients", refused.Faults);
+            return null;
+        }
     }
 
     private async Task CheckHubAsync(HostPort hub, ProxyPlan proxy, Kit kit, ECDsa key)
@@ -391,7 +411,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     private void CheckPrivacy(PrivacyFiles files, LoadedTrainer? patients, bool isRunning)
     {
         var policy = Check("policy file", () => PolicyFile.Read(files.Policy), read =>
-            patients is not null && read.Misjudges(patients.Trained) is { } fault
+            patients is { Trained: > 0 } && read.Misjudges(patients.Trained) is { } fault
                 ? throw new FaultException(fault with { Where = $"{files.Policy}: policy.{fault.Where}" })
                 : $"for the patients of '{read.Scope}'");
         if (policy is null)

@@ -24,20 +24,22 @@ public sealed class HospitalPatients
 
     public LoadedTrainer Loaded { get; }
 
-    /// <summary>Runs the query in the node file. Writes nothing.</summary>
+    /// <summary>Checks each dataset in the node file. Writes nothing.</summary>
     /// <param name="isOnScreen">Whether a person reads the faults, so that they may quote the hospital's own
     /// data.</param>
     /// <param name="open">Opens the hospital's trainer.</param>
     /// <param name="log">Receives log messages about the hospital's own programs.</param>
-    /// <exception cref="FaultException">FA-20nn: the query, its result or the holdout key has a fault.</exception>
+    /// <exception cref="FaultException">The holdout key or a program has a fault.</exception>
     public static HospitalPatients Load(
         NodePlan plan, TrainerFactory open, bool isOnScreen = false, Action<string>? log = null)
     {
         var key = KeyOf(plan, out var isNew);
         var programs =
             new HospitalPrograms(plan.Hospital!.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }));
-        return new HospitalPatients(
-            open(plan.Hospital.Patients with { MayQuote = isOnScreen }, programs, key), key, isNew);
+        var datasets = plan.Hospital.Datasets
+            .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });
+        var snapshots = new SnapshotFolder(Path.Combine(plan.Data, "snapshots"), FolderFlush.Of);
+        return new HospitalPatients(open([.. datasets], programs, key, snapshots), key, isNew);
     }
 
     /// <summary>Saves the number of patients and the key's fingerprint for the next start.</summary>
@@ -46,7 +48,8 @@ public sealed class HospitalPatients
     /// <exception cref="FaultException">The folder cannot be written.</exception>
     public string Remember(string folder)
     {
-        var (heldOut, all) = (Loaded.HeldOut, Loaded.Trained + Loaded.HeldOut);
+        var heldOut = Loaded.Datasets.Sum(dataset => dataset.HeldOut);
+        var all = heldOut + Loaded.Datasets.Sum(dataset => dataset.Trained);
         var before = MemoryOf(folder);
         var change = (all - before?.Patients) switch
         {

@@ -10,7 +10,7 @@ public static class CountingJob
     /// <summary>The questions that count records in groups.</summary>
     /// <param name="job">A statistics job with the columns that it describes.</param>
     /// <param name="sums">The result of <see cref="PreparationStatistics.Before"/>.</param>
-    /// <exception cref="FaultException">FA-2005: hospitals disagree about the kind of the target, or no time is above
+    /// <exception cref="FaultException">FA-2005: no time is above
     /// 0. FA-2007: the event is not yes or no.</exception>
     public static Questionnaire Of(JobPlan job, ReadOnlySpan<double> sums)
     {
@@ -18,23 +18,10 @@ public static class CountingJob
         var hasSeveralRecords = patients < records;
         var preparation = Preparation.Of(job.Model);
         var summaries = PreparationStatistics.SummariesOf(preparation, sums);
-        if (summaries.GetValueOrDefault(preparation.Target.Column) is { Texts: > 0, Numbers: > 0 } mixed
-            && preparation.Target.Classes.IsEmpty)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                $"The target '{mixed.Column}' holds words at {mixed.Texts:#,0} of the hospitals, and numbers at "
-                + $"{mixed.Numbers:#,0}.", "job.target",
-                "Let the query of every hospital return the same kind of value."));
-        // All hospitals must read a column in the same way, or a mean would leave some of them out.
-        preparation = preparation with
-        {
-            Inputs = [.. preparation.Inputs.Select(input => summaries[input.Column] is { Texts: > 0, Numbers: > 0 } both
-                ? AxisOf(input, both).Input
-                : input)],
-        };
         var target = TargetAxis(preparation.Target, summaries);
         // A target that does not divide the patients into groups is described like an input.
         var described = preparation.Target is { Column.Length: > 0 } own && target is null
-            ? preparation.Inputs.Insert(0, new InputPlan(own.Column))
+            ? preparation.Inputs.Insert(0, PreparationStatistics.AsInput(own))
             : preparation.Inputs;
         var questions = ImmutableArray.CreateBuilder<Question>();
         questions.Add(PatientsQuestion.Everybody);
@@ -78,21 +65,15 @@ public static class CountingJob
     private static Axis? TargetAxis(TargetPlan target, Dictionary<string, ColumnSummary> summaries) =>
         summaries.GetValueOrDefault(target.Column) switch
         {
-            not null when !target.Classes.IsEmpty => Axis.OfWords(target.Column, target.Classes),
-            { IsBinary: true, Numbers: > 0, Texts: 0 } => Axis.YesOrNo(target.Column),
-            { Numbers: 0, Words.Length: >= 2 and <= PatientStatistics.MostClasses } summary =>
-                Axis.OfWords(target.Column, [.. summary.Words.Select(one => one.Word).Order(StringComparer.Ordinal)]),
+            { Words.Length: >= 2 and <= PatientStatistics.MostClasses } => Axis.OfWords(target.Column, target.Classes),
+            { IsBinary: true, Known: > 0 } => Axis.YesOrNo(target.Column),
             _ => null,
         };
 
     private static Axis AxisOf(InputPlan input, ColumnSummary summary)
     {
-        if (summary.Texts > summary.Numbers || input.Kind == ColumnKind.Category)
-            return new Axis(input with
-            {
-                Kind = ColumnKind.Category,
-                Values = input.Values.IsEmpty ? [.. summary.Words.Select(one => one.Word)] : input.Values,
-            }, []);
+        if (input.Kind == ColumnKind.Category)
+            return new Axis(input, []);
         return new Axis(input with { Kind = ColumnKind.Number }, summary.IsBinary ? [0.5] : Histogram.EdgesOf(summary));
     }
 }

@@ -100,7 +100,7 @@ public sealed partial record PatientStatistics(
     /// <summary>What is suspicious in the sums, one sentence each. No sentence names a hospital.</summary>
     public IEnumerable<string> Doubts() => Columns.Select(column =>
         column.HasTwoScales ? NumberChecks.TwoScalesAdvice(column.Column)
-        : ColumnChecks.SpellingAdvice(column.Column, [.. column.Words.Select(one => one.Word)]) is { } advice
+        : ColumnChecks.CaseAdvice(column.Column, [.. column.Words.Select(one => one.Word)]) is { } advice
             ? $"'{column.Column}': {advice}"
             : null).OfType<string>();
 }

@@ -1,7 +1,7 @@
 //  What the statistics before round 1 decide
 //      number:    centre = mean, scale = standard deviation over all hospitals. Columns of 0 and 1 stay as they are. A
-//                 column with one value is left out.
-//      category:  the values that enough patients have. The model compares each with the first in alphabetical order.
+//                 column with one value is left out, or is an error if the job lists it.
+//      category:  the declared values that enough patients have. The model compares each with the first.
 //      missing:   the mean stands for the value. An input marks the gap if enough patients have one.
 
 using System.Collections.Immutable;
@@ -15,8 +15,7 @@ namespace FedActors.Analyses.Describe;
 /// <summary>Asks for the statistics that a job's inputs need, and completes the job with them.</summary>
 public static class PreparationStatistics
 {
-    /// <summary>A category's value becomes an input only if at least this many patients have it. The same limit applies
-    /// to the input that marks missing values.</summary>
+    /// <summary>An input marks the missing values of a column only if at least this many patients have one.</summary>
     public const int EnoughPatients = 10;
 
     // Numbers that differ by less than this share of their size are the same number with rounding errors.
@@ -84,7 +83,7 @@ public static class PreparationStatistics
                 + $"they have no usable value in '{string.Join("' or '", preparation.Needed)}'.");
         var repeated = counts.ConvertAll(gaps => gaps.Rows - gaps.Patients);
         var inputs = preparation.Inputs.Select((input, k) => InputOf(input, summaries[input.Column],
-                rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), notes))
+                rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), 5, notes))
             .OfType<InputPlan>().ToImmutableArray();
         if (inputs.IsEmpty
             && preparation.Inputs.Count(input => summaries[input.Column].Known == 0) > preparation.Inputs.Length / 2)
@@ -94,15 +93,6 @@ public static class PreparationStatistics
         if (inputs.IsEmpty)
             throw new FaultException(new Fault(FaultNumber.ConstantColumn, "No column can be an input of the model.",
                 "job.inputs", "Check the query. It needs columns with different values beside the target."));
-        foreach (var (column, values) in inputs.Select(input => (input.Column, input.Values))
-            .Append((target.Column, target.Classes)))
-        {
-            if (ColumnChecks.SpellingAdvice(column, values) is { } advice)
-                notes?.Add($"'{column}': {advice}");
-        }
-        if (preparation.Target.Classes.IsEmpty && target.Classes.FirstOrDefault(ColumnChecks.MeansUnknown) is { } word)
-            notes?.Add($"'{word}' is a class of the target '{target.Column}'. To leave these patients out, write: "
-                + $"{Sql.Replacing(target.Column, $"nullif({Sql.Name(target.Column)}, {Sql.Text(word)})")}.");
         var counted = job.Privacy.Mode == PrivacyMode.Off ? rows : patients;
         job = job with
         {
@@ -118,8 +108,6 @@ public static class PreparationStatistics
     /// <param name="all">The number of training records at all hospitals; 0 if it is not known.</param>
     public static IEnumerable<string> Differences(Preparation preparation, Records records, long all)
     {
-        foreach (var note in ColumnChecks.WordsAmongNumbers(preparation, records))
-            yield return note;
         foreach (var input in preparation.Inputs.Where(input => records.Rows.Length >= EnoughToDiffer
             && Array.TrueForAll(records.Rows, records.Table.Find(input.Column)!.IsMissing)))
             yield return $"'{input.Column}' has no value for any patient of this hospital.";
@@ -194,77 +182,92 @@ public static class PreparationStatistics
             yield return new ColumnQuestion(new InputPlan(target.Event) { Kind = ColumnKind.Number });
         }
         if (target.Column.Length > 0)
-            yield return new ColumnQuestion(new InputPlan(target.Column)
-            {
-                Kind = target.Kind == OutcomeKind.Class ? ColumnKind.Category : ColumnKind.Auto,
-            });
+            yield return new ColumnQuestion(AsInput(target));
         foreach (var input in preparation.Inputs)
             yield return new ColumnQuestion(input);
     }
 
-    // gaps: the patients who lack the input in at least one record.
-    private static InputPlan? InputOf(InputPlan input, ColumnSummary summary, long gaps, ICollection<string>? notes)
+    internal static InputPlan AsInput(TargetPlan target) => new(target.Column)
     {
-        if (summary.Known == 0 && input.Values.IsEmpty)
-            return LeftOut("has no value in the rows that have a target", $" {OneRowAdvice}");
-        var marksMissing = input.Missing == MissingRule.Mean && gaps >= EnoughPatients;
-        if (input.Kind == ColumnKind.Category && !input.Values.IsEmpty)
-            return input with { MarksMissing = marksMissing };
-        if (input.Kind == ColumnKind.Number || input.Kind == ColumnKind.Auto && summary.Numbers >= summary.Texts)
-        {
-            if (summary.Deviation <= Rounding * Math.Abs(summary.Mean))
-                return gaps >= EnoughPatients ? Ticks() : LeftOut("has the same value for all patients");
-            var (centre, scale) = summary.IsBinary ? (0, 1) : (summary.Mean, summary.Deviation);
-            return input with
-            {
-                Kind = ColumnKind.Number,
-                Centre = input.Centre ?? centre,
-                Scale = input.Scale ?? scale,
-                Fill = summary.Mean,
-                Shares = summary.IsBinary && input.Centre is null && input.Scale is null ? [Rough(summary.Mean)] : [],
-                MarksMissing = marksMissing,
-            };
-        }
-        var words = summary.Words.Where(one => one.Patients >= EnoughPatients).ToImmutableArray();
-        var others = summary.PatientsOfWords - words.Sum(one => one.Patients);
-        if (summary.HasTooManyWords)
-            return LeftOut("has more different values than the secure sum can count",
-                $" {ColumnSummary.TooManyAdvice(input.Column)}");
-        if (words.IsEmpty)
-            return LeftOut($"has no value that {WordSums.SmallestGroup} patients of one hospital and {EnoughPatients} "
-                + "in all share, as in a column of names, or of numbers that are written as words",
-                " 'fedactors data describe' shows how to convert numbers. "
-                + $"Values of more than {WordSums.LongestValue} bytes do not count. To use such values, list them: "
-                + ColumnSummary.ListAdvice(input.Column));
-        if (words.Length == 1 && others < EnoughPatients)
-            return gaps >= EnoughPatients ? Ticks() : LeftOut("has the same value for nearly all patients");
-        if (others >= Math.Max(EnoughPatients, summary.PatientsOfWords / 20))
-            notes?.Add($"In '{input.Column}', up to {100.0 * others / summary.PatientsOfWords:0} % of the patients "
-                + "share one input for other values. These values are rare at each hospital, or longer than "
-                + $"{WordSums.LongestValue} bytes. To keep them apart, list all values: "
-                + ColumnSummary.ListAdvice(input.Column));
-        words = [.. words.OrderBy(one => one.Word, StringComparer.Ordinal)];
-        return input with
-        {
-            Kind = ColumnKind.Category,
-            Values = [.. words.Select(one => one.Word)],
-            Shares = [.. words.Skip(1).Select(one => Rough((double)one.Patients / summary.PatientsOfWords))],
-            HasOthers = others >= EnoughPatients,
-            MarksMissing = marksMissing,
-        };
+        Kind = target.Classes.IsEmpty ? ColumnKind.Number : ColumnKind.Category,
+        Values = target.Classes,
+    };
 
-        static double Rough(double share) => Math.Round(share, 2);
-
-        InputPlan? Ticks() =>
-            LeftOut("has one value for some patients, and is empty for the others",
-                $" {ColumnChecks.TickAdvice(input.Column)}");
-
-        InputPlan? LeftOut(string why, string advice = "")
+    // gaps: the patients who lack the input in at least one record.
+    private static InputPlan? InputOf(
+        InputPlan input, ColumnSummary summary, long gaps, int minimumCount, ICollection<string>? notes)
+    {
+        if (ExplainUseless(input, summary, gaps, minimumCount) is var (why, advice))
         {
+            // Without the column, the patients whom missing = drop has left out would silently return.
+            if (!input.IsOptional || input.Missing == MissingRule.Drop)
+                throw new FaultException(new Fault(FaultNumber.InputUnusable,
+                    $"The job lists '{input.Column}', but this column {why}.", "job.inputs",
+                    $"Remove it from the inputs, or correct the query.{advice}"));
             notes?.Add($"'{input.Column}' {why}. It is not an input.{advice}");
             return null;
         }
+        input = input with
+        {
+            MarksMissing = input.Missing == MissingRule.Mean && gaps >= EnoughPatients,
+            IsOptional = false,
+        };
+        if (input.Kind == ColumnKind.Category)
+            return KeepFrequentValues(input, summary, minimumCount, notes);
+        var (centre, scale) = summary.IsBinary ? (0, 1) : (summary.Mean, summary.Deviation);
+        return input with
+        {
+            Kind = ColumnKind.Number,
+            Centre = input.Centre ?? centre,
+            Scale = input.Scale ?? scale,
+            Fill = summary.Mean,
+            Shares = summary.IsBinary && input.Centre is null && input.Scale is null ? [RoundShare(summary.Mean)] : [],
+        };
     }
+
+    private static (string Why, string Advice)? ExplainUseless(
+        InputPlan input, ColumnSummary summary, long gaps, int minimumCount)
+    {
+        if (summary.Known == 0)
+            return ("has no value in the rows that have a target", $" {OneRowAdvice}");
+        var isCategory = input.Kind == ColumnKind.Category;
+        var isConstant = isCategory
+            ? summary.Words.Count(one => one.Patients > 0) == 1
+            : summary.Deviation <= Rounding * Math.Abs(summary.Mean);
+        if (isConstant && gaps >= EnoughPatients)
+            return ("has one value for some patients, and is empty for the others",
+                $" {ColumnChecks.TickAdvice(input.Column)}");
+        if (isConstant && input.Missing == MissingRule.Drop)
+            return ("has the same value for all patients who have one", " To select patients, write job.where.");
+        if (isConstant)
+            return ("has the same value for all patients", "");
+        if (isCategory && summary.Words.Count(one => one.Patients >= minimumCount) < 2)
+            return ($"has no two values with at least {minimumCount} patients each", " Group the rare values.");
+        return null;
+    }
+
+    private static InputPlan KeepFrequentValues(
+        InputPlan input, ColumnSummary summary, int minimumCount, ICollection<string>? notes)
+    {
+        var kept = summary.Words.RemoveAll(one => one.Patients < minimumCount);
+        var rare = summary.Words.Except(kept).Where(one => one.Patients > 0).Select(one => $"'{one.Word}'").ToList();
+        var reference = kept[0].Word;
+        if (rare.Count > 0)
+            notes?.Add($"Values of '{input.Column}' with fewer than {minimumCount} patients get no input: "
+                + $"{HospitalChecks.Some(rare)}. They count as {(input.MarksMissing ? "missing" : $"'{reference}'")}.");
+        if (reference != input.Values[0])
+            notes?.Add($"Too few patients have '{input.Values[0]}' in '{input.Column}', so the reference is "
+                + $"'{reference}'.");
+        double all = summary.Words.Sum(one => one.Patients);
+        return input with
+        {
+            Values = [.. kept.Select(one => one.Word)],
+            Shares = [.. kept.Skip(1).Select(one => RoundShare(one.Patients / all))],
+            NeedsCounts = false,
+        };
+    }
+
+    private static double RoundShare(double share) => Math.Round(share, 2);
 
     internal static Fault EventFault(string column) => new(FaultNumber.OneClassOnly,
         $"'{column}' does not tell who had the event: it is never true, or has other values than true and false.",
@@ -284,46 +287,22 @@ public static class PreparationStatistics
             return summaries[target.Event] is { IsBinary: true, Mean: > 0 } ? target
                 : throw new FaultException(EventFault(target.Event));
         var summary = summaries[target.Column];
-        var isText = summary.Texts > summary.Numbers;
-        var kind = target.Kind
-            ?? (isText ? OutcomeKind.Class : summary.IsBinary ? OutcomeKind.Binary : OutcomeKind.Real);
-        if (summary.HasTooManyWords && target.Classes.IsEmpty)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                $"The target '{target.Column}' has more different values than the secure sum can count.", "job.target",
-                "Group the values in the query, or list them: target { column = ..., classes = [...] }."));
-        if (kind != OutcomeKind.Class && (summary.Known == 0 || summary.Deviation == 0 && !isText))
+        var kind = target.Kind ?? (summary.IsBinary ? OutcomeKind.Binary : OutcomeKind.Real);
+        if (kind == OutcomeKind.Class ? summary.Words.Count(one => one.Patients > 0) < 2 : summary.Deviation == 0)
             throw new FaultException(new Fault(FaultNumber.OneClassOnly,
                 $"The target '{target.Column}' has the same value for all patients.", "job.target",
                 "Check the condition in the query that makes the target."));
-        if (kind == OutcomeKind.Binary && (isText || !summary.IsBinary))
+        if (kind == OutcomeKind.Binary && !summary.IsBinary)
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                $"The target '{target.Column}' has other values than true and false, or 1 and 0"
-                    + (summary.Words.Any(one => one.Word is not ("0" or "1"))
-                        ? $": {string.Join(", ", summary.Words.Take(4).Select(one => one.Word))}."
-                        : "."),
-                "job.target",
-                summary.Words.Select(one => one.Word).FirstOrDefault(ColumnChecks.IsMissingMark) is { } mark
-                    ? $"If '{mark}' means a missing value, say so in the query: "
-                        + $"read_csv('FILE', nullstr = ['', '{mark}'])."
-                    : "Say in the query what is true and what is false. Other values then count as missing: "
-                        + Sql.Replacing(target.Column,
-                            $"CASE {Sql.Name(target.Column)} WHEN ... THEN true WHEN ... THEN false END") + "."));
-        return kind switch
+                $"The target '{target.Column}' has other values than true and false, or 1 and 0.", "job.target",
+                "Write a condition in the query, and declare the column as a boolean."));
+        if (kind != OutcomeKind.Real)
+            return target with { Kind = kind };
+        return target with
         {
-            OutcomeKind.Class => target with
-            {
-                Kind = kind,
-                Classes = !target.Classes.IsEmpty ? target.Classes
-                    : [.. summary.Words.Select(one => one.Word).Order(StringComparer.Ordinal)],
-            },
-            OutcomeKind.Real => target with
-            {
-                Kind = kind,
-                Centre = target.Centre ?? summary.Mean,
-                Scale = target.Scale ?? summary.Deviation,
-            },
-            OutcomeKind.Binary or OutcomeKind.Survival or OutcomeKind.Nothing => target with { Kind = kind },
-            _ => throw new InvalidOperationException($"Unknown kind of outcome: {kind}."),
+            Kind = kind,
+            Centre = target.Centre ?? summary.Mean,
+            Scale = target.Scale ?? summary.Deviation,
         };
     }
 }

@@ -102,12 +102,12 @@ public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) :
         ((int)sums[0], Digits.Count(sums[1..]), Digits.Count(sums[(1 + Digits.OfCount)..]));
 }
 
-/// <summary>A summary of a column: how many values are known, their sums, and the frequent words.</summary>
+/// <summary>A summary of a column: how many values are known, their sums, and the patients of each value.</summary>
 /// <param name="Input">The column, its range and its transform.</param>
 public sealed record ColumnQuestion(InputPlan Input) : Question
 {
-    private const int TextsAt = 0, NumbersAt = 1, KnownAt = 2;
-    private const int OthersAt = KnownAt + Digits.OfCount;          // numbers other than 0 and 1; patients of words
+    private const int KnownAt = 0;
+    private const int OthersAt = KnownAt + Digits.OfCount;          // numbers other than 0 and 1
     private const int SumAt = OthersAt + Digits.OfCount;
     private const int SquaresAt = SumAt + Digits.OfReal;
     private const int WordsAt = SquaresAt + Digits.OfReal;
@@ -115,15 +115,14 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     // This many numbers fit into the processor's first-level cache.
     private const int RowsAtOnce = 1024;
 
-    // A column of numbers has no words, which saves most of the answer.
-    public override int Length => Input.Kind == ColumnKind.Number ? WordsAt : WordsAt + WordSums.Length;
+    public override int Length => WordsAt + Input.Values.Length * Digits.OfCount;
 
     internal override IEnumerable<string> Columns => [Input.Column];
 
     public override void Count(Records records, Span<double> into)
     {
         var column = records.Table.Find(Input.Column)!;
-        var asNumber = IsNumber(column);
+        var asNumber = Input.Kind != ColumnKind.Category;
         var (rows, numbers) = (records.InTableOrder.Rows, new double[RowsAtOnce]);
         var sums = new NumberSums { Known = asNumber ? 0 : rows.Count(row => !column.IsMissing(row)) };
         for (var first = 0; asNumber && first < rows.Length; first += numbers.Length)
@@ -133,16 +132,15 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
             sums = sums.With(numbers.AsSpan(0, part.Length));
         }
         var (known, others, sum, squares) = sums;
-        List<(string Word, int Patients)> words = asNumber ? [] : [.. WordsOf(records, column)];
-        others += words.Sum(one => (long)one.Patients);
-        // An empty column holds neither words nor numbers.
-        into[asNumber ? NumbersAt : TextsAt] = Math.Min(1, known);
         Digits.AddCount(into[KnownAt..], known);
         Digits.AddCount(into[OthersAt..], others);
         Digits.AddReal(into[SumAt..], sum);
         Digits.AddReal(into[SquaresAt..], squares);
-        if (!asNumber && into.Length > WordsAt)
-            WordSums.AddFrequent(words, into[WordsAt..]);
+        if (asNumber)
+            return;
+        var patients = WordsOf(records, column).ToDictionary();
+        foreach (var (k, value) in Input.Values.Index())
+            Digits.AddCount(into[(WordsAt + k * Digits.OfCount)..], patients.GetValueOrDefault(value));
     }
 
     /// <summary>The summary over all hospitals.</summary>
@@ -152,15 +150,12 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         var mean = known == 0 ? 0 : Digits.Real(sums[SumAt..]) / known;
         var variance = known == 0 ? 0 : Digits.Variance(known, sums[SumAt..], sums[SquaresAt..]);
         var others = Digits.Count(sums[OthersAt..]);
-        var words = sums.Length > WordsAt ? WordSums.Read(sums[WordsAt..]) : [];
-        var isFull = sums.Length > WordsAt && WordSums.IsFull(sums[WordsAt..], words);
+        var words = ImmutableArray.CreateBuilder<ValueCount>();
+        foreach (var (k, value) in Input.Values.Index())
+            words.Add(new ValueCount(value, Digits.Count(sums[(WordsAt + k * Digits.OfCount)..])));
+        var isBinary = others == 0 && Input.Kind != ColumnKind.Category;
         return new ColumnSummary(
-            Input.Column, (int)sums[TextsAt], (int)sums[NumbersAt], known, others == 0, mean,
-            Math.Sqrt(Math.Max(0, variance)), isFull ? [] : [.. words])
-        {
-            PatientsOfWords = others,
-            HasTooManyWords = isFull,
-        };
+            Input.Column, known, isBinary, mean, Math.Sqrt(Math.Max(0, variance)), words.ToImmutable());
     }
 
     /// <summary>The summary of one hospital.</summary>
@@ -172,12 +167,9 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     }
 
     /// <summary>Finds the rows that the summary does not count as known.</summary>
-    internal Func<int, bool> GapsIn(Table table) => table.Find(Input.Column) is var column && IsNumber(column!)
+    internal Func<int, bool> GapsIn(Table table) => table.Find(Input.Column) is var column && Input.Kind != ColumnKind.Category
         ? row => double.IsNaN(PreparedTable.NumberOf(Input, column!, row))
         : column!.IsMissing;
-
-    private bool IsNumber(Column column) =>
-        Input.Kind == ColumnKind.Number || Input.Kind == ColumnKind.Auto && !column.HoldsWords;
 
     private static IEnumerable<(string, int)> WordsOf(Records records, Column column)
     {
@@ -218,28 +210,12 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     }
 }
 
-/// <param name="Texts">Hospitals where the column holds words.</param>
-/// <param name="Numbers">Hospitals where it holds numbers.</param>
 /// <param name="Known">Records with a value.</param>
 /// <param name="IsBinary">Whether all numbers are 0 or 1.</param>
 /// <param name="Deviation">The standard deviation of the numbers.</param>
-/// <param name="Words">Words that enough patients have, the most frequent first.</param>
+/// <param name="Words">The declared values of a category, in their order.</param>
 public sealed record ColumnSummary(
-    string Column, int Texts, int Numbers, long Known, bool IsBinary, double Mean, double Deviation,
-    ImmutableArray<(string Word, int Hospitals, long Patients)> Words)
-{
-    /// <summary>For words: the patients of all words together, also of those that are not listed. A patient with
-    /// several words counts once for each.</summary>
-    public long PatientsOfWords { get; init; }
+    string Column, long Known, bool IsBinary, double Mean, double Deviation, ImmutableArray<ValueCount> Words);
 
-    /// <summary>Whether the hospitals have more frequent words than the sum has room for. No word is listed then.
-    /// </summary>
-    public bool HasTooManyWords { get; init; }
-
-    /// <summary>What to do about a column with too many words.</summary>
-    public static string TooManyAdvice(string column) =>
-        $"Group the values in the query, for example left({Sql.Name(column)}, 3). Or list the important ones: "
-        + ListAdvice(column);
-
-    internal static string ListAdvice(string column) => $"inputs {{ \"*\" {{}}, \"{column}\" {{ values = [...] }} }}.";
-}
+/// <summary>The patients who have a value in at least one record.</summary>
+public sealed record ValueCount(string Word, long Patients);

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 
 namespace FedActors.Analyses.Describe;
@@ -13,7 +11,7 @@ public sealed record Questionnaire(ImmutableArray<Question> Questions) : ITableQ
 
     public Readiness Check(JobPatients patients)
     {
-        if (FindMisfit(patients.Train.Table) is { } fault)
+        if (PreparedTable.Missing(Questions.SelectMany(one => one.Columns), patients.Train.Table) is { } fault)
             return new Readiness(fault, 1);
         return new Readiness(null, 1) { Notes = patients.WantsAdvice ? [.. Advise(patients)] : [] };
     }
@@ -27,24 +25,12 @@ public sealed record Questionnaire(ImmutableArray<Question> Questions) : ITableQ
     public ValueTask<IClipsPatients> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
         new(new ClippedCounts([.. Questions.Cast<GroupsQuestion>()], patients.Train));
 
-    private Fault? FindMisfit(Table table)
-    {
-        if (PreparedTable.Missing(Questions.SelectMany(question => question.Columns), table) is { } missing)
-            return missing;
-        if (Questions is not [_, PatientsQuestion { Who: var who }, ..])
-            return null;
-        // The first sum has shown which columns hold numbers at most hospitals, and which hold words.
-        var known = who.Inputs.RemoveAll(input => input.Kind == ColumnKind.Category && input.Values.IsEmpty);
-        return PreparedTable.Misfit(who with { Inputs = known }, table);
-    }
-
     private IEnumerable<string> Advise(JobPatients patients)
     {
         if (Questions is not [_, PatientsQuestion { Pooled: { } pooled } described, ..])
             return [];
         var all = Records.All([patients.Train, patients.Test]);
-        return ColumnChecks.WordsAmongNumbers(described.Who, all)
-            .Concat(ColumnChecks.OutOfRange(described.Who, all.Table))
+        return ColumnChecks.OutOfRange(described.Who, all.Table)
             .Union(PreparationStatistics.Differences(pooled, all, described.PooledRecords));
     }
 

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 
 namespace FedActors.Analyses.Export;
@@ -27,13 +28,11 @@ public static class OnnxFile
     private static IEnumerable<string> Number(OnnxGraph graph, InputPlan input)
     {
         var value = graph.Input(input.Column, OnnxGraph.Doubles);
+        var codes = input.MissingCodes.Select(Column.NumberOf).Where(double.IsFinite).ToList();
         // ONNX Runtime warns of a constant that nothing uses.
-        var missing = input is { Minimum: null, Maximum: null, Transform: Transform.None } ? ""
-            : graph.Constant(double.NaN);
-        if (input.Minimum is { } minimum)
-            value = graph.Add("Where", graph.Add("Less", value, graph.Constant(minimum)), missing, value);
-        if (input.Maximum is { } maximum)
-            value = graph.Add("Where", graph.Add("Greater", value, graph.Constant(maximum)), missing, value);
+        var missing = codes.Count == 0 && input.Transform == Transform.None ? "" : graph.Constant(double.NaN);
+        foreach (var code in codes)
+            value = graph.Add("Where", graph.Add("Equal", value, graph.Constant(code)), missing, value);
         if (input.Transform == Transform.Log)
             value = graph.Add("Log",
                 graph.Add("Where", graph.Add("Greater", value, graph.Constant(0)), value, missing));

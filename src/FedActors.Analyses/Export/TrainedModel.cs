@@ -73,7 +73,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             ["kind"] = EnumText.Of(Model.Kind),
             ["formula"] = Formula,
             ["preparation"] = isExternal ? "" : "number: (value - centre) / scale, with fill for a missing value; "
-                + "with transform log, of the logarithm. A number outside minimum and maximum, or without a logarithm, "
+                + "with transform log, of the logarithm. A value in missingCodes, or a number without a logarithm, "
                 + "is missing. category: one input for each value but the first, "
                 + "1 if the column has it, else 0. The inputs stand in the order of the columns.",
             ["inputs"] = new JsonArray([.. Model.Features.Select(feature => JsonValue.Create(feature))]),
@@ -183,16 +183,24 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     private static IEnumerable<T> Numbers<T>(JsonNode? array) =>
         array?.AsArray().Select(value => value!.GetValue<T>()) ?? [];
 
-    /// <summary>The same table with words as the model knows them. The query of the training may have written m for M,
-    /// 1.0 for 1, or 1 for yes.</summary>
-    public Table Known(Table table) => table with
+    /// <summary>The same table with values as the model knows them. Declared codes become missing. The query of the
+    /// training may have written m for M, 1.0 for 1, or 1 for yes.</summary>
+    public Table Known(Table table)
     {
-        Columns = [.. table.Columns.Select(column => column.IsText && Preparation.Inputs.FirstOrDefault(input =>
-            (input.Kind == ColumnKind.Category || column.HoldsWords)
-            && input.Column.Equals(column.Name, StringComparison.OrdinalIgnoreCase)) is { } input
-            ? column.With(word => KnownWord(input, word))
-            : column)],
-    };
+        var inputs = Preparation.Inputs.ToDictionary(input => input.Column, StringComparer.OrdinalIgnoreCase);
+        return table with { Columns = [.. table.Columns.Select(Translate)] };
+
+        Column Translate(Column column)
+        {
+            if (!inputs.TryGetValue(column.Name, out var input))
+                return column;
+            if (column.IsText)
+                return column.With(word => input.MissingCodes.Contains(word) ? null : KnownWord(input, word));
+            var isGap = DictionaryCheck.FindGaps(column, input.MissingCodes);
+            var numbers = Enumerable.Range(0, table.Rows).Select(row => isGap(row) ? double.NaN : column.Number(row));
+            return input.MissingCodes.IsEmpty ? column : new Column(column.Name, [.. numbers]);
+        }
+    }
 
     private static string KnownWord(InputPlan input, string word)
     {

@@ -19,6 +19,10 @@ public sealed class RowFilter
     /// <summary>The columns that the filter reads, as the dictionary spells them.</summary>
     public ImmutableArray<string> Columns { get; }
 
+    /// <summary>The filter of a job.</summary>
+    /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
+    public static RowFilter Parse(JobPlan job) => Parse(job.Where, new DataDictionary(job.Dictionary).Find);
+
     /// <param name="text">Empty to keep every row.</param>
     /// <param name="dictionary">Finds the declaration of a column; null if there is none.</param>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>

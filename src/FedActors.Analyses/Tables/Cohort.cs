@@ -12,13 +12,26 @@ using System.Security.Cryptography;
 using System.Text;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 
 namespace FedActors.Analyses.Tables;
 
 /// <summary>One hospital's records.</summary>
-public sealed record HospitalRecords(HospitalId Hospital, Records Train, Records Test);
+public sealed record HospitalRecords(HospitalId Hospital, Records Train, Records Test)
+{
+    /// <summary>The patients that the job's <c>where</c> excludes.</summary>
+    public int Excluded { get; init; }
+
+    /// <summary>The records that a filter keeps, with the columns of <paramref name="table"/>.</summary>
+    public HospitalRecords Select(Func<Records, Records> filter, Table table)
+    {
+        var train = filter(Train) with { Table = table };
+        var test = filter(Test) with { Table = table };
+        return this with { Train = train, Test = test, Excluded = Train.Count + Test.Count - train.Count - test.Count };
+    }
+}
 
 /// <summary>The patients of a query, by hospital.</summary>
 /// <param name="Hospitals">Sorted by id. Each has training patients.</param>
@@ -50,21 +63,16 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     /// <summary>What the user should know, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; private init; } = [];
 
-    /// <summary>
-    /// The test patients of all hospitals and of none, as if they belonged to one hospital that trains.
-    /// </summary>
-    public Cohort OfTestPatients
+    /// <summary>The records that a filter keeps, with only the columns of a dictionary.</summary>
+    public Cohort Select(Func<Records, Records> filter, DataDictionary dictionary)
     {
-        get
+        var table = Table.Keep(dictionary);
+        return this with
         {
-            var tests = Together(Hospitals.Select(one => one.Test).Append(OfNoHospital));
-            var none = new Records(Table, [], []);
-            return this with
-            {
-                Hospitals = [new HospitalRecords(new HospitalId("tests"), tests, none)],
-                OfNoHospital = none,
-            };
-        }
+            Hospitals = [.. Hospitals.Select(one => one.Select(filter, table))],
+            OfNoHospital = filter(OfNoHospital) with { Table = table },
+            Table = table,
+        };
     }
 
     /// <summary>The training records and the test records of each hospital.</summary>
@@ -90,14 +98,12 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     }
 
     /// <param name="only">The hospital of all rows; null if the column hospital names it.</param>
-    /// <param name="cleans">Whether placeholders such as 999 count as missing. Never with a privacy ledger, because
-    /// other patients' values decide what a placeholder is.</param>
     /// <param name="where">The query, for faults.</param>
     /// <param name="isFold">Whether this is one part of a cross-validation. Each patient then tests in one part only.
     /// Rows without a hospital would test in every part, so they are left out.</param>
     /// <exception cref="FaultException">FA-20nn: a column with a special meaning is missing or wrong.</exception>
     public static Cohort Of(
-        Table table, HospitalId? only, KeyedHoldout holdout, bool cleans, string where, bool isFold = false)
+        Table table, HospitalId? only, KeyedHoldout holdout, string where, bool isFold = false)
     {
         var roles = new PatientRoles(table, where);
         if (only is null && roles.HospitalColumn is null)
@@ -110,26 +116,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             .Where(one => one.Advice is not null)
             .Select(one => $"The numbers of '{one.Name}' may be too small. {one.Advice}").ToList();
         notes.AddRange(table.Notes);
-        if (table.Columns.Where(column => column.Name.EndsWith("_concept_id", StringComparison.OrdinalIgnoreCase)
-            && !column.IsText).Select(column => column.Name).ToList() is [var concept, ..] concepts)
-            notes.Add("These columns hold codes of OMOP, but count as numbers unless the job lists their values: "
-                + $"{HospitalChecks.Some(concepts)}. In the query, write {concept}::text AS {concept}. "
-                + $"After a *, write: * REPLACE ({concept}::text AS {concept}).");
         var hospitals = only is { } own ? [own] : HospitalsOf(roles.HospitalColumn!, notes, where);
         CheckNumbers(table, roles, where);
-        if (cleans
-            && table.Columns.Count(column => column.Words.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                "The line with the names of the columns is repeated among the patients.", where,
-                "Remove this line from the file."));
-        if (cleans)
-            table = Placeholders.Remove(table, only is not null
-                ? [("", [.. Enumerable.Range(0, table.Rows)])]
-                : [.. Enumerable.Range(0, table.Rows).ToLookup(HospitalAt).Select(rows =>
-                    (rows.Key < 0 ? "" : $"{hospitals[rows.Key]}", rows.ToArray()))], notes);
-        notes.AddRange(table.Columns.AsParallel().AsOrdered()
-            .Select(column => NumberChecks.FarValuesOrDoubt(column, table.Rows))
-            .OfType<string>());
         var (patientOf, patients, rowKeys) = Identify(table, roles);
         var orderKeys = rowKeys?.ToArray();
         var copies = roles.PatientColumn is null ? TellApart(rowKeys!, HospitalAt) : 0;

@@ -58,13 +58,6 @@ public static partial class ColumnChecks
 
     private const string NamesOfPeople = "looks like the names of people";
 
-    private static readonly string[][] Synonyms =
-    [
-        ["m", "male", "man", "männlich"], ["f", "female", "woman", "weiblich"], ["w", "female", "woman", "weiblich"],
-        ["y", "yes", "ja", "oui", "true"], ["n", "no", "nein", "non", "false"], ["pos", "positive", "positiv"],
-        ["neg", "negative", "negativ"], ["dead", "died", "deceased"], ["alive", "living"],
-    ];
-
     /// <summary>Whether a word usually stands for a missing value.</summary>
     public static bool IsMissingMark(string word) =>
         word.ToUpperInvariant() is "NA" or "N/A" or "#N/A" or "NAN" or "NULL" or "?" or "."
@@ -159,20 +152,6 @@ public static partial class ColumnChecks
             ? $"'{one}' and '{other}' are different values. To make them one, write: "
                 + $"{Sql.Replacing(column, $"lower({Sql.Name(column)})")}."
             : null;
-
-    /// <summary>What to do about words that probably mean the same, such as M, m and male. Null if there are none.
-    /// </summary>
-    public static string? SpellingAdvice(string column, IReadOnlyList<string> words) =>
-        Synonyms.Select(same => words.Where(word => same.Contains(word, StringComparer.OrdinalIgnoreCase))
-                .Distinct(StringComparer.OrdinalIgnoreCase).ToList()).FirstOrDefault(same => same.Count > 1)
-            is [var one, var other, ..]
-            ? $"'{one}' and '{other}' are different values. If they mean the same, give them one form in the query: "
-                + $"{Sql.Replacing(column, $"CASE lower({Sql.Name(column)}) WHEN ... THEN ... END")}."
-            : CaseAdvice(column, words);
-
-    /// <summary>Whether a word says that nobody knows the answer. In an input, such a word is a useful value.</summary>
-    public static bool MeansUnknown(string word) => word.ToUpperInvariant() is "UNKNOWN" or "UNK" or "NOT KNOWN"
-        or "MISSING" or "LOST" or "LOST TO FOLLOW-UP" or "UNBEKANNT" or "INCONNU" or "DESCONOCIDO";
 
     /// <summary>Why a column should not be an input; null if nothing is suspicious.</summary>
     /// <param name="rows">Training records of all hospitals.</param>
@@ -276,7 +255,7 @@ public static partial class ColumnChecks
     /// <param name="mayQuote">Whether the sentence may give the names of files instead of the numbers of rows.</param>
     public static string? WithoutTarget(TargetPlan target, Table table, bool mayQuote)
     {
-        var column = table.WithTarget(target).Find(target.Name);
+        var column = table.Find(target.Name);
         var files = mayQuote ? table.Files : null;
         string[] rows = [.. Enumerable.Range(0, column is null ? 0 : table.Rows).Where(row => column!.IsMissing(row))
             .Select(row => files?.Text(row) ?? $"row {row + 1}")];
@@ -293,8 +272,6 @@ public static partial class ColumnChecks
             var words = !column.IsText ? 0 : records.Rows.Count(row =>
                 !column.IsMissing(row) && double.IsNaN(column.Number(row)));
             var limit = $"ltrim({Sql.Name(column.Name)}, '<>= ')";
-            if (words > 0 && column.HasDecimalCommas)
-                limit = $"replace({limit}, ',', '.')";
             if (words > 0)
                 yield return $"Words in '{input.Column}': {words:#,0}. "
                     + "The job needs numbers, so they count as missing."
@@ -317,28 +294,34 @@ public static partial class ColumnChecks
         }
     }
 
-    /// <summary>Which columns have numbers that the job's range or logarithm makes missing, one sentence
-    /// each.</summary>
+    /// <summary>Which columns have numbers that the job's logarithm makes missing, one sentence each.</summary>
     public static IEnumerable<string> OutOfRange(Preparation preparation, Table table)
     {
-        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number
-            && (input.Minimum is not null || input.Maximum is not null || input.Transform != Transform.None)))
+        foreach (var input in preparation.Inputs.Where(input => input.Transform == Transform.Log))
         {
-            var (column, plain) = (table.Find(input.Column)!, input with { Transform = Transform.None });
-            var (outside, notPositive) = (0, 0);
-            foreach (var row in Enumerable.Range(0, table.Rows).Where(row => !double.IsNaN(column.Number(row))))
-            {
-                if (double.IsNaN(PreparedTable.NumberOf(plain, column, row)))
-                    outside++;
-                else if (double.IsNaN(PreparedTable.NumberOf(input, column, row)))
-                    notPositive++;
-            }
-            if (outside > 0)
-                yield return $"Values of '{input.Column}' outside its minimum and maximum: {outside:#,0}. They count "
-                    + "as missing. If they are real, widen the range.";
+            var column = table.Find(input.Column)!;
+            var notPositive = Enumerable.Range(0, table.Rows).Count(row => column.Number(row) <= 0);
             if (notPositive > 0)
                 yield return $"Values of '{input.Column}' that are 0 or less: {notPositive:#,0}. They have no "
                     + "logarithm, so they count as missing. To keep a 0, add a small number in the query.";
+        }
+    }
+
+    /// <summary>For new patients: numbers far from those that the model has learnt from, one sentence each.</summary>
+    public static IEnumerable<string> FarFromModel(Preparation preparation, Records records)
+    {
+        const int Deviations = 10;
+        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number))
+        {
+            var column = records.Table.Find(input.Column)!;
+            var far = records.Rows.Select(row => PreparedTable.NumberOf(input, column, row)).Count(IsFar);
+            if (far > 0)
+                yield return $"Values of '{input.Column}' that lie far from those of the training: {far:#,0}. They "
+                    + "count as they are. Check their unit. If they mean unknown, make them NULL with --query.";
+
+            bool IsFar(double value) => input.Shares.IsEmpty
+                ? Math.Abs((value - input.Centre!.Value) / input.Scale!.Value) > Deviations
+                : value is < 0 or > 1;
         }
     }
 
@@ -354,9 +337,6 @@ public static partial class ColumnChecks
                     + $"They count as the mean.{(input.Shares.IsEmpty ? "" : $" {TickAdvice(input.Column)}")}";
             else if (input.MarksMissing && empty == records.Rows.Length && empty >= Enough)
                 yield return $"'{input.Column}' is empty in every row.";
-            if (input.HasOthers && records.Rows.Count(PreparedTable.IsUnlisted(input, column)) is > 0 and var others)
-                yield return $"Words in '{input.Column}' that count as '{input.Others}': {others:#,0} of "
-                    + $"{records.Rows.Length:#,0}. The model knows {HospitalChecks.Some(input.Values, 5)}.";
         }
     }
 
@@ -368,7 +348,7 @@ public static partial class ColumnChecks
             var column = records.Table.Find(input.Column)!;
             if (!input.MarksMissing && records.Rows.Count(column.IsMissing) is > 0 and var empty)
                 yield return $"Empty cells in '{input.Column}': {empty:#,0}. They count as '{input.Values[0]}'.";
-            if (!input.HasOthers && records.Rows.Count(PreparedTable.IsUnlisted(input, column)) is > 0 and var unknown)
+            if (records.Rows.Count(PreparedTable.IsUnlisted(input, column)) is > 0 and var unknown)
                 yield return $"Words in '{input.Column}' that the model does not know: {unknown:#,0}. They count as "
                     + (input.MarksMissing ? "missing." : $"'{input.Values[0]}'.");
         }

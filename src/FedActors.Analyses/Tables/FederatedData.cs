@@ -34,7 +34,8 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
     /// <exception cref="FaultException">FA-20nn: the patients cannot be trained on or tested on.</exception>
     public static FederatedData Of(Cohort cohort, Preparation preparation, string where)
     {
-        var leftOut = new List<PatientsLeftOut>();
+        var leftOut = cohort.Hospitals.Where(one => one.Excluded > 0)
+            .Select(one => new PatientsLeftOut($"{one.Hospital}", one.Excluded, "where")).ToList();
         // Hospitals that train come first, so that their test rows are easy to find.
         var hospitals = cohort.Hospitals.Select(one => new HospitalRecords(
                 one.Hospital, Usable(one.Train, $"{one.Hospital}"), Usable(one.Test, $"{one.Hospital}")))

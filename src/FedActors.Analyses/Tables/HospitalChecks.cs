@@ -6,7 +6,6 @@
 
 using System.Text.RegularExpressions;
 using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 
@@ -130,23 +129,6 @@ public static partial class HospitalChecks
     /// <summary>The first entries of a list, and how many more there are.</summary>
     public static string Some(IReadOnlyList<string> all, int most = 10) =>
         string.Join(", ", all.Take(most)) + (all.Count > most ? $" and {all.Count - most:#,0} more" : "");
-
-    /// <summary>The refusal of a target that is yes or no at some hospitals, or for nearly all patients, but not for
-    /// all. Else null.</summary>
-    /// <param name="hospitals">The rows of each hospital.</param>
-    public static Fault? OwnTarget(Column target, IReadOnlyList<(string Hospital, int[] Rows)> hospitals, string where)
-    {
-        var odd = hospitals.Select(one => (one.Hospital, Count: one.Rows.Count(row =>
-            !target.IsMissing(row) && target.Number(row) is not (0 or 1)))).Where(one => one.Count > 0).ToList();
-        var isEverywhere = odd.Count == hospitals.Count(one => one.Rows.Length > 0)
-            && odd.Sum(one => one.Count) > hospitals.Sum(one => one.Rows.Length) / 50;
-        return odd.Count == 0 || isEverywhere ? null : new Fault(FaultNumber.ValueNotAllowed,
-            $"The target '{target.Name}' has other values than true and false, or 1 and 0. Records with such a value: "
-            + $"{Some([.. odd.Select(one => $"{one.Count:#,0} at {one.Hospital}")])}.", where,
-            "'fedactors data describe' shows the values. If a line of the file is not a patient, remove the line. If a "
-            + "hospital has its own codes, translate them in the query: "
-            + $"{Sql.Replacing(target.Name, "CASE hospital WHEN ... THEN ... ELSE ... END")}.");
-    }
 
     // Few different numbers are codes, such as 1 and 2 for sex. They are compared like words.
     private static string? OwnNumbers(Column column, IReadOnlyList<(string Hospital, int[] Rows)> hospitals)

@@ -1,4 +1,5 @@
 //  Numbers that are not measurements on one scale
+//      far group:  a wide gap lies between most values and the others, as with 999 for unknown.
 //      two units:  the values fall into two groups, and a factor of more than 5 lies between them.
 //      dates:      whole numbers such as 19540312.
 //      codes:      whole numbers in a column with a name such as ward or zip.
@@ -20,48 +21,65 @@ internal static partial class NumberChecks
     // Fewer different values can be doses or codes.
     private const int FewValues = 5;
 
-    [GeneratedRegex(@"(?i)^ward$|(^|[_ .-])(zip|plz|postcode|icd\d*|drg|code)$")]
+    [GeneratedRegex(@"(?i)^ward$|(^|[_ .-])(zip|plz|postcode|icd\d*|drg|code|concept_id)$")]
     private static partial Regex NameOfCode();
 
-    [GeneratedRegex(@"(?i)(units?|einheit|uom)$")]
-    private static partial Regex NameOfUnit();
-
-    [GeneratedRegex(@"(?i)^\S+/\S*(l|h|min|kg)$|^(kg|lbs?|cm|in|°[CF])$")]
-    private static partial Regex Unit();
-
-    /// <summary>The sentence of <see cref="Placeholders.FarValues"/>, or else of <see cref="Doubt"/>.</summary>
-    public static string? FarValuesOrDoubt(Column column, int rows)
+    /// <summary>A sentence about such a column; else null. Of a large table, only some rows are checked.</summary>
+    public static string? Doubt(Column column, int rows)
     {
-        var sample = column.HoldsWords || PatientRoles.IsRole(column.Name) ? null : column.SortedSample(rows);
-        return Placeholders.FarValues(column, rows, sample) ?? Doubt(column, rows, sample);
-    }
-
-    /// <summary>A sentence about such a column, or about a column that names several units. Else null. Of a large
-    /// table, only some rows are checked.</summary>
-    /// <param name="sample">The column's <see cref="Column.SortedSample"/>, if the caller already has it.</param>
-    public static string? Doubt(Column column, int rows, List<double>? sample = null)
-    {
-        var name = Sql.Name(column.Name);
-        if (PatientRoles.IsRole(column.Name))
+        if (PatientRoles.IsRole(column.Name) || column.HoldsWords)
             return null;
-        if (column.HoldsWords)
-            return NameOfUnit().IsMatch(column.Name)
-                && column.Words.Distinct(StringComparer.OrdinalIgnoreCase).Count(Unit().IsMatch) > 1
-                ? $"'{column.Name}' names several units. Convert the values to one unit in the query: "
-                    + $"CASE {name} WHEN ... THEN ... END."
-                : null;
-        var values = sample ?? column.SortedSample(rows);
+        var name = Sql.Name(column.Name);
+        var values = column.SortedSample(rows);
+        if (values.Count < Enough)
+            return null;
+        (values[0], values[^1]) = column.Range(rows);
         var bins = values.CountBy(value => value).Select(same => (same.Key, same.Key, (long)same.Value)).ToList();
         var areWhole = bins.Count > 2 && values.TrueForAll(double.IsInteger);
-        return areWhole && values.Count >= Enough && values.TrueForAll(IsDate)
-                ? $"'{column.Name}' seems to hold dates, but counts as a number. Compute an age or a number of days "
-                    + $"from strptime({name}::text, '%Y%m%d')."
-            : areWhole && NameOfCode().IsMatch(column.Name)
-                ? $"'{column.Name}' counts as a number, unless the job lists its values. If it holds codes, write: "
-                    + $"{Sql.Replacing(column.Name, $"{name}::text")}."
-            : HaveTwoScales(bins) ? TwoScalesAdvice(column.Name)
-            : null;
+        if (areWhole && values.TrueForAll(IsDate))
+            return $"'{column.Name}' seems to hold dates, but counts as a number. Compute an age or a number of days "
+                + $"from strptime({name}::text, '%Y%m%d').";
+        if (areWhole && NameOfCode().IsMatch(column.Name))
+            return $"'{column.Name}' counts as a number. If it holds codes, declare it as a category, or write: "
+                + $"{Sql.Replacing(column.Name, $"{name}::text")}.";
+        if (HasFarTop(values))
+            return AdviseOnFarGroup(column.Name, "largest");
+        if (HasLoneNegative(values) || HasFarTop([.. values.Select(value => -value).Reverse()]))
+            return AdviseOnFarGroup(column.Name, "smallest");
+        return HaveTwoScales(bins) ? TwoScalesAdvice(column.Name) : null;
     }
+
+    private static string AdviseOnFarGroup(string column, string end) =>
+        $"In '{column}', a group of values lies far from the rest: the {end} ones. They count as they are. If they "
+            + "mean unknown, declare them in the dictionary: missing = [CODE]. If they are wrong, or have another "
+            + "unit, correct them in the query.";
+
+    // Compares each gap above the median with the range of all values below the gap. A long tail, or a short scale
+    // such as doses, has wide gaps too. So a gap must be wider there.
+    private static bool HasFarTop(List<double> sorted)
+    {
+        var different = 0;
+        for (var k = 1; k < sorted.Count; k++)
+        {
+            var gap = sorted[k] - sorted[k - 1];
+            if (gap == 0 || ++different < 2 || 2 * k < sorted.Count)
+                continue;
+            var isGroup = sorted.Count - k >= FewValues || k + 1 < sorted.Count && sorted[k + 1] == sorted[k];
+            var widths = (isGroup, different >= Enough) switch
+            {
+                (true, true) => 0.5,
+                (true, false) => 2,
+                _ => 3,
+            };
+            if (gap > widths * (sorted[k - 1] - sorted[0]))
+                return true;
+        }
+        return false;
+    }
+
+    // One negative value, several times, in a measurement that is otherwise above 0.
+    private static bool HasLoneNegative(List<double> sorted) =>
+        sorted[1] < 0 && sorted.Find(value => value != sorted[0]) > 0 && sorted.Distinct().Count() > Enough;
 
     /// <summary>Whether positive values fall into two groups with a wide gap between them. Zeros do not count.
     /// </summary>

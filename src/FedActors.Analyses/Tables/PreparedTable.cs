@@ -12,9 +12,6 @@ namespace FedActors.Analyses.Tables;
 /// <summary>Applies a job's preparation to records.</summary>
 public static class PreparedTable
 {
-    /// <summary>A hospital reports a value as a category only if this many of its patients have it.</summary>
-    internal const int SmallestCategory = 5;
-
     // This many rows with a few dozen inputs fit into the processor's second-level cache.
     private const int RowsInPart = 256;
 
@@ -22,8 +19,8 @@ public static class PreparedTable
     private const double Largest = 1e30;
 
     // Writes one column's inputs for some rows. "inputs" has all inputs of these rows, row after row, and begins with
-    // zeros. Returns whether a value is missing.
-    private delegate bool Fill(ReadOnlySpan<int> rows, Span<double> inputs);
+    // zeros.
+    private delegate void Fill(ReadOnlySpan<int> rows, Span<double> inputs);
 
     /// <summary>Why these columns cannot be prepared; null if they can.</summary>
     /// <param name="isPrivate">Whether the job has noise. The answer then depends on the names only, because it leaves
@@ -120,27 +117,18 @@ public static class PreparedTable
                 : CategoryFillOf(input, column, first, width));
             at += input.Inputs.Length;
         }
-        var isMissing = new bool[fills.Count];
         // A thread fills the rows of one part in a small buffer. Then it copies each whole row to its place.
         var (step, parts) = (Math.Min(RowsInPart, rows.Length), (rows.Length + RowsInPart - 1) / RowsInPart);
         Parallel.For(0, parts, () => new double[step * width], (part, _, inputs) =>
         {
             var some = rows.AsSpan(part * step, Math.Min(step, rows.Length - part * step));
             Array.Clear(inputs);
-            for (var k = 0; k < isMissing.Length; k++)
-            {
-                if (fills[k](some, inputs))
-                    isMissing[k] = true;
-            }
+            foreach (var fill in fills)
+                fill(some, inputs);
             for (var i = 0; i < some.Length; i++)
                 inputs.AsSpan(i * width, width).CopyTo(values.AsSpan(places[part * step + i] * width));
             return inputs;
         }, _ => { });
-        if (preparation.Inputs.Where((input, k) => isMissing[k] && input.Missing == MissingRule.Refuse).FirstOrDefault()
-            is { } refused)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                $"A value of '{refused.Column}' is missing.", where,
-                "Fill it in, leave the patient out (missing = drop), or let the mean stand for it (missing = mean)."));
         return new PatientTable([.. names], outcomes, values, records.HasSeveralRows ? records.Patients : null)
         {
             Shares = [.. shares],
@@ -174,10 +162,10 @@ public static class PreparedTable
 
     // Code that is compiled ahead calls a method for each small step, such as Math.Abs.
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static bool FillNumbers(
+    private static void FillNumbers(
         InputPlan input, Column column, int at, int width, ReadOnlySpan<int> rows, Span<double> inputs)
     {
-        var (centre, scale, isAnyMissing) = (input.Centre!.Value, input.Scale!.Value, false);
+        var (centre, scale) = (input.Centre!.Value, input.Scale!.Value);
         Span<double> numbers = stackalloc double[RowsInPart];
         NumbersOf(input, column, rows, numbers[..rows.Length]);
         for (var i = 0; i < rows.Length; i++)
@@ -185,13 +173,12 @@ public static class PreparedTable
             var (number, place) = (numbers[i], i * width + at);
             if (double.IsNaN(number))
             {
-                (number, isAnyMissing) = (input.Fill, true);
+                number = input.Fill;
                 if (input.MarksMissing)
                     inputs[place + 1] = 1;
             }
             inputs[place] = Scaled(number, centre, scale);
         }
-        return isAnyMissing;
     }
 
     // The hub chooses centre and scale. If one patient's value could overflow, the refusal would reveal this patient.
@@ -206,7 +193,6 @@ public static class PreparedTable
         var (codes, length) = (CodesOf(input, column), input.Inputs.Length);
         return (rows, inputs) =>
         {
-            var isAnyMissing = false;
             for (var i = 0; i < rows.Length; i++)
             {
                 var row = rows[i];
@@ -222,9 +208,7 @@ public static class PreparedTable
                     into[value - 1] = 1;
                 if (isMissing && input.MarksMissing)
                     into[^1] = 1;
-                isAnyMissing |= isMissing;
             }
-            return isAnyMissing;
         };
     }
 
@@ -297,12 +281,8 @@ public static class PreparedTable
                     + $"{Sql.Replacing(column.Name, $"TRY_CAST({Sql.Name(column.Name)} AS DOUBLE)")}. "
                     + "If the words are classes, choose the model softmax."),
         OutcomeKind.Class => new Fault(FaultNumber.ValueNotAllowed,
-            $"The target '{column.Name}' has a value that is not one of the job's classes. If the job lists no "
-                + $"classes, a value needs {SmallestCategory} training patients at one hospital to "
-                + "become a class.", where,
-            "'fedactors data describe' shows the values. In the query, correct misspelt ones, and make NULL of those "
-                + "that mean unknown. If a rare or very long value is a class, list all classes: "
-                + "target { column = ..., classes = [...] }."),
+            $"The target '{column.Name}' has a value that is not one of the job's classes.", where,
+            "Let the classes be the declared values of the column."),
         OutcomeKind.Binary or OutcomeKind.Survival => new Fault(FaultNumber.ValueNotAllowed,
             $"The target '{column.Name}' has other values than true and false, or 1 and 0.", where,
             $"Write a condition in the query: {Sql.Replacing(column.Name, $"{Sql.Name(column.Name)} = VALUE")}."),

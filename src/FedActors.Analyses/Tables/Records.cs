@@ -72,20 +72,12 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     /// <param name="leftOut">Receives the patients without any usable record, by reason.</param>
     /// <param name="isPrivate">Whether the job has noise. A record with a value that the job does not expect is then
     /// left out. Without noise, the hospital refuses the job and names the value's column.</param>
-    /// <param name="keepsWords">Whether words such as NA in the target stay as they are.</param>
     public Records Usable(
-        Preparation preparation, IDictionary<string, int>? leftOut = null, bool isPrivate = false,
-        bool keepsWords = false)
+        Preparation preparation, IDictionary<string, int>? leftOut = null, bool isPrivate = false)
     {
-        if (!keepsWords && Table.WithTarget(preparation.Target, isPrivate) is var table
-            && !ReferenceEquals(table, Table))
-            return (this with { Table = table }).Usable(preparation, leftOut, isPrivate);
-        if (!keepsWords && isPrivate && Table.WithSpellingsOf(preparation) is var spelled
-            && !ReferenceEquals(spelled, Table))
-            return (this with { Table = spelled }).Usable(preparation, leftOut, isPrivate, keepsWords: true);
         var target = preparation.Target.Columns.Select(name => Table.Find(name)!).ToArray();
         var needed = preparation.Inputs
-            .Where(input => input.Missing == MissingRule.Drop || isPrivate && input.Missing == MissingRule.Refuse)
+            .Where(input => input.Missing == MissingRule.Drop)
             .Select(input => (Input: input, Column: Table.Find(input.Column)!)).ToArray();
         var time = preparation.Target.Time.Length > 0 ? Table.Find(preparation.Target.Time) : null;
         if (Array.TrueForAll(InTableOrder.Rows, row => WhyNot(row).Length == 0))

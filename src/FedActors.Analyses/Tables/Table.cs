@@ -28,59 +28,15 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     public Column? Find(string name) =>
         Columns.FirstOrDefault(column => string.Equals(column.Name, name, StringComparison.OrdinalIgnoreCase));
 
+    /// <summary>The table with only the columns that a dictionary declares.</summary>
+    public Table Keep(DataDictionary dictionary) =>
+        this with { Columns = Columns.RemoveAll(column => dictionary.Find(column.Name) is null) };
+
     /// <summary>The table with a change to some of its columns of text.</summary>
     internal Table WithTexts(Func<Column, bool> which, Func<Column, Column> change) => this with
     {
         Columns = [.. Columns.Select(column => column.IsText && which(column) ? change(column) : column)],
     };
-
-    /// <summary>The table with the job's spelling of numbers in its categories: 1 becomes 1.0 if the job lists 1.0. A
-    /// column of numbers is read in this way too. So one patient's word in such a column moves no other patient.
-    /// </summary>
-    /// <returns>This table if no word changes.</returns>
-    internal Table WithSpellingsOf(Preparation preparation)
-    {
-        var columns = Columns;
-        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Category))
-        {
-            var values = input.Values.ToLookup(Column.NumberOf);
-            string Spelled(string word) =>
-                Column.IsShortestNumber(word) ? values[Column.NumberOf(word)].FirstOrDefault(word) : word;
-            if (Find(input.Column) is { } column && column.Words.Any(word => Spelled(word) != word))
-                columns = columns.SetItem(Columns.IndexOf(column), column.With(Spelled));
-        }
-        return columns == Columns ? this : this with { Columns = columns };
-    }
-
-    /// <summary>The table with a target of 0 and 1, if this column has only words for yes and no, and marks such as ?
-    /// or NA. Such marks become missing values in every target, unless the job lists them as classes.</summary>
-    /// <returns>This table if nothing changes.</returns>
-    /// <param name="target">The job's target.</param>
-    /// <param name="isPrivate">Whether the job has noise. The word of one patient must then not decide how those of
-    /// the others are read. So every other word than yes or no becomes a missing value.</param>
-    public Table WithTarget(TargetPlan target, bool isPrivate = false)
-    {
-        if (Find(target.Name) is not { IsText: true } column)
-            return this;
-        var hasClasses = target.Kind == OutcomeKind.Class || !target.Classes.IsEmpty;
-        if (!hasClasses && (isPrivate ? target.Kind is OutcomeKind.Binary or OutcomeKind.Survival
-            : column.Words.All(word => IsMark(word) || !double.IsNaN(AnswerOf(word)))))
-            return WithNumbers(row => AnswerOf(column.Text(row) ?? ""));
-        // A job with noise leaves out all rows with a value that it does not expect.
-        if (isPrivate || !column.Words.Any(IsMark))
-            return this;
-        return !hasClasses && !column.HoldsWords
-            && column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).All(IsMark)
-            ? WithNumbers(column.Number)
-            : With(column.With(word => IsMark(word) ? null : word));
-
-        bool IsMark(string word) => ColumnChecks.IsMissingMark(word) && !target.Classes.Contains(word);
-
-        Table WithNumbers(Func<int, double> numberAt) =>
-            With(new Column(column.Name, [.. Enumerable.Range(0, Rows).Select(numberAt)]));
-
-        Table With(Column other) => this with { Columns = Columns.Replace(column, other) };
-    }
 
     /// <summary>1 for a word that means yes, 0 for one that means no, else NaN.</summary>
     internal static double AnswerOf(string word) => word.ToUpperInvariant() switch
@@ -94,8 +50,7 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
 /// <summary>A column of numbers, or of words. Immutable.</summary>
 public sealed partial class Column
 {
-    // Codes with so few values can contain a letter. So many different numbers with a comma before three digits are not
-    // chance: the commas separate thousands.
+    // Codes with so few values can contain a letter.
     private const int FewWords = 20;
 
     private const int ShortScale = 6;
@@ -111,7 +66,6 @@ public sealed partial class Column
     private readonly double[][]? _numbers;
     private readonly int[] _codes = [];
     private double[]? _numbersOfWords;
-    private bool _hasDecimalCommas;
     private bool _isGuessedText;
     private Tuple<double, double>? _range;
 
@@ -156,6 +110,12 @@ public sealed partial class Column
     /// <summary>Whether this is the column <see cref="PatientSource.FileColumn"/>. It is never an input.</summary>
     public bool NamesFiles => IsText && Name.Equals(PatientSource.FileColumn, StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>The type that the values were checked against; null before the check.</summary>
+    public ColumnType? Declared { get; init; }
+
+    /// <summary>Whether the database returned true and false. It also reads yes, no, T and F in this way.</summary>
+    internal bool HadTruthValues { get; init; }
+
     /// <summary>Whether the database returned text.</summary>
     public bool IsText => _numbers is null;
 
@@ -170,7 +130,9 @@ public sealed partial class Column
         {
             if (!IsText)
                 return false;
-            var words = NumbersOfWords.Count(double.IsNaN);
+            if (Declared is not null)
+                return true;
+            var words = Words.Where((word, k) => double.IsNaN(NumbersOfWords[k]) && !HasUnclearComma(word)).Count();
             if (_isGuessedText && (words > 0 || PaddedRows.Count > 0) && words < Words.Length && HasOnlyNumbersAndGaps)
                 return false;
             return words > 0
@@ -195,38 +157,11 @@ public sealed partial class Column
     public ImmutableArray<string> Words { get; }
 
     /// <summary>The number that each of <see cref="Words"/> spells; NaN if it spells none.</summary>
-    public IReadOnlyList<double> NumbersOfWords => _numbersOfWords ??= NumbersOf(Words, _hasDecimalCommas);
-
-    /// <summary>
-    /// Whether some words are numbers with a decimal comma that cannot separate thousands, such as 37,9.
-    /// </summary>
-    internal bool HasDecimalCommas => Words.Any(word =>
-        word.Contains(',', StringComparison.Ordinal) && !EnglishThousands().IsMatch(word)
-        && !double.IsNaN(NumberOf(word)));
-
-    /// <summary>Whether there are many numbers, and each has one comma and no point, as in 3,090 and 2,680. Whole
-    /// numbers below 100 may lack the comma.</summary>
-    internal bool HasOnlyDecimalCommas => Words.Count(word => word.Contains(',', StringComparison.Ordinal)) >= FewWords
-        && Words.All(word => word.AsSpan().Count(',') switch
-        {
-            0 => !(Math.Abs(NumberOf(word)) >= 100),
-            1 => !word.Contains('.', StringComparison.Ordinal),
-            _ => false,
-        });
-
-    /// <summary>The same column in a table where commas are decimal.</summary>
-    internal Column WithDecimalCommas() => Copy(hasDecimalCommas: true, _isGuessedText);
+    public IReadOnlyList<double> NumbersOfWords => _numbersOfWords ??= NumbersOf(Words);
 
     /// <summary>The same column, if the database and not the query made text of it.</summary>
-    internal Column AsGuessedText() => Copy(_hasDecimalCommas, isGuessedText: true);
-
-    private Column Copy(bool hasDecimalCommas, bool isGuessedText) => new(Name, _codes, Words)
-    {
-        _hasDecimalCommas = hasDecimalCommas,
-        _isGuessedText = isGuessedText,
-        HoldsDates = HoldsDates,
-        PaddedRows = PaddedRows,
-    };
+    internal Column AsGuessedText() =>
+        new(Name, _codes, Words) { _isGuessedText = true, HoldsDates = HoldsDates, PaddedRows = PaddedRows };
 
     /// <summary>The index of a row's word in <see cref="Words"/>; -1 if it is missing. Only for text.</summary>
     public int Code(int row) => _codes[row];
@@ -299,21 +234,6 @@ public sealed partial class Column
         return new Column(Name, Array.ConvertAll(_codes, code => code < 0 ? code : codes[code]), [.. different.Keys]);
     }
 
-    /// <summary>The same column of numbers without some values.</summary>
-    /// <param name="count">Raised for each value that becomes missing.</param>
-    internal Column Without(int all, int[] rows, Func<double, bool> isOut, ref int count)
-    {
-        var numbers = new double[all];
-        for (var row = 0; row < all; row++)
-            numbers[row] = Number(row);
-        foreach (var row in rows.Where(row => isOut(numbers[row])))
-        {
-            numbers[row] = double.NaN;
-            count++;
-        }
-        return new Column(Name, numbers);
-    }
-
     /// <summary>
     /// The number that a word spells, with a decimal point or a decimal comma; else NaN. A comma before exactly three
     /// digits may separate thousands, so such a word alone is not a number. The rest of its column decides.
@@ -335,6 +255,9 @@ public sealed partial class Column
             : double.NaN;
     }
 
+    /// <summary>Whether a comma can mean decimals or thousands, as in 7,411.</summary>
+    internal static bool HasUnclearComma(string word) => EnglishThousands().IsMatch(word);
+
     /// <summary>Whether a word is a number as <see cref="Text"/> spells it: 1, but not 1.0 or 01.</summary>
     internal static bool IsShortestNumber(string word) =>
         NumberOf(word) is var number && !double.IsNaN(number)
@@ -343,28 +266,10 @@ public sealed partial class Column
     private static bool HasOtherThousands(string word) =>
         word is [>= '+' and <= '9', ..] && OtherThousands().IsMatch(word);
 
-    // Commas mean the same in all words of a column: 2,125 beside 2,5 has a decimal comma.
-    private static double[] NumbersOf(ImmutableArray<string> words, bool areDecimal)
+    // Commas mean the same in all words of a column: 2,125 beside 2,5 has a decimal comma. Nothing else is guessed.
+    private static double[] NumbersOf(ImmutableArray<string> words)
     {
-        double[] numbers = [.. words.Select(NumberOf)];
-        int[] unclear = [.. Enumerable.Range(0, numbers.Length).Where(k =>
-            double.IsNaN(numbers[k]) && words[k].Contains(',', StringComparison.Ordinal)
-            && EnglishThousands().IsMatch(words[k]))];
-        if (unclear.Length == 0)
-            return numbers;
-        areDecimal |= Enumerable.Range(0, numbers.Length)
-            .Any(k => !double.IsNaN(numbers[k]) && words[k].Contains(',', StringComparison.Ordinal));
-        // 950 beside 1,194: only numbers from 1000 on have a comma.
-        var known = numbers.Where(number => !double.IsNaN(number)).ToArray();
-        // 7,411 beside 6.8: the files of one hospital have decimal commas, and those of another have points.
-        areDecimal |= unclear.Length >= FewWords && known.Any(number => number != Math.Floor(number))
-            && unclear.All(k =>
-                Math.Abs(NumberOf(words[k].Replace(",", "", StringComparison.Ordinal))) > 10 * known.Max(Math.Abs));
-        var areWhole = known.Length > 0 && known.All(number => number == Math.Floor(number) && Math.Abs(number) < 1000)
-            && known.Max() >= 100;
-        if (areDecimal || areWhole || unclear.Length >= FewWords)
-            foreach (var k in unclear)
-                numbers[k] = NumberOf(words[k].Replace(",", areDecimal ? "." : "", StringComparison.Ordinal));
-        return numbers;
+        var areDecimal = words.Any(word => word.Contains(',') && !double.IsNaN(NumberOf(word)));
+        return [.. words.Select(word => NumberOf(areDecimal && HasUnclearComma(word) ? word.Replace(',', '.') : word))];
     }
 }

@@ -102,13 +102,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         if (isPrivate && IsTooWide(preparation))
             return new Fault(FaultNumber.HospitalUnfit, "The job has too many inputs for this hospital's memory.",
                 "job.inputs", "Use fewer inputs, or categories with fewer values.");
-        // A refusal would reveal the patient who lacks a value.
-        if (isPrivate)
-            preparation = preparation with
-            {
-                Inputs = [.. preparation.Inputs.Select(input =>
-                    input.Missing == MissingRule.Refuse ? input with { Missing = MissingRule.Drop } : input)],
-            };
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var usable = _records.Usable(preparation, leftOut, isPrivate);
         if (usable.Rows.Length == 0 && !isPrivate)

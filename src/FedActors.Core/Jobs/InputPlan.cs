@@ -34,9 +34,6 @@ public enum MissingRule
 
     /// <summary>The patient's record is left out.</summary>
     Drop = 1,
-
-    /// <summary>The job is refused.</summary>
-    Refuse = 2,
 }
 
 /// <summary>
@@ -50,20 +47,20 @@ public sealed record InputPlan(string Column)
     /// <summary>The entry in <c>job.inputs</c> that applies to all columns that have none.</summary>
     public const string AllColumns = "*";
 
-    [Setting("Unit of the column, for reports.", Example = "years")]
+    /// <summary>The declared unit, for reports.</summary>
     public string Unit { get; init; } = "";
 
-    [Setting("Smallest possible number. A smaller one counts as missing.", Example = "0", Minimum = double.MinValue)]
+    /// <summary>For counts in ranges: the smallest number that counts. The inputs of a model have none.</summary>
     public double? Minimum { get; init; }
 
-    [Setting("Largest possible number. A larger one counts as missing.", Example = "120", Minimum = double.MinValue)]
+    /// <summary>For counts in ranges: the largest number that counts.</summary>
     public double? Maximum { get; init; }
 
     [Setting("A function that is applied to a number first: none or log. Logarithms need numbers above 0. Others "
         + "count as missing.")]
     public Transform Transform { get; init; }
 
-    [Setting("What to do if a value is missing: mean, drop or refuse. mean: the mean of all hospitals stands for the "
+    [Setting("What to do if a value is missing: mean or drop. mean: the mean of all hospitals stands for the "
         + "value, and a further input marks the gaps if at least 10 patients have one. drop: the record is left "
         + "out.")]
     public MissingRule Missing { get; init; }
@@ -76,8 +73,7 @@ public sealed record InputPlan(string Column)
         Minimum = double.MinValue, Word = "auto")]
     public double? Scale { get; init; }
 
-    [Setting("The values of a category. The model compares each with the first. Left out: those that at least 10 "
-        + "patients have, in alphabetical order. Others count together.", Example = "[F, M]")]
+    /// <summary>The declared values of a category, without rare ones. The first is the reference.</summary>
     public ImmutableArray<string> Values { get; init; } = [];
 
     public ColumnKind Kind { get; init; }
@@ -92,6 +88,16 @@ public sealed record InputPlan(string Column)
     /// <summary>Whether a further input is 1 if the value is missing.</summary>
     public bool MarksMissing { get; init; }
 
+    /// <summary>The declared codes for a missing value. A prediction for new patients needs them.</summary>
+    public ImmutableArray<string> MissingCodes { get; init; } = [];
+
+    /// <summary>Whether the job does not name the column. It is then left out with a warning if it is useless.
+    /// </summary>
+    public bool IsOptional { get; init; }
+
+    /// <summary>Whether a sum must still show which <see cref="Values"/> enough patients have.</summary>
+    public bool NeedsCounts { get; init; }
+
     /// <summary>Whether a category has an input for all values that are not listed.</summary>
     public bool HasOthers { get; init; }
 
@@ -100,16 +106,11 @@ public sealed record InputPlan(string Column)
     public bool IsDecided => Kind switch
     {
         ColumnKind.Number => Centre is not null && Scale is not null,
-        ColumnKind.Category => !Values.IsEmpty,
+        ColumnKind.Category => !Values.IsEmpty && !NeedsCounts,
         ColumnKind.Auto => false,
         // A hub can send an unknown kind. A hospital refuses a job that is not decided.
         _ => false,
     };
-
-    /// <summary>Whether the column's values are known to lie in groups that the job names. Statistics with noise need
-    /// that.</summary>
-    [JsonIgnore]
-    public bool IsBounded => Minimum is not null && Maximum is not null || !Values.IsEmpty;
 
     /// <summary>The name of all values that are not listed. Many tables have a value "other" of their own.</summary>
     [JsonIgnore]

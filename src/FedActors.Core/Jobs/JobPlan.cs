@@ -54,6 +54,17 @@ public sealed record JobPlan(
     /// <summary>See <see cref="ForSum"/>. The step sets it, so the value in a job has no meaning.</summary>
     public int AnswerLength { get; init; }
 
+    [Setting("The hospitals' dataset that the job reads: a name in node.hospital.datasets. A simulation needs none.",
+        Example = "stroke")]
+    public string Dataset { get; init; } = "";
+
+    [Setting("Selects patients. Compare declared columns with declared values, or with multiples of their steps. Join "
+        + "comparisons with &, | and !, as in R. Left out: all patients.", Example = "\"age >= 80 & sex == 'F'\"")]
+    public string Where { get; init; } = "";
+
+    /// <summary>The entries of the job's <see cref="DataDictionary"/>.</summary>
+    public ImmutableArray<DeclaredColumn> Dictionary { get; init; } = [];
+
     /// <summary>The plan with the inputs and the target that this preparation makes. Chooses the metric if the job
     /// leaves it open.</summary>
     public JobPlan With(Preparation preparation)

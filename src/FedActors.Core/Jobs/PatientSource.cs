@@ -36,11 +36,6 @@ public sealed record PatientSource(string Query, string Where)
     /// <summary>Whether one patient must not change the row of another. A privacy ledger depends on this.</summary>
     public bool KeepsPatientsApart { get; init; }
 
-    /// <summary>
-    /// Whether values such as 999 stay, though they lie far from all others. Else they count as missing.
-    /// </summary>
-    public bool KeepsPlaceholders { get; init; }
-
     /// <summary>Whether a fault may repeat the database's message, which can quote a patient's row. True on a person's
     /// screen, false in the log of a node.</summary>
     public bool MayQuote { get; init; }

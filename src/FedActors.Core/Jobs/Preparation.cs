@@ -31,6 +31,10 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
     public IEnumerable<string> Needed =>
         Target.Columns.Concat(Inputs.Where(input => input.Missing == MissingRule.Drop).Select(input => input.Column));
 
+    /// <summary>Whether the job takes every declared column, and not only those that it lists.</summary>
+    [JsonIgnore]
+    public bool TakesAllColumns => Inputs.IsEmpty || Inputs.Any(input => input.Column == InputPlan.AllColumns);
+
     /// <summary>The columns of the inputs and of the target.</summary>
     public IEnumerable<string> ListColumns() => Inputs.Select(input => input.Column).Concat(Target.Columns).Distinct();
 
@@ -49,7 +53,7 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
     public ModelPlan In(ModelPlan plan) => plan with
     {
         Features = [.. Inputs.SelectMany(input => input.Inputs)],
-        Outcome = Target.Kind ?? plan.Outcome,
+        Outcome = plan.Kind == ModelKind.None ? OutcomeKind.Nothing : Target.Kind ?? plan.Outcome,
         Classes = Target.Classes,
         Unit = Target.Scale ?? 1,
         Meaning =

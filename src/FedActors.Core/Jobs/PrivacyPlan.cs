@@ -39,7 +39,9 @@ public sealed record PrivacyPlan(
         Minimum = double.MinValue)]
     double Delta = 1e-6,
     [Setting("Largest norm that one patient can add to a step, in model units. In mode hospital, a whole update is "
-        + "shortened to half of it.", Minimum = double.MinValue)]
+        + "shortened to half of it. auto: the length of the longest inputs that the dictionary allows, so that "
+        + "clipping does not lower the predicted risks. For programs, networks for images and mode hospital: 1.",
+        Default = "auto", Minimum = double.MinValue, Word = "auto")]
     double Clip = 1,
     [Setting("Probability that a patient takes part in a step, above 0 to 1.", Minimum = double.MinValue)]
     double SamplingRate = 1,
@@ -74,6 +76,9 @@ public sealed record PrivacyPlan(
         + "and adds the noise. Nobody can check this, so a hospital's policy must allow it. The ledgers are "
         + "charged for sampling-rate, noise-multiplier and training.local-steps as they are written here.")]
     public bool Declared { get; init; }
+
+    /// <summary>Whether the job leaves the clip to <see cref="PublicConstants"/>.</summary>
+    public bool DerivesClip { get; init; }
 
     /// <summary>The most that one protected unit changes a hospital's sum, in model units. With groups, a patient can
     /// turn the result of a group from the clip into its opposite.</summary>

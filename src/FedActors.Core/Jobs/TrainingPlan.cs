@@ -56,13 +56,14 @@ public sealed record TrainingPlan(
     public ServerPlan Server { get; init; } = ServerPlan.Plain;
 
     /// <summary>The plan with a learning rate that suits the model, unless the job gives one.</summary>
+    /// <param name="squaredLength">Of a row's inputs. Null: each input adds 1.</param>
     // A step longer than 2/c diverges, where c is the largest curvature of the loss. With n scaled inputs, c is at most
     // n for a squared loss and n/4 for a log loss, and only if all inputs are equal. A log loss has this curvature
     // only near the start, so it gets steps twice as long.
-    public TrainingPlan For(ModelPlan model) => LearningRate > 0 ? this : this with
+    public TrainingPlan For(ModelPlan model, double? squaredLength = null) => LearningRate > 0 ? this : this with
     {
         LearningRate =
-            Math.Min(0.5, (model.Outcome == OutcomeKind.Real ? 2.0 : 16.0) / Math.Max(1, model.Features.Length)),
+            Math.Min(0.5, (model.Outcome == OutcomeKind.Real ? 2.0 : 16.0) / Math.Max(1, squaredLength ?? model.Features.Length)),
     };
 
     [Setting("fedprox: weight of (mu/2)|w - w0|^2, added to a hospital's loss. w0 is the round's model.",

@@ -1,15 +1,18 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 
 namespace FedActors.Core.Rounds;
 
-/// <summary>A trainer with a hospital's patients.</summary>
-/// <param name="Trained">Patients to train on.</param>
-/// <param name="HeldOut">Patients to evaluate on.</param>
-public sealed record LoadedTrainer(IHospitalData Data, int Trained, int HeldOut)
+/// <summary>A hospital's datasets and trainers.</summary>
+/// <param name="Datasets">What a check of each dataset has found.</param>
+public sealed record LoadedTrainer(IHospitalData Data, ImmutableArray<CheckedDataset> Datasets)
 {
+    /// <summary>The training patients of the largest dataset; 0 if no dataset can be used.</summary>
+    public int Trained => Datasets.Max(dataset => dataset.Trained);
+
     /// <summary>What the hospital should know of its data, one sentence each. No sentence contains a patient's
     /// value.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
@@ -17,9 +20,16 @@ public sealed record LoadedTrainer(IHospitalData Data, int Trained, int HeldOut)
     /// <summary>Start weights that came with the hospital's own programs. The hospital accepts them.</summary>
     public ImmutableArray<Digest> Starts { get; init; } = [];
 
-    /// <summary>The column that tells which rows belong to one patient. Null if each row is a patient.</summary>
-    public string? PatientId { get; init; }
+    /// <summary>The column that tells which rows belong to one patient. Null if no dataset has it.</summary>
+    public string? PatientId =>
+        Datasets.Any(dataset => dataset.HasPatientIds || !dataset.Faults.IsEmpty) ? PatientSource.PatientColumn : null;
 }
+
+/// <param name="Trained">Patients to train on.</param>
+/// <param name="HeldOut">Patients to evaluate on.</param>
+/// <param name="Faults">Why the dataset gives no snapshot now; empty if it gives one.</param>
+public sealed record CheckedDataset(
+    string Name, int Trained, int HeldOut, bool HasPatientIds, ImmutableArray<Fault> Faults);
 
 /// <summary>What the program of a node adds to the federation, which itself only adds vectors.</summary>
 /// <param name="Open">Opens a hospital's patients.</param>
@@ -30,7 +40,12 @@ public sealed record TrainerKind(TrainerFactory Open, AnalysisFactory Analyses, 
 /// <summary>Opens a hospital's trainer. The program that hosts the node chooses the trainer.</summary>
 /// <param name="programs">The hospital's own programs, which train what the job asks them for.</param>
 /// <param name="holdoutKey">Decides which patients are held out.</param>
-public delegate LoadedTrainer TrainerFactory(PatientSource patients, HospitalPrograms programs, byte[] holdoutKey);
+/// <param name="snapshots">The folder for the rows that jobs have begun with.</param>
+public delegate LoadedTrainer TrainerFactory(
+    ImmutableArray<DatasetPlan> datasets, HospitalPrograms programs, byte[] holdoutKey, SnapshotFolder snapshots);
+
+/// <param name="Flush">Makes the name of a new file survive a power cut.</param>
+public sealed record SnapshotFolder(string Path, Action<string> Flush);
 
 /// <param name="Folder">Where the programs work, below the node's data folder.</param>
 /// <param name="Log">Receives log messages about the programs.</param>

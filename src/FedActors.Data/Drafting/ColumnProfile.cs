@@ -67,17 +67,15 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 ? "Such long numbers are rounded. If they are ids, read them as text: "
                     + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}})."
             : least == most ? SingleValue(column, missing)
-            : Placeholders.Find(column, rows, rows.Length) is { } placeholder
-                ? $"{NumberText.Of(placeholder)} lies far from all other values. It probably means a missing value."
             : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)
                 ? "Every row has a different value, so the column looks like a patient id."
             : isWhole && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
-            : !column.IsText
-                ? NumberChecks.FarValuesOrDoubt(column, rows.Length) ?? ""
+            : NumberChecks.Doubt(column, rows.Length) is { } doubt ? doubt
+            : !column.IsText ? ""
             : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList()
                 is { Count: > 0 } others
                 ? $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. "
-                    + "They count as missing."
+                    + "Correct them, or declare them as missing."
                 : "The numbers have commas. The range shows how they are read.";
         var share = numbers.Average();
         return new ColumnProfile(
@@ -102,11 +100,10 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         return new ColumnProfile(
             column.Name, isUnique || words.Length > 0.5 * known && known >= 20 ? "text" : "category", missing,
             $"{words.Length:#,0} value{(words.Length == 1 ? "" : "s")}: {Frequent(column, rows)}",
-            Units.Advice(column) is { } advice ? advice
-                : isUnique && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
+            isUnique && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
                 : isUnique ? "Nearly every row has another value, so it looks like a name or a free text."
                 : words.Length == 1 ? SingleValue(column, missing)
-                : NumberChecks.Doubt(column, rows.Length) ?? ColumnChecks.SpellingAdvice(column.Name, words) ?? "");
+                : ColumnChecks.CaseAdvice(column.Name, words) ?? "");
     }
 
     private static string SingleValue(Column column, int missing) =>

@@ -1,7 +1,7 @@
 //  Patients as a training program reads them
-//      patients.csv: all columns of the hospital's query but hospital and patient, then held_out (0 or 1). Missing
-//      values are empty. If the query has a column 'file', the folder also has these files, under the same relative
-//      names.
+//      patients.csv: the declared columns that the job reaches, then held_out (0 or 1). Missing
+//      values are empty. The folder also has the files and folders that columns of the type file name, under the
+//      same relative names.
 //  Size:     each file is a hard link if the file system allows it. Otherwise the file is a copy.
 
 using System.Collections.Immutable;
@@ -27,7 +27,6 @@ public sealed class PatientFolder
     private readonly Records _train;
     private readonly Records _heldOut;
     private readonly PatientSource _source;
-    private readonly bool _isGroup;
     private (string Name, string? Path)[]? _files;                              // without a path if the file is missing
 
     /// <param name="train">The patients to train on.</param>
@@ -35,14 +34,13 @@ public sealed class PatientFolder
     /// <param name="source">Its folders contain the files that the column 'file' names.</param>
     /// <exception cref="FaultException">FA-2005: the name of a file leaves the folder.</exception>
     public PatientFolder(Records train, Records heldOut, PatientSource source)
-        : this(train, heldOut, source, isGroup: false)
     {
+        _train = train;
+        _heldOut = heldOut;
+        _source = source;
         foreach (var name in Names)
             CheckName(source, name);
     }
-
-    private PatientFolder(Records train, Records heldOut, PatientSource source, bool isGroup) =>
-        (_train, _heldOut, _source, _isGroup) = (train, heldOut, source, isGroup);
 
     /// <summary>The usual endings of image files, in lower case.</summary>
     public static ImmutableArray<string> ImageEndings { get; } =
@@ -52,12 +50,26 @@ public sealed class PatientFolder
     public bool MayQuote => _source.MayQuote;
 
     /// <summary>The relative names of the patients' files.</summary>
-    public IEnumerable<string> Names => _train.Table.Files is { } column
-        ? _train.Rows.Concat(_heldOut.Rows).Select(column.Text).OfType<string>().Distinct()
-        : [];
+    public IEnumerable<string> Names => _train.Table.Columns.Where(HoldsPaths)
+        .SelectMany(column => _train.Rows.Concat(_heldOut.Rows).Select(column.Text)).OfType<string>().Distinct();
+
+    private static bool HoldsPaths(Column column) => column.NamesFiles || column.Declared == ColumnType.File;
+
+    // The name of a folder stands for all files below it. Links could lead out of the folder, so they do not count.
+    private IEnumerable<string> ListFiles(string name)
+    {
+        var top = _source.Folders.FirstOrDefault(folder => Directory.Exists(Path.Combine(folder, name)));
+        if (top is null || Path.GetRelativePath(top, Path.Combine(top, name)) == ".")
+            return [name];
+        var below = new EnumerationOptions { RecurseSubdirectories = true };
+        below.AttributesToSkip |= FileAttributes.ReparsePoint;
+        return Directory.EnumerateFiles(Path.Combine(top, name), "*", below)
+            .Select(file => Path.GetRelativePath(top, file).Replace(Path.DirectorySeparatorChar, '/'));
+    }
 
     // Each job has its own folder, so each job finds the files that exist when it begins.
-    private (string Name, string? Path)[] Files => _files ??= [.. Names.Select(name => (name, Find(_source, name)))];
+    private (string Name, string? Path)[] Files =>
+        _files ??= [.. Names.SelectMany(ListFiles).Distinct().Select(name => (name, Find(_source, name)))];
 
     private string[] Missing => [.. Files.Where(file => file.Path is null).Select(file => file.Name)];
 
@@ -74,8 +86,9 @@ public sealed class PatientFolder
     internal PatientFolder WithFiles()
     {
         var missing = Missing.ToHashSet();
-        bool HasFile(int row) => !missing.Contains(_train.Table.Files!.Text(row) ?? "");
-        return missing.Count == 0 ? this : new(_train.Where(HasFile), _heldOut.Where(HasFile), _source, _isGroup);
+        var paths = _train.Table.Columns.Where(HoldsPaths).ToList();
+        bool HasFile(int row) => !paths.Exists(column => missing.Contains(column.Text(row) ?? ""));
+        return missing.Count == 0 ? this : new(_train.Where(HasFile), _heldOut.Where(HasFile), _source);
     }
 
     /// <summary>How many files do not exist, in a sentence; empty if all do.</summary>
@@ -143,10 +156,10 @@ public sealed class PatientFolder
             {
                 Number = FaultNumber.HospitalUnfit,
             });
-        return new PatientFolder(train, heldOut, _source, _isGroup);
+        return new PatientFolder(train, heldOut, _source);
 
         Records Usable(Records records) =>
-            records.Usable(preparation, isPrivate: isNetwork && isPrivate, keepsWords: !isNetwork);
+            records.Usable(preparation, isPrivate: isNetwork && isPrivate);
     }
 
     /// <inheritdoc cref="ColumnChecks.WithoutTarget"/>
@@ -156,7 +169,7 @@ public sealed class PatientFolder
     /// <summary>One group of these patients, with nothing that depends on the others.</summary>
     /// <param name="group">From 0.</param>
     public PatientFolder GroupOf(int group, int groups) =>
-        new(_train.GroupOf(group, groups), _heldOut.GroupOf(group, groups), _source, isGroup: true);
+        new(_train.GroupOf(group, groups), _heldOut.GroupOf(group, groups), _source);
 
     /// <summary>The number of patients to train on.</summary>
     public int Trained => _train.Count;
@@ -229,22 +242,13 @@ public sealed class PatientFolder
             {
                 foreach (var (column, holdsWords) in columns)
                 {
-                    text.Write(_isGroup && column.IsText ? Field(AloneText(column, row))
-                        : holdsWords ? Field(column.Text(row) ?? "")
+                    text.Write(holdsWords ? Field(column.Text(row) ?? "")
                         : NumberText(column.Number(row)));
                     text.Write(',');
                 }
                 text.WriteLine(side);
             }
         }
-    }
-
-    // A word of another patient can turn a column of numbers into text. The numbers must still look the same.
-    private static string AloneText(Column column, int row)
-    {
-        var word = column.Text(row) ?? "";
-        var number = column.NamesFiles ? double.NaN : Column.NumberOf(word);
-        return double.IsNaN(number) ? word : NumberText(number);
     }
 
     private static string NumberText(double number) =>

@@ -29,7 +29,7 @@ public sealed partial class ProgramTrainer : ITrainer
     private static readonly TimeSpan Unused = TimeSpan.FromDays(1);
 
     private readonly TrainerProgram _program;
-    private readonly PatientFolder _all;
+    private PatientFolder _all;
     private readonly Action<string> _log;
     private readonly string _folder;
     private readonly ITimer _idle;
@@ -156,6 +156,9 @@ public sealed partial class ProgramTrainer : ITrainer
             _log(note);
         return new Readiness(misfit, misfit is null ? _patients.Trained : 0);
     }
+
+    /// <summary>Gives the trainer the patients of the next job.</summary>
+    internal void Use(PatientFolder patients) => _all = _patients = patients;
 
     /// <inheritdoc />
     public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)

@@ -280,11 +280,6 @@ internal sealed partial class CsvFile(string path)
 
     private IEnumerable<string> FirstLines => FirstText.Split('\n', LinesWithHeader + 1).Take(LinesWithHeader);
 
-    /// <summary>Whether semicolons stand between the cells, and the first lines have no decimal point.</summary>
-    public bool SuggestsDecimalCommas => Mark == ';' && !FirstText.Split('\n').SkipLast(1)
-        .SelectMany(line => Cells(line, ';'))
-        .Any(cell => cell.Contains('.', StringComparison.Ordinal) && IsNumber(cell));
-
     // The two bytes of ä in UTF-8 are Ã¤ in Latin-1, which no word contains.
     private static string OneByteEncoding(string path)
     {

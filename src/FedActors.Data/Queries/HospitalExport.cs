@@ -1,6 +1,5 @@
 using DuckDB.NET.Data;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Data.Queries;
 
@@ -11,15 +10,9 @@ public static class HospitalExport
     /// Writes a Parquet file with the hospital's rows, the simulation's <c>held_out</c>, and no column
     /// <c>hospital</c>. Parquet stores types and all digits, so the node reads the same values as the simulation.
     /// </summary>
-    /// <param name="preparation">Says which columns the job reads as categories.</param>
-    public static void Write(Cohort cohort, HospitalRecords hospital, Preparation preparation, string path)
+    public static void Write(Cohort cohort, HospitalRecords hospital, string path)
     {
-        var categories = preparation.Inputs.Where(input => input.Kind == ColumnKind.Category)
-            .Select(input => input.Column).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        if (!preparation.Target.Classes.IsEmpty)
-            categories.Add(preparation.Target.Column);
-        // Whether a text such as 1,250 is a number depends on the whole column. A hospital sees only its part.
-        var fields = cohort.Table.Columns.Select(column => new Field(column, StaysText(column))).ToList();
+        var fields = cohort.Table.Columns.Select(column => new Field(column, column.IsText)).ToList();
         if (cohort.PatientIds is { } ids)
             fields.Add(new Field(ids, IsText: true));
 
@@ -33,9 +26,6 @@ public static class HospitalExport
             Append(table, fields, hospital.Test, isHeldOut: true);
         }
         Sql.Run(database, $"COPY patients TO {Sql.Text(path)} (FORMAT parquet)");
-
-        bool StaysText(Column column) =>
-            column.IsText && (column.HoldsWords || column.NamesFiles || categories.Contains(column.Name));
     }
 
     private static void Append(DuckDBAppender table, List<Field> fields, Records records, bool isHeldOut)

@@ -63,9 +63,6 @@ public static partial class PatientQuery
             using var cancelled = end.Register(command.Cancel);
             command.CommandText = wrap(connection, QueryServer.Checked(command, query.Text, source, isName));
             var table = QueryReader.Read(command, isName, source, end);
-            // With a ledger, only the query may say what such commas and texts mean.
-            if (query.SuggestsDecimalCommas && !source.KeepsPatientsApart)
-                table = table.WithTexts(column => column.HasOnlyDecimalCommas, column => column.WithDecimalCommas());
             if (source.KeepsPatientsApart)
                 QueryRules.Check(table, source, query.GuessesTypes);
             else if (query.GuessesTypes)

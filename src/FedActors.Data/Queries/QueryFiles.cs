@@ -23,9 +23,6 @@ namespace FedActors.Data.Queries;
 /// <param name="GuessesTypes">Whether the database takes the type of a column from the column's values.</param>
 internal sealed record OpenQuery(DbConnection Connection, string Text, bool GuessesTypes)
 {
-    /// <summary>Whether all files <see cref="CsvFile.SuggestsDecimalCommas">suggest decimal commas</see>.</summary>
-    public bool SuggestsDecimalCommas { get; init; }
-
     /// <inheritdoc cref="Table.Notes"/>
     public ImmutableArray<string> Notes { get; init; } = [];
 }
@@ -166,8 +163,6 @@ internal static partial class QueryFiles
             query = $"FROM query({Sql.Text(query)})";
         return new OpenQuery(connection, query, readings.Values.Any(reading => reading?.GuessesTypes == true))
         {
-            SuggestsDecimalCommas =
-                files.Any() && files.All(file => IsCsv(file) && new CsvFile(file).SuggestsDecimalCommas),
             Notes = [.. notes.Distinct()],
         };
 

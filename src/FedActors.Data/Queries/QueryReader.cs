@@ -143,13 +143,7 @@ internal static class QueryReader
         }
     }
 
-    // Commas mean the same in all columns: 7,411 beside 37,9 has a decimal comma.
-    private static Table TableOf(Reader[] readers, int rows)
-    {
-        Column[] columns = [.. readers.Select(reader => reader.End())];
-        var hasDecimalCommas = columns.Any(column => !PatientRoles.IsRole(column.Name) && column.HasDecimalCommas);
-        return new Table([.. columns], rows).WithTexts(_ => hasDecimalCommas, column => column.WithDecimalCommas());
-    }
+    private static Table TableOf(Reader[] readers, int rows) => new([.. readers.Select(reader => reader.End())], rows);
 
     private static Type? TypeOf(IArrowType type) => type.TypeId switch
     {
@@ -369,7 +363,11 @@ internal static class QueryReader
             }
         }
 
-        public override Column End() => new([.. _full, _block], Name) { HadPoints = type == typeof(double) };
+        public override Column End() => new([.. _full, _block], Name)
+        {
+            HadPoints = type == typeof(double),
+            HadTruthValues = type == typeof(bool),
+        };
 
         // 0.1 in single precision is 0.10000000149. Its shortest text is the number that was meant.
         private static double NumberOf(float value) =>

@@ -84,6 +84,11 @@ internal sealed class HospitalRole : IRole
         _log.Info("{Patients}", _patients.Remember(_plan.Data));
         foreach (var note in _patients.Loaded.Notes)
             _log.Warning("{Note}", note);
+        foreach (var dataset in _patients.Loaded.Datasets)
+        {
+            foreach (var fault in dataset.Faults)
+                _log.Error("New jobs cannot use dataset {Dataset}: {Fault}", dataset.Name, fault);
+        }
         if (_policy is not null)
             Privacy = OpenLedger(_policy, _hospital.Privacy!.Ledger);
         var models = new ModelCache();
@@ -157,7 +162,7 @@ internal sealed class HospitalRole : IRole
         if (hospital.Privacy is not { } privacy)
             return null;
         var policy = PolicyFile.Read(privacy.Policy);
-        return policy.Misjudges(patients) is { } fault
+        return patients > 0 && policy.Misjudges(patients) is { } fault
             ? throw new FaultException(fault with { Where = $"{privacy.Policy}: policy.{fault.Where}" })
             : policy;
     }

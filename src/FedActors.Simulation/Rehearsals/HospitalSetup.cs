@@ -23,7 +23,8 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     public string Write(TimeProvider clock)
     {
         var source = job.Opened.Source;
-        HospitalExport.Write(job.Opened.Cohort, hospital.Records, Preparation.Of(job.Plan.Model), PathOf(TableName));
+        HospitalExport.Write(job.Opened.Dataset, hospital.Records, PathOf(TableName));
+        File.WriteAllText(PathOf(DictionaryFile.UsualName), DictionaryFile.Write(job.Plan.Dictionary));
         WritePolicy();
         PrivacyLedgerFile.CreateWithKey(PathOf(LedgerName), PolicyFile.Read(PathOf(PolicyName)), clock.GetUtcNow());
         var settings = new JsonObject
@@ -31,10 +32,14 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
             ["proxy"] = new JsonObject { ["address"] = "none" },
             ["secure-sums-only"] = job.Plan.SecureAggregation.Enabled,
             ["privacy"] = new JsonObject { ["policy"] = PolicyName, ["ledger"] = LedgerName },
-            ["patients"] = new JsonObject
+            ["datasets"] = new JsonObject
             {
-                ["query"] = $"SELECT * FROM '{TableName}'",
-                ["memory"] = source.MemoryMegabytes,
+                [job.Dataset] = new JsonObject
+                {
+                    ["query"] = $"SELECT * FROM '{TableName}'",
+                    ["dictionary"] = DictionaryFile.UsualName,
+                    ["memory"] = source.MemoryMegabytes,
+                },
             },
         };
         if (job.Opened.Program is { } program)

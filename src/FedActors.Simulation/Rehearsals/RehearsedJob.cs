@@ -40,6 +40,9 @@ public sealed class RehearsedJob
     /// <summary>What the user should know before the nodes start, one sentence each.</summary>
     public IReadOnlyList<string> Notes => _notes;
 
+    /// <summary>The name of the dataset at each hospital.</summary>
+    public string Dataset => Plan.Dataset.Length > 0 ? Plan.Dataset : "patients";
+
     public bool IsStatistics => Plan.Model.Kind == ModelKind.None;
 
     /// <summary>Reads the job and its patients. Writes nothing.</summary>
@@ -71,7 +74,7 @@ public sealed class RehearsedJob
 
     private RehearsalMemory EstimateMemory()
     {
-        var table = Opened.Cohort.Table;
+        var table = Opened.Dataset.Table;
         var columns = Math.Max(table.Columns.Length, Plan.Model.Features.Length);
         var updateLength = IsStatistics ? 0 : Plan.UpdateLength;
         return new(Hospitals.Length, (long)table.Rows * columns, updateLength, HasProgram: Opened.Program is not null);
@@ -79,7 +82,7 @@ public sealed class RehearsedJob
 
     private ImmutableArray<RehearsedHospital> ChooseHospitals(SimulatedJob? training)
     {
-        var cohort = Opened.Cohort;
+        var cohort = Opened.Dataset;
         var patients = training?.Data.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Units)
             ?? cohort.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Count);
         var sites = SiteNames.Choose(patients.Keys);
@@ -105,13 +108,13 @@ public sealed class RehearsedJob
     {
         var job = file.ListSettings();
         job.Remove("data");
+        job.Remove("dictionary");
+        job["dataset"] = Dataset;
         var sites = Hospitals.ToDictionary(one => one.Records.Hospital, one => one.Site);
         job["cohort"]!["require"] =
             HoconWriter.List(Plan.Cohort.Require.Select(hospital => sites.GetValueOrDefault(hospital, $"{hospital}")));
         if (Plan.Model.Kind == ModelKind.External)
             DescribeProgram(job["model"]!, file);
-        else
-            DescribeColumns(job);
         if (training is not null)
         {
             // Without statistics before round 1, the hub does not learn the share of cases.
@@ -122,7 +125,7 @@ public sealed class RehearsedJob
             job["secure-aggregation"]!["weight-cap"] = Plan.SecureAggregation.WeightCap;
             job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;
         }
-        return HoconWriter.Write(new JsonObject { ["job"] = job });
+        return HoconWriter.Write(new JsonObject { ["job"] = job }) + $"job.{DictionaryFile.Write(Plan.Dictionary)}";
     }
 
     private void DescribeProgram(JsonNode model, JobFile file)
@@ -131,31 +134,6 @@ public sealed class RehearsedJob
             model["sha256"] = Plan.Model.Program;
         if (file.Start is not null)
             model["start"] = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file.Path))!, $"{model["start"]}");
-    }
-
-    private void DescribeColumns(JsonObject job)
-    {
-        var inputs = Preparation.Of(Opened.Plan.Model).Inputs;
-        // Without noise, the hospitals decide the rest in a secure sum. With noise, the job must bring its constants.
-        if (Plan.Privacy.Mode != PrivacyMode.Off && !IsStatistics)
-        {
-            var decided = Preparation.Of(Plan.Model);
-            inputs = decided.Inputs.RemoveAll(input => input.Values.Length == 1);
-            job["target"] = HoconWriter.ListSettings(decided.Target, new TargetPlan());
-            var poorer = decided.Inputs.Where(input => input.MarksMissing || input.HasOthers)
-                .Select(input => input.Column).ToList();
-            if (poorer.Count > 0)
-                _notes.Add("With noise, a federation has no inputs for missing or rare values. The simulation has such "
-                    + $"inputs for: {HospitalChecks.Some(poorer)}.");
-        }
-        job["inputs"] = new JsonArray([.. inputs.Select(DescribeInput)]);
-    }
-
-    private static JsonNode DescribeInput(InputPlan input)
-    {
-        var settings = HoconWriter.ListSettings(input, new InputPlan(input.Column));
-        settings.Insert(0, "column", input.Column);
-        return settings;
     }
 }
 

@@ -125,7 +125,7 @@ public sealed class HospitalPatientsTests
         HospitalPatients.Load(plan, (patients, programs, key) =>
         {
             var table = PatientQuery.Read(patients, PatientRoles.IsName);
-            trained = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout(key), cleans: false, "").Hospitals[0].Train;
+            trained = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout(key), "").Hospitals[0].Train;
             return HospitalTrainers.Load(patients, programs, key);
         });
         return [.. trained!.Rows.Select(row =>

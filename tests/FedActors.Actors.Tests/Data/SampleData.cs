@@ -171,7 +171,7 @@ internal static class SampleData
             Folders = folder is null ? source.Folders : source.Folders.Insert(0, folder),
         };
         var table = PatientQuery.Read(source, PatientRoles.IsName);
-        var cohort = Cohort.Of(table, null, new KeyedHoldout([]), cleans: false, source.Where);
+        var cohort = Cohort.Of(table, null, new KeyedHoldout([]), source.Where);
         if (table.Find("line") is { } line)
             cohort = cohort with
             {

@@ -21,7 +21,7 @@ public sealed class NodeLifetimeTests
         var query = new TaskCompletionSource();
         var trainers = HospitalTrainers.Kind with
         {
-            Open = (_, _, _) =>
+            Open = (_, _, _, _) =>
             {
                 stop.Cancel();
                 query.Task.Wait();

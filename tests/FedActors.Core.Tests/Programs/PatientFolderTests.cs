@@ -153,7 +153,7 @@ public sealed class PatientFolderTests
         {
             var patients = MadeUpColumns.Words("patient", Enumerable.Range(0, 40).Select(i => $"p{i}"));
             var own = Cohort.Of(new Table([age, patients], 40), new HospitalId("own"),
-                new KeyedHoldout(new byte[KeyedHoldout.KeyBytes]), cleans: false, "").Hospitals.Single();
+                new KeyedHoldout(new byte[KeyedHoldout.KeyBytes]), "").Hospitals.Single();
             var folder = new PatientFolder(own.Train, own.Test, _disk.Query(""));
             return [.. Enumerable.Range(0, Groups).Select(group =>
             {

@@ -184,7 +184,7 @@ public class CohortTests
     [Test]
     public void Held_out_may_be_the_words_true_and_false() => Assert.That(
         Cohort.Of(new Table([new Column("age", [50, 60]), MadeUpColumns.Words("held_out", "true", "False")], 2),
-            new("own"), Holdout, cleans: false, "query").Hospitals[0].Test.Rows, Is.EqualTo(new[] { 0 }));
+            new("own"), Holdout, "query").Hospitals[0].Test.Rows, Is.EqualTo(new[] { 0 }));
 
     private static void AssertFault(Table table, FaultNumber number, string says)
     {
@@ -225,6 +225,6 @@ public class CohortTests
             .. hasId ? [MadeUpColumns.Words("patient", visits.Select(visit => visit.Patient))] : (Column[])[],
             .. hasHeldOut ? [new("held_out", [.. visits.Select(visit => visit.IsHeldOut ? 1.0 : 0)])] : (Column[])[],
         ];
-        return Cohort.Of(new Table([.. columns], visits.Length), null, Holdout, cleans: false, "the query");
+        return Cohort.Of(new Table([.. columns], visits.Length), null, Holdout, "the query");
     }
 }

@@ -1,0 +1,171 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Tables;
+
+/// <summary>
+/// Checks the rows of a query against a dictionary. Afterwards numbers and booleans are numbers, a category has its
+/// declared words, and declared codes are missing. No other value changes.
+/// </summary>
+/// <param name="source">Is named in faults, and says whether they may quote a value.</param>
+public sealed class DictionaryCheck(Table table, PatientSource source)
+{
+    private const int Gap = -1;
+    private const int Undeclared = -2;
+
+    /// <summary>The table with its declared columns in their declared types. Other columns stay as they are.</summary>
+    /// <exception cref="FaultException">FA-2070, for each column that breaks the dictionary.</exception>
+    public Table Apply(DataDictionary dictionary)
+    {
+        var results = table.Columns.AsParallel().AsOrdered()
+            .Select(column => Check(column, dictionary.Find(column.Name))).ToList();
+        var absent = dictionary.Entries.Where(entry => !entry.IsPattern).Select(entry => entry.Name)
+            .Except(table.Columns.Select(column => column.Name), StringComparer.OrdinalIgnoreCase);
+        List<Fault> faults = [.. absent.Select(ReportAbsent), .. results.Select(one => one.Fault).OfType<Fault>()];
+        if (faults.Count > 0)
+            throw new FaultException(faults);
+        return table with { Columns = [.. results.Select(one => one.Column)] };
+    }
+
+    /// <summary>Whether every row of a column follows this declaration.</summary>
+    public bool Passes(DeclaredColumn declared) => Check(table.Find(declared.Name)!, declared).Fault is null;
+
+    /// <summary>Finds the rows that are empty, or have one of these codes.</summary>
+    internal static Func<int, bool> FindGaps(Column column, IReadOnlyList<string> codes)
+    {
+        var numbers = codes.Select(Column.NumberOf).Where(double.IsFinite).ToHashSet();
+        if (!column.IsText)
+            return row => column.IsMissing(row) || numbers.Contains(column.Number(row));
+        bool[] isCode = [.. column.Words.Select(word => codes.Contains(word) || numbers.Contains(ReadCode(word)))];
+        return row => column.IsMissing(row) || isCode[column.Code(row)];
+    }
+
+    private Checked Check(Column column, DeclaredColumn? declared) => declared?.Type switch
+    {
+        ColumnType.Number => CheckNumbers(column, declared),
+        ColumnType.Boolean => CheckBooleans(column, declared),
+        ColumnType.Category => CheckCategory(column, declared),
+        ColumnType.File => CheckFiles(column, declared),
+        _ => new Checked(column, null),
+    };
+
+    private Checked CheckNumbers(Column column, DeclaredColumn declared)
+    {
+        var isGap = FindGaps(column, declared.Missing);
+        if (column.IsText && Report(column, IsWord, "is not a number", AdviseOnWords(column)) is { } words)
+            return new Checked(column, words);
+        var numbers = column.IsText || !declared.Missing.IsEmpty ? Convert(column, isGap, column.Number) : column;
+        var (least, most) = numbers.Range(table.Rows);
+        if (!IsOutside(least) && !IsOutside(most))
+            return new Checked(numbers, null);
+        var range = $"{declared.Minimum ?? double.NegativeInfinity} to {declared.Maximum ?? double.PositiveInfinity}";
+        return new Checked(column, Report(column, row => IsOutside(numbers.Number(row)),
+            $"is outside its range of {range}",
+            "Check the unit, and correct the values in the query. If they are real, agree on a wider range."));
+
+        bool IsWord(int row) => !isGap(row) && double.IsNaN(column.Number(row));
+
+        bool IsOutside(double number) => number < declared.Minimum || number > declared.Maximum;
+    }
+
+    private static string AdviseOnWords(Column column)
+    {
+        if (ColumnChecks.LooksLikeDates(column))
+            return ColumnChecks.DateAdvice(column);
+        if (column.Words.Any(Column.HasUnclearComma))
+            return "Say what a comma means: read_csv('FILE', decimal_separator = ','), or thousands = ','.";
+        var plain = $"ltrim({Sql.Name(column.Name)}, '<>= ')";
+        return "Let the query return plain numbers, without units or remarks. To take the limit as the value of <5, "
+            + $"write: {Sql.Replacing(column.Name, plain)}.";
+    }
+
+    private Checked CheckBooleans(Column column, DeclaredColumn declared)
+    {
+        var isGap = FindGaps(column, declared.Missing);
+        double[] answers = [.. column.Words.Select(Table.AnswerOf)];
+        Func<int, double> read = column.IsText ? row => answers[column.Code(row)] : column.Number;
+        var fault = Report(column, row => !isGap(row) && read(row) is not (0 or 1),
+            "has other values than true and false, or 1 and 0,",
+            $"Write a condition in the query: {Sql.Replacing(column.Name, $"{Sql.Name(column.Name)} = VALUE")}.");
+        return new Checked(column.IsText || !declared.Missing.IsEmpty ? Convert(column, isGap, read) : column, fault);
+    }
+
+    private Checked CheckCategory(Column column, DeclaredColumn declared)
+    {
+        var isGap = FindGaps(column, declared.Missing);
+        // The database reads the codes 1 and 2 as numbers, and a column with only F as false.
+        Func<string, double> read = column.HadTruthValues ? ReadTruth : ReadCode;
+        var byNumber = declared.Values.Index().GroupBy(value => read(value.Item))
+            .Where(same => !double.IsNaN(same.Key) && same.Count() == 1)
+            .ToDictionary(same => same.Key, same => same.Single().Index);
+        int[] ofWords = [.. column.Words.Select(FindWord)];
+        int[] codes = [.. Enumerable.Range(0, table.Rows).Select(FindRow)];
+        var asText = $" To keep their spelling: read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
+        var fault = Report(column, row => codes[row] == Undeclared,
+            $"has other values than {HospitalChecks.Some(declared.Values)}",
+            $"Translate them in the query, or agree on further values.{(column.IsText ? "" : asText)}");
+        return new Checked(new Column(column.Name, codes, declared.Values) { Declared = declared.Type }, fault);
+
+        int FindWord(string word) => declared.Values.IndexOf(word) is >= 0 and var place
+            ? place
+            : byNumber.GetValueOrDefault(ReadCode(word), Undeclared);
+
+        int FindRow(int row)
+        {
+            if (isGap(row))
+                return Gap;
+            if (column.IsText)
+                return ofWords[column.Code(row)];
+            return byNumber.GetValueOrDefault(column.Number(row), Undeclared);
+        }
+    }
+
+    private Checked CheckFiles(Column column, DeclaredColumn declared)
+    {
+        var isGap = FindGaps(column, declared.Missing);
+        var names = new OrderedDictionary<string, int>();
+        var codes = new int[table.Rows];
+        Array.Fill(codes, Gap);
+        foreach (var row in Enumerable.Range(0, table.Rows).Where(row => !isGap(row)))
+            names.TryAdd(column.Text(row)!, row, out codes[row]);
+        return new Checked(new Column(column.Name, codes, [.. names.Keys]) { Declared = declared.Type }, null);
+    }
+
+    // 1.0 is the code 1, but 01 is another code.
+    private static double ReadCode(string word) =>
+        word is ['0', >= '0' and <= '9', ..] ? double.NaN : Column.NumberOf(word);
+
+    private static double ReadTruth(string word) => word switch
+    {
+        "T" or "t" => 1,
+        "F" or "f" => 0,
+        _ => Table.AnswerOf(word),
+    };
+
+    private Column Convert(Column column, Func<int, bool> isGap, Func<int, double> read) =>
+        new(column.Name, [.. Enumerable.Range(0, table.Rows).Select(row => isGap(row) ? double.NaN : read(row))]);
+
+    private Fault? Report(Column column, Func<int, bool> isWrong, string problem, string remedy)
+    {
+        var rows = Enumerable.Range(0, table.Rows).Where(isWrong).ToList();
+        if (rows.Count == 0)
+            return null;
+        var what = $"'{column.Name}' {problem} in {rows.Count:#,0} of {table.Rows:#,0} rows.";
+        if (source.MayQuote)
+            what += $" The first is row {rows[0] + 1:#,0}, with '{PeerText.Safe(column.Text(rows[0])!)}'.";
+        if (table.Find(PatientRoles.Hospital) is { } hospitals)
+        {
+            var counts = rows.CountBy(row => hospitals.Text(row) ?? "no hospital")
+                .Select(one => $"{one.Value:#,0} at {one.Key}");
+            what += $" Records with such a value: {HospitalChecks.Some([.. counts])}.";
+        }
+        return new Fault(FaultNumber.DictionaryBroken, what, source.Where,
+            $"{remedy} If a value means unknown, make it NULL, or declare it in the dictionary: missing = [CODE].");
+    }
+
+    private Fault ReportAbsent(string column) => new(FaultNumber.DictionaryBroken,
+        $"The dictionary declares '{column}', but the query returns no such column.", source.Where,
+        "Add the column to the query, or remove its entry from the dictionary.");
+
+    private sealed record Checked(Column Column, Fault? Fault);
+}

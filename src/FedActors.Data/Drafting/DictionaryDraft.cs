@@ -1,0 +1,108 @@
+//  Drafting a dictionary
+//      This is the one place that guesses. It proposes types and ranges, and gives advice. It changes no value, and
+//      chooses no outcome.
+//  Missing:  only words such as NA or ?. A number such as 999 or -1 can be real, so it only gets advice.
+//  Range:    rounded outwards, so that it seldom shows the value of one patient.
+//  Step:     1 for whole numbers, else a power of ten near a hundredth of the range.
+
+using System.Collections.Immutable;
+using System.Globalization;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Data.Drafting;
+
+/// <summary>Proposes the entries of a dictionary from the rows of a table.</summary>
+public static class DictionaryDraft
+{
+    // With fewer rows, any category can have another value for most patients.
+    private const int Enough = 20;
+    private const int MostValues = 1000;
+
+    /// <summary>The entries of all columns that can have one.</summary>
+    public static DataDictionary Propose(Table table) => new(table.Columns.AsParallel().AsOrdered()
+        .Where(column => !PatientRoles.IsRole(column.Name) && ExplainUnfit(column, table.Rows) is null)
+        .Select(column => Propose(column, table.Rows)));
+
+    /// <summary>Why a column gets no entry, and what to do; null if it gets one.</summary>
+    public static string? ExplainUnfit(Column column, int rows)
+    {
+        if (!column.HoldsWords || column.NamesFiles)
+            return null;
+        if (ColumnChecks.LooksLikeDates(column))
+            return $"'{column.Name}' holds {ColumnChecks.DateKind(column)}s. {ColumnChecks.DateAdvice(column)}";
+        var known = Enumerable.Range(0, rows).Count(row => !column.IsMissing(row));
+        if (column.Words.Length > MostValues || known >= Enough && 2 * column.Words.Length > known)
+            return $"'{column.Name}' has {column.Words.Length:#,0} different words, as names, ids or numbers with a "
+                + "unit have. Convert or group them in the query, or declare the column in a dictionary.";
+        return null;
+    }
+
+    /// <summary>The entry of a column whose values are codes, even if they are numbers.</summary>
+    public static DeclaredColumn ProposeCategory(Column column, int rows)
+    {
+        var missing = ListWords(column, ColumnChecks.IsMissingMark);
+        var words = column.IsText ? column.Words : Enumerable.Range(0, rows).Select(column.Text).OfType<string>();
+        // As in R, the code 2 comes before 10.
+        var values = words.Except(missing).OrderBy(Column.NumberOf)
+            .ThenBy(word => word, StringComparer.OrdinalIgnoreCase).ThenBy(word => word, StringComparer.Ordinal);
+        return new DeclaredColumn(column.Name, ColumnType.Category) { Values = [.. values], Missing = missing };
+    }
+
+    /// <summary>What a person should check in a proposed entry, one sentence each.</summary>
+    public static IEnumerable<string> Advise(DeclaredColumn entry)
+    {
+        if (!entry.Missing.IsEmpty)
+            yield return $"In '{entry.Name}', these words count as missing: {string.Join(' ', entry.Missing)}";
+        if (ColumnChecks.CaseAdvice(entry.Name, entry.Values) is { } advice)
+            yield return $"'{entry.Name}': {advice}";
+        if (entry.Values.Count(value => char.IsAsciiDigit(value[0]) && double.IsNaN(Column.NumberOf(value))) > Enough)
+            yield return $"'{entry.Name}' counts as a category, but many of its values begin with a digit. If they "
+                + "are numbers with a unit, convert them in the query.";
+    }
+
+    private static DeclaredColumn Propose(Column column, int rows)
+    {
+        if (column.NamesFiles)
+            return new DeclaredColumn(column.Name, ColumnType.File);
+        var marks = ListWords(column, ColumnChecks.IsMissingMark);
+        if (column.IsText && column.Words.Except(marks).All(word => !double.IsNaN(Table.AnswerOf(word))))
+            return new DeclaredColumn(column.Name, ColumnType.Boolean) { Missing = marks };
+        return column.HoldsWords ? ProposeCategory(column, rows) : ProposeNumber(column, rows);
+    }
+
+    private static DeclaredColumn ProposeNumber(Column column, int rows)
+    {
+        var entry = new DeclaredColumn(column.Name, ColumnType.Number)
+        {
+            Missing = ListWords(column, ColumnChecks.IsGapAmongNumbers),
+        };
+        var (least, most) = column.Range(rows);
+        var isWhole = Enumerable.Range(0, rows).Select(column.Number)
+            .All(number => double.IsNaN(number) || double.IsInteger(number));
+        if (isWhole && least >= 0 && most <= 1)
+            return entry with { Type = ColumnType.Boolean };
+        if (!double.IsFinite(most - least))
+            return entry;
+        var width = Math.Max(most > least ? most - least : Math.Abs(most), 1e-12);
+        var power = (int)Math.Floor(Math.Log10(width / 2));
+        if (isWhole)
+            power = Math.Max(0, power);
+        var low = Math.Floor(least / Scale(1, power));
+        var high = Math.Max(low + 1, Math.Ceiling(most / Scale(1, power)));
+        return entry with
+        {
+            // A quotient can be rounded to the wrong side.
+            Minimum = Math.Min(least, Scale(low, power)),
+            Maximum = Math.Max(most, Scale(high, power)),
+            Step = isWhole ? 1 : Scale(1, (int)Math.Round(Math.Log10(width / 100))),
+        };
+    }
+
+    // In binary arithmetic, 3 * 0.1 is not 0.3.
+    private static double Scale(double whole, int power) =>
+        double.Parse($"{(long)whole}e{power}", CultureInfo.InvariantCulture);
+
+    private static ImmutableArray<string> ListWords(Column column, Func<string, bool> isWanted) =>
+        [.. column.Words.Where(isWanted).Order(StringComparer.Ordinal)];
+}

@@ -1,0 +1,50 @@
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+
+namespace FedActors.Data.Drafting;
+
+/// <summary>Makes up patients who follow a dictionary. Their columns have nothing to do with each other.</summary>
+public static class MockPatients
+{
+    private const int ColumnsOfPattern = 3;
+    private const double UsualWidth = 100;
+    private const double MissingShare = 0.05;
+
+    /// <summary>The names of the columns, then the cells of each patient. Each call gives the same ones.</summary>
+    public static IEnumerable<string[]> MakeLines(DataDictionary dictionary, int patients, int hospitals)
+    {
+        var names = dictionary.Entries.SelectMany(entry => Enumerable.Range(1, ColumnsOfPattern)
+            .Select(number => entry.Name.Replace("*", $"{number}", StringComparison.Ordinal)));
+        var columns = dictionary.Expand(names.Distinct(StringComparer.OrdinalIgnoreCase)).Entries;
+        var random = new SplitMix64(1);
+        yield return [PatientRoles.Hospital, PatientRoles.Patient, .. columns.Select(column => column.Name)];
+        for (var row = 0; row < patients; row++)
+        {
+            var id = $"p{row + 1}";
+            yield return [$"made-up-{row % hospitals + 1}", id, .. columns.Select(column => Draw(column, id, random))];
+        }
+    }
+
+    private static string Draw(DeclaredColumn column, string patient, SplitMix64 random)
+    {
+        if (!column.Missing.IsEmpty && random.NextUniform() < MissingShare)
+            return column.Missing[0];
+        return column.Type switch
+        {
+            ColumnType.Boolean => random.NextUniform() < 0.3 ? "1" : "0",
+            ColumnType.Category => column.Values[(int)(random.NextUniform() * column.Values.Length)],
+            ColumnType.File => $"{column.Name}/{patient}",
+            _ => $"{DrawNumber(column, random):R}",
+        };
+    }
+
+    private static double DrawNumber(DeclaredColumn column, SplitMix64 random)
+    {
+        var low = column.Minimum ?? column.Maximum - UsualWidth ?? 0;
+        var high = column.Maximum ?? low + UsualWidth;
+        var number = low + (high - low) * (random.NextUniform() + random.NextUniform()) / 2;
+        var digits = column.Step % 1 == 0 ? 0 : Math.Clamp(3 - (int)Math.Log10(high - low), 0, 15);
+        return Math.Clamp(Math.Round(number, digits), low, high);
+    }
+}

@@ -1,0 +1,52 @@
+using FedActors.Analyses;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Data;
+
+/// <summary>Decides which columns a job reaches. The answer depends on the job and on dictionaries only.</summary>
+public static class JobColumns
+{
+    /// <summary>The entries of the job's dictionary that the job uses. A program gets all files, and all other columns
+    /// unless the job lists its inputs.</summary>
+    /// <exception cref="FaultException">FA-2071: the job uses a column that it does not declare.</exception>
+    public static DataDictionary ListUsed(JobPlan job)
+    {
+        var dictionary = new DataDictionary(job.Dictionary);
+        var used = AnalysisCatalog.Create(job).Limits.Columns.Remove(InputPlan.AllColumns)
+            .Select(column => dictionary.Require(column, "job.dictionary"));
+        if (job.Model.Kind != ModelKind.External)
+            return new DataDictionary(used);
+        var takesAll = Preparation.Of(job.Model).TakesAllColumns;
+        return new DataDictionary(used.Union(job.Dictionary.Where(entry => takesAll || entry.Type == ColumnType.File)));
+    }
+
+    /// <summary>As <see cref="ListUsed"/>, if the hospital declares each of these columns as the job does.</summary>
+    /// <exception cref="FaultException">FA-2071, FA-2072: the hospital declares a column otherwise, or not at all.
+    /// </exception>
+    public static DataDictionary Admit(JobPlan job, DataDictionary own)
+    {
+        var used = ListUsed(job);
+        foreach (var column in used.Entries)
+        {
+            var declared = own.Require(column.Name, $"the hospital's dataset {job.Dataset}");
+            if (column.ListDifferences(declared).ToList() is [_, ..] keys)
+                throw Refuse(column.Name, string.Join(", ", keys));
+        }
+        if (job.Model.Kind == ModelKind.External)
+            return used;
+        var (inputs, target) = Preparation.Of(job.Model);
+        if (inputs.FirstOrDefault(input => !DeclaredInputs.Follows(input, Find(input.Column))) is { } other)
+            throw Refuse(other.Column, "type, range or values");
+        if (target.Columns.Any(column => Find(column).Type == ColumnType.File)
+            || target.Classes.Any(name => !Find(target.Name).Values.Contains(name)))
+            throw Refuse(target.Name, "type or values");
+        return used;
+
+        DeclaredColumn Find(string column) => used.Require(column, "job.dictionary");
+    }
+
+    private static FaultException Refuse(string column, string keys) => new(new Fault(FaultNumber.DeclarationDiffers,
+        $"The job and the hospital declare '{PeerText.Safe(column)}' differently: {keys}.", "job.dictionary",
+        "Use the same dictionary in the job and at every hospital."));
+}
