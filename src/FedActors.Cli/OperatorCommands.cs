@@ -85,7 +85,7 @@ internal static class OperatorCommands
     /// <summary>Submits a job file, as <c>job submit</c> does.</summary>
     public static async Task SubmitAsync(string node, string file, Terminal terminal, CancellationToken cancel)
     {
-        var request = await PrepareAsync(node, OperatorRequest.SubmitJob.Read(file), terminal, cancel);
+        var request = await PrepareAsync(node, OperatorRequest.SubmitJob.Read(file), cancel);
         await AnswerAsync(node, request, cancel);
     }
 
@@ -117,7 +117,7 @@ internal static class OperatorCommands
             var endpoint = parsed.GetValue(node)!;
             var request = command.Parse(argument => readers[argument](parsed));
             if (request is OperatorRequest.SubmitJob job)
-                request = await PrepareAsync(endpoint, job, terminal, cancel);
+                request = await PrepareAsync(endpoint, job, cancel);
             if (request is OperatorRequest.ExportJob export && parsed.GetValue(output) is { } folder)
                 return await ExportAsync(endpoint, export.Name, folder, terminal, parsed.GetValue(json), cancel);
             return await RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
@@ -164,7 +164,7 @@ internal static class OperatorCommands
 
     // A job of the hospitals' own program starts from weights that only this machine has.
     private static async Task<OperatorRequest.SubmitJob> PrepareAsync(
-        string node, OperatorRequest.SubmitJob job, Terminal terminal, CancellationToken cancel)
+        string node, OperatorRequest.SubmitJob job, CancellationToken cancel)
     {
         var submission = JobSubmission.Of(job.File, job.FilePath, ProgramFiles.DigestOf);
         if (submission.Start is { } start)

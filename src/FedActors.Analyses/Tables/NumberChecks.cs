@@ -68,7 +68,8 @@ internal static partial class NumberChecks
             var widths = (isGroup, different >= Enough) switch
             {
                 (true, true) => 0.5,
-                (true, false) => 2,
+                (true, false) when 4 * k > 3 * sorted.Count => 2,
+                (true, false) => 20,
                 _ => 3,
             };
             if (gap > widths * (sorted[k - 1] - sorted[0]))

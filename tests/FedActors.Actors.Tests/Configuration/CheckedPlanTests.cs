@@ -36,6 +36,7 @@ public sealed class CheckedPlanTests
 
     private const string Columns = """
         target = dead
+        dataset = ward, dictionary { age.type = number, dead.type = boolean }
         inputs { age { centre = 50, scale = 10 } }
         """;
 

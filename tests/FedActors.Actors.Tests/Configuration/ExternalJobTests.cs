@@ -93,6 +93,7 @@ public sealed class ExternalJobTests : IDisposable
           name = chest
           model { kind = external, trainer = chest, start = start.safetensors }
           target = sick
+          dataset = ward, dictionary { sick.type = boolean }
           {{keys}}
           data {
             query = "SELECT * FROM 'patients.csv'"

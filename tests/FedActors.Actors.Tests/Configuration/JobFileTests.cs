@@ -77,7 +77,7 @@ public sealed class JobFileTests
     public void A_comma_may_stand_between_sections()
     {
         var (plan, faults) = Read("""
-            name = small, training { rounds = 7 }, cohort { minimum = 4 } , inputs { "a }, b" { unit = "}," }, c {} }
+            name = small, training { rounds = 7 }, cohort { minimum = 4 } , inputs { "a }, b" { missing = drop }, c {} }
             """);
         Assert.That(faults, Is.Empty);
         Assert.That((plan.Training.Rounds, plan.Cohort.Minimum), Is.EqualTo((7, 4)));
@@ -315,7 +315,7 @@ public sealed class JobFileTests
 
     [TestCase("job.inputs", "{age{}}", new[] { "age" })]
     [TestCase("job.inputs", "[age]", new[] { "age" })]
-    [TestCase("job.inputs.age.minimum", "0", new[] { "age", "wbc" })]
+    [TestCase("job.inputs.age.centre", "0", new[] { "age", "wbc" })]
     public void New_inputs_on_the_command_line_replace_those_of_the_file(string key, string value, string[] inputs)
     {
         var (plan, faults) = Read("name = small, inputs { age {}, wbc {} }", new KeyValuePair<string, string>(key, value));

@@ -101,16 +101,15 @@ public sealed class HospitalPatientsTests
     {
         const string Mixed = "SELECT *, age > (SELECT avg(age) FROM 'patients.csv') AS old FROM 'patients.csv'";
         HoldoutKeyFile.Write(PathOf("ward.ledger.holdout-key"), HoldoutKeyFile.Draw());
-        Assert.That(() => Start(NodeOf(Mixed, Privacy)),
-            Throws.InstanceOf<FaultException>().With.Message.Contain("FA-2040"));
-        Assert.That(() => Start(NodeOf(Mixed)), Throws.Nothing);
+        Assert.That(FaultsOf(NodeOf(Mixed, Privacy)), Does.Contain("FA-2040"));
+        Assert.That(FaultsOf(NodeOf(Mixed)), Is.Empty);
     }
 
     [Test]
     public void A_node_has_the_patients_of_one_hospital() => Assert.That(
-        () => Start(NodeOf("SELECT *, 'clinic_' || age AS hospital FROM 'patients.csv'")),
-        Throws.InstanceOf<FaultException>().With.Message.Contain("has a column 'hospital'")
-            .And.Message.Not.Contain("clinic_"));
+        FaultsOf(NodeOf("SELECT *, 'clinic_' || age AS hospital FROM 'patients.csv'")),
+        Does.Contain("has a column 'hospital'")
+            .And.Not.Contain("clinic_"));
 
     private static ContainsConstraint Refused(string what, string fix) =>
         Throws.InstanceOf<FaultException>().With.Message.Contains("FA-2041").And.Message.Contains(what)
@@ -118,15 +117,17 @@ public sealed class HospitalPatientsTests
 
     private string Start(NodePlan plan) => HospitalPatients.Load(plan, HospitalTrainers.Load).Remember(Data);
 
+    private static string FaultsOf(NodePlan plan) =>
+        string.Join('\n', HospitalPatients.Load(plan, HospitalTrainers.Load).Loaded.Datasets.Single().Faults);
+
     // The rows that the hospital trains on.
     private static HashSet<string> Trained(NodePlan plan)
     {
         Records? trained = null;
-        HospitalPatients.Load(plan, (patients, programs, key) =>
+        HospitalPatients.Load(plan, (datasets, programs, key, snapshots) =>
         {
-            var table = PatientQuery.Read(patients, PatientRoles.IsName);
-            trained = Cohort.Of(table, new HospitalId("own"), new KeyedHoldout(key), "").Hospitals[0].Train;
-            return HospitalTrainers.Load(patients, programs, key);
+            trained = Snapshot.Take(datasets[0].Source, datasets[0].ReadDictionary(), key).Records.Train;
+            return HospitalTrainers.Load(datasets, programs, key, snapshots);
         });
         return [.. trained!.Rows.Select(row =>
             string.Join(' ', trained.Table.Columns.Select(column => column.Text(row))))];
@@ -135,6 +136,7 @@ public sealed class HospitalPatientsTests
     private NodePlan Shipped(string name)
     {
         var file = PathOf(name);
+        File.Copy(Path.Combine(SampleData.Repository, "hocon", "dictionary.conf"), PathOf("dictionary.conf"));
         File.WriteAllText(file, File.ReadAllText(Path.Combine(SampleData.Repository, "hocon", name))
             .Replace("/var/lib/fedactors", _folder, StringComparison.Ordinal));
         return NodeFile.Read(file);
@@ -149,7 +151,7 @@ public sealed class HospitalPatientsTests
               identity { kit = kit, key = berlin.key }
               hospital {
                 {{section}}
-                patients { query = "{{query}}" }
+                datasets.ward { query = "{{query}}", dictionary { systolic.type = number } }
               }
             }
             """);

@@ -25,9 +25,12 @@ namespace FedActors.Actors.Tests.Hosting;
 public sealed class FederatedStatisticsTests : IAsyncDisposable
 {
     // A number, a number with gaps, and a category.
-    private const string Inputs = "x, if(nr < 4, NULL, nr) AS dose, if(nr % 2 = 0, 'f', 'm') AS sex";
+    private const string Inputs = "x, if(nr < 4, NULL, nr) AS dose, if(nr % 2 = 0, 'f', 'm') AS sex, 30 * nr + 10 AS days";
+
+    private const string Declared = "dictionary { x.maximum = 20, dose { type = number, unit = mg }, "
+        + "sex { type = category, values = [f, m] }, days.type = number }";
     private const string Open =
-        "patients = 0, inputs { x { centre = auto, scale = auto }, dose { unit = mg }, sex { values = [f, m] } }";
+        "patients = 0, inputs { x { centre = auto, scale = auto }, dose {}, sex {} }";
 
     private readonly SmallFederation _federation = new();
 
@@ -63,7 +66,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var job = WriteSurvivalJob();
         var hub = await _federation.StartHub("job = small.conf");
         var said = LogLine.Of(hub.System, moment);
-        await StartHospitalsWithDays();
+        await StartHospitals();
         await said;
         await _federation.StopAsync("hub");
         hub = await _federation.StartHub("job = small.conf");
@@ -82,13 +85,9 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     {
         var job = WriteJob("model.kind = cox");
         File.WriteAllText(job, File.ReadAllText(job)
-            .Replace("target = y", "target { time = days, event = y }", StringComparison.Ordinal)
-            .Replace("SELECT hospital,", "SELECT hospital, 30 * nr + 10 AS days,", StringComparison.Ordinal));
+            .Replace("target = y", "target { time = days, event = y }", StringComparison.Ordinal));
         return job;
     }
-
-    private Task StartHospitalsWithDays() =>
-        StartHospitals((_, text) => text.Replace("SELECT x,", "SELECT 30 * nr + 10 AS days, x,", StringComparison.Ordinal));
 
     private static TrainedModel ExportOf(Node hub) => TrainedModel.Of(OperatorPalette
         .RunAsync(hub.Operators!, new OperatorRequest.ExportJob("small"), default)
@@ -116,8 +115,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     }
 
     [TestCase("paris", "if(nr < 4, NULL, nr) AS dose", "if(nr < 4, 'none', 'some') AS dose",
-        "FA-4010", "'dose' is a number in the job and a word here.")]
-    [TestCase("paris", "AS dose", "AS doses", "FA-4010", "The job needs a column 'dose'")]
+        "FA-2073", "cannot take a snapshot")]
+    [TestCase("paris", "unit = mg", "unit = g", "FA-2072", "declare 'dose' differently: unit")]
     [TestCase("berlin madrid paris", "y = 'a' AS y", "true AS y", "FA-2007", "has the same value for all patients")]
     public async Task A_job_whose_statistics_fail_ends_with_their_cause(
         string hospitals, string said, string other, string number, string told)
@@ -161,9 +160,9 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         };
         foreach (var hospital in SmallFederation.Hospitals)
         {
-            var file = _federation.WriteHospital(hospital);
+            var file = _federation.WriteHospital(hospital, $"hospital.datasets.ward.{Declared}");
             File.WriteAllText(file, File.ReadAllText(file).Replace("SELECT x, y = 'a'",
-                $"SELECT {Inputs}, if(nr = 5, '?', (y = 'a')::text)", StringComparison.Ordinal));
+                $"SELECT {Inputs}, if(nr = 5, NULL, (y = 'a')::text)", StringComparison.Ordinal));
             var node = await _federation.StartAsync(file);
             // The job begins when the last hospital is there.
             if (said.Count == 1)
@@ -178,30 +177,13 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             Does.Contain("3 of 24 patients are left out, because they have no usable value in 'y'."));
     }
 
-    [TestCase("AS dose", "FA-4010", "'dose' is a number in the job and a word here.")]
-    [TestCase("AS y", "FA-2005", "The target 'y' holds words at 1 of the hospitals, and numbers at 2.")]
-    public async Task Statistics_do_not_mix_the_words_of_one_hospital_with_the_numbers_of_the_others(
-        string column, string number, string told)
-    {
-        WriteJob($"analysis = describe, {Open}, cohort {{ minimum = 3, attempts = 1 }}");
-        var hub = await _federation.StartHub("job = small.conf");
-        await StartHospitals((hospital, text) =>
-            hospital == "paris" ? text.Replace(column, $"|| ' mg' {column}", StringComparison.Ordinal)
-                .Replace("y = 'a' ||", "y ||", StringComparison.Ordinal) : text);
-
-        var ended = await EndOf(hub);
-
-        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(ended.Reason, Does.StartWith(number).And.Contain(told));
-    }
-
     [Test]
     public async Task Hospitals_count_with_noise_until_their_budget_is_spent()
     {
         const int Patients = 600;
         const string Noisy = """
             analysis = describe, patients = 0
-            inputs { x { minimum = 0, maximum = 20 }, sex { values = [f, m] } }
+            inputs { sex {} }
             privacy { mode = patient-distributed, epsilon = 4, delta = 1e-6 }
             """;
         WriteJob(Noisy);
@@ -274,6 +256,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
                 ",0,1,a", ",1,2,b"]);
         return _federation.WriteJob(name, $$"""
             {{keys}}
+            {{Declared}}
             data { query = "SELECT hospital, {{Inputs}}, y = 'a' AS y, false AS held_out FROM 'all.csv'" }
             """);
     }
@@ -283,7 +266,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     {
         foreach (var hospital in SmallFederation.Hospitals)
         {
-            var file = _federation.WriteHospital(hospital, section: section);
+            var file = _federation.WriteHospital(hospital, $"hospital.datasets.ward.{Declared}", section);
             var text = File.ReadAllText(file).Replace("SELECT x,", $"SELECT {Inputs},", StringComparison.Ordinal);
             File.WriteAllText(file, change?.Invoke(hospital, text) ?? text);
             await _federation.StartAsync(file);

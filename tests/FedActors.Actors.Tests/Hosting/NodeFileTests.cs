@@ -11,7 +11,7 @@ namespace FedActors.Actors.Tests.Hosting;
 public sealed class NodeFileTests
 {
     private const string Query = "query = \"SELECT x, y = 'a' AS y, false AS held_out FROM 'p.csv'\"";
-    private const string Good = $"hospital {{ patients {{ {Query} }} }}";
+    private const string Good = $"hospital {{ datasets.ward {{ {Query}\n{SmallFederation.Dictionary} }} }}";
 
     private static readonly Office Federation = new("berlin", "paris", "madrid");
 
@@ -137,7 +137,7 @@ public sealed class NodeFileTests
         yield return Case("node { role = hub, hospital { hub = [] } }", FaultNumber.SettingOfAnotherRole,
             "node.hospital");
         yield return Case($"node {{ role = hospital\n{Good}\nhub {{ }} }}", FaultNumber.SettingOfAnotherRole, "node.hub");
-        yield return Case("node { role = hospital }", FaultNumber.MissingKey, "node.hospital.patients.query");
+        yield return Case("node { role = hospital }", FaultNumber.MissingKey, "node.hospital.datasets");
         yield return Case(Hospital("", "proxy.address = \"proxy:3128\""), FaultNumber.AddressMalformed, "node.hospital.proxy.address");
         yield return Case(Hospital("", "proxy.address = \"http://user:secret@proxy:3128\""), FaultNumber.AddressMalformed,
             "node.hospital.proxy.address");
@@ -150,23 +150,21 @@ public sealed class NodeFileTests
             "node.hospital.secure-sums-only");
         yield return Case(Hospital("", "secure-sum-only = on"), FaultNumber.UnknownKey,
             "node.hospital.secure-sum-only");
-        yield return Case(Hospital(Query), FaultNumber.MissingKey, "node.hospital.patients.query");
+        yield return Case(Hospital(Query), FaultNumber.MissingKey, "node.hospital.datasets.ward.query");
         yield return Case(Patients("query-file = q.sql"), FaultNumber.NotAllowedTogether,
-            "node.hospital.patients.query");
-        yield return Case(Hospital(Query, "patients.query-file = nowhere.sql"), FaultNumber.DataFileMissing,
-            "node.hospital.patients.query-file");
-        yield return Case(Patients("files = [p.csv]"), FaultNumber.UnknownKey, "node.hospital.patients.files");
+            "node.hospital.datasets.ward.query");
+        yield return Case(Hospital(Query, "datasets.ward.query-file = nowhere.sql"), FaultNumber.DataFileMissing,
+            "node.hospital.datasets.ward.query-file");
+        yield return Case(Patients("files = [p.csv]"), FaultNumber.UnknownKey, "node.hospital.datasets.ward.files");
         yield return Case(Patients("source = postgresql"), FaultNumber.MissingKey,
-            "node.hospital.patients.connection-file");
+            "node.hospital.datasets.ward.connection-file");
         yield return Case(Patients("source = postgresql, connection-file = nowhere"), FaultNumber.DataFileMissing,
-            "node.hospital.patients.connection-file");
+            "node.hospital.datasets.ward.connection-file");
         yield return Case(Patients("sha256 { \"p.csv\" = abc }"), FaultNumber.WrongType,
-            "node.hospital.patients.sha256");
-        yield return Case(Patients("memory = 1"), FaultNumber.ValueOutOfRange, "node.hospital.patients.memory");
+            "node.hospital.datasets.ward.sha256");
+        yield return Case(Patients("memory = 1"), FaultNumber.ValueOutOfRange, "node.hospital.datasets.ward.memory");
         yield return Case(Patients("time-limit = 0s"), FaultNumber.ValueOutOfRange,
-            "node.hospital.patients.time-limit");
-        yield return Case(Patients("keep-placeholders = maybe"), FaultNumber.WrongType,
-            "node.hospital.patients.keep-placeholders");
+            "node.hospital.datasets.ward.time-limit");
         yield return Case(Hospital("", "privacy { policy = p.conf }"), FaultNumber.PolicyWithoutLedger,
             "node.hospital.privacy.ledger");
         yield return Case(Hospital("", "privacy { ledger = p.ledger }"), FaultNumber.PolicyWithoutLedger,
@@ -277,17 +275,6 @@ public sealed class NodeFileTests
             Refused(FaultNumber.KeyOfAnother));
     }
 
-    [Test]
-    public void A_node_without_patients_of_its_own_does_not_start_and_opens_nothing()
-    {
-        var file = Federation.NodeFile("berlin", Good.Replace("'p.csv'", "'p.csv' WHERE x > 9"));
-        File.WriteAllText(Federation.PathOf("berlin", "p.csv"), "x,y\n1,a\n2,b\n");
-
-        Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)),
-            Refused(FaultNumber.EmptyHospital));
-        Assert.That(Directory.Exists(Federation.PathOf("berlin", "state")), Is.False);
-    }
-
     [TestCase(32, null)]
     [TestCase(33, FaultNumber.NominalPatientsFarOff)]
     public async Task A_node_whose_public_number_of_patients_is_far_from_the_true_one_does_not_start(
@@ -326,7 +313,7 @@ public sealed class NodeFileTests
     public void A_hub_with_a_job_that_no_hospital_can_carry_out_does_not_start(string keys, FaultNumber number)
     {
         File.WriteAllText(Federation.PathOf("hub", "job.conf"),
-            $"job {{ name = j, target = y\ninputs {{ x {{ centre = 0, scale = 1 }} }}\n{keys} }}");
+            $"job {{ name = j, dataset = ward, {SmallFederation.Dictionary}, target = y\ninputs {{ x {{ centre = 0, scale = 1 }} }}\n{keys} }}");
         var file = Federation.NodeFile("hub", "hub { job = \"job.conf\" }");
 
         Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)), Refused(number));
@@ -363,7 +350,7 @@ public sealed class NodeFileTests
 
     private static string Hub(string cluster) => $"node {{ role = hub, hub {{ cluster {{ {cluster} }} }} }}";
 
-    private static string Patients(string keys) => Hospital("", $"patients {{ {keys} }}");
+    private static string Patients(string keys) => Hospital("", $"datasets.ward {{ {keys} }}");
 
     private static string Member(string cluster) => Hospital("", $"attachment = member, cluster {{ {cluster} }}");
 

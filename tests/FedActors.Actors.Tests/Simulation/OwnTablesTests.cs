@@ -32,12 +32,17 @@ public sealed class OwnTablesTests
     }
 
     [Test]
-    public void A_placeholder_does_not_change_the_scale()
+    public void A_placeholder_is_named_and_counts_as_missing_only_if_it_is_declared()
     {
-        var job = Load(Flaw.Placeholders, Files);
-        var crp = Preparation.Of(job.Plan.Model).Inputs.Single(input => input.Column == "CRP");
-        Assert.That(crp.Scale, Is.InRange(1, 100));
-        Assert.That(job.Notes, Has.Some.Match("'CRP' has placeholders.*: 5 at bergen"));
+        var drafted = Load(Flaw.Placeholders, Files);
+        var declared = SimulatedJob.Load(Options with
+        {
+            Overrides = [new("job.dictionary", "{ died.type = boolean, CRP { type = number, missing = [999999] } }")],
+        }, default);
+
+        Assert.That(drafted.Notes, Has.Some.StartsWith("In 'CRP', a group of values lies far from the rest"));
+        Assert.That(Preparation.Of(drafted.Plan.Model).Inputs[^1].Scale, Is.GreaterThan(1000));
+        Assert.That(Preparation.Of(declared.Plan.Model).Inputs.Single().Scale, Is.InRange(1, 100));
     }
 
     [Test]
@@ -80,7 +85,7 @@ public sealed class OwnTablesTests
         Load(Flaw.Placeholders, Files,
             "row_number() OVER () % 100 AS patient, 1 + row_number() OVER () % 3 AS stage");
         var described = SimulatedJob.Describe(Options, CancellationToken.None);
-        Assert.That(described.Notes, Has.Some.Contain("'CRP' has placeholders"));
+        Assert.That(described.Notes, Has.Some.Contain("In 'CRP', a group of values"));
         Assert.That(described.Statistics.Patients, Is.EqualTo(100));
         Assert.That(described.Statistics.Columns.Single(column => column.Column == "stage").Quantiles,
             Is.EqualTo(new[] { 1, 1, 2, 3, 3 }));
@@ -95,9 +100,9 @@ public sealed class OwnTablesTests
     }
 
     [TestCase("if(hospital = 'h1', NULL, range % 17)", "h1: 'x' has no value for any patient")]
-    [TestCase("if(range % 13 = 0, 9, range % 2)", "9 counts as an answer")]
+    [TestCase("if(range % 13 = 0, 9, range % 2)", "far from the rest")]
     [TestCase("if(range % 2 = 0, 'M', if(hospital = 'h1', 'W', 'F'))", "At h1, 'x' has a value that no other hospital has")]
-    [TestCase("if(range < 5, 'IV', if(range % 2 = 0, 'I', 'II'))", "They count as 'I'")]
+    [TestCase("if(range < 4, 'IV', if(range % 2 = 0, 'I', 'II'))", "They count as 'I'")]
     [TestCase("if(range % 10 = 0, NULL, (5 + range % 17) * if(hospital = 'h1', 10, 1))", "h1: The values of 'x' lie far")]
     public void A_column_that_would_mislead_the_model_is_named_before_round_1(string column, string says) =>
         Assert.That(SimulatedJob.Load(MadeUp($"range % 5 = 0 AS died, range % 7 AS age, {column} AS x"), default).Notes,
@@ -163,7 +168,6 @@ public sealed class OwnTablesTests
     [TestCase("if(range % 5 = 0, 1, NULL) AS box", "If empty means no")]
     [TestCase("(1950 + range % 9) || if(range % 7 = 0, '', '-0' || (1 + range % 2) || '-15') AS born", "'born' holds dates")]
     [TestCase("make_time(range % 5, range % 60, 0) AS surgery", "'surgery' holds times")]
-    [TestCase("if(range % 50 = 0, '<5', (5 + range % 97)::text) AS crp", "To take the limit as the value")]
     public void A_column_that_cannot_be_used_as_it_is_gets_advice_that_fits(string column, string says) => Assert.That(
         SimulatedJob.Load(MadeUp($"hash(range) % 2 = 0 AS died, range % 47 AS age, {column}"), default).Notes,
         Has.Some.Contains(says));
@@ -227,7 +231,6 @@ public sealed class OwnTablesTests
         Assert.That(job.Notes, Has.Some.StartsWith(note));
     }
 
-    [TestCase("maximum", "39", "outside its minimum and maximum: 133.")]
     [TestCase("transform", "log", "that are 0 or less: 20.")]
     public void Numbers_that_the_job_makes_missing_are_counted(string key, string value, string note) => Assert.That(
         SimulatedJob.Load(MadeUp("range % 47 AS age, hash(range) % 3 = 0 AS died") with { Overrides = [new($"job.inputs.age.{key}", value)] },

@@ -10,11 +10,11 @@ public sealed class SavedResultsTests
     private const string Hospitals =
         "SELECT parse_filename(filename, true) AS hospital, AGE, SEX, CRP, DIED = 'yes' AS died FROM read_csv('*.csv', filename = true)";
 
-    private const string Scaled = "inputs { AGE { centre = 60, scale = 12 }, CRP { centre = 20, scale = 20 }, SEX { values = [F, M] } }";
+    private const string Scaled = "inputs { AGE { centre = 60, scale = 12 }, CRP { centre = 20, scale = 20 }, SEX {} }";
 
     // All patients of cork count as old. So cork cannot fit the model alone.
     private const string WithOld = $"SELECT *, hospital = 'cork' OR AGE > 60 AS old FROM ({Hospitals})";
-    private const string Newton = "training { algorithm = newton, rounds = 15, l2 = 0 }\ninputs { SEX { values = [F, M, X] }, \"*\" {} }";
+    private const string Newton = "training { algorithm = newton, rounds = 15, l2 = 0 }";
 
     private const string Pima =
         "SELECT * EXCLUDE (n), 'h' || n % 3 AS hospital FROM (SELECT row_number() OVER () AS n, * FROM read_csv('pima.csv', "
@@ -57,9 +57,9 @@ public sealed class SavedResultsTests
     public async Task Training_on_unscaled_real_patients_is_reported_as_diverging_at_any_range(string keys) =>
         AssertDiverged(await Run(SharedFolder.Path("cases/first-hour"), Pima, keys));
 
-    [TestCase(Flaw.Placeholders, Scaled + "\ndata.keep-placeholders = on")]
+    [TestCase(Flaw.Placeholders, Scaled)]
     [TestCase(Flaw.Placeholders, Scaled
-        + "\ndata.keep-placeholders = on\nsecure-aggregation { range = 100000, ring-bits = 64 }")]
+        + "\nsecure-aggregation { range = 100000, ring-bits = 64 }")]
     [TestCase(Flaw.OwnCategory, "training.learning-rate = 1000000")]
     public async Task Diverging_training_is_reported_at_any_range(Flaw flaw, string keys) =>
         AssertDiverged(await Run(flaw, keys));

@@ -19,7 +19,7 @@ internal static class MadeUpModel
         new("Alter (Jahre)") { Kind = ColumnKind.Number, Centre = 61.5, Scale = 12.25, Fill = 61.5 },
         new("crp")
         {
-            Kind = ColumnKind.Number, Transform = Transform.Log, Minimum = 0, Maximum = 500, Centre = 1.5, Scale = 0.7,
+            Kind = ColumnKind.Number, Transform = Transform.Log, MissingCodes = ["500"], Centre = 1.5, Scale = 0.7,
             Fill = 1.4, MarksMissing = true,
         },
         new("sex") { Kind = ColumnKind.Category, Values = ["F", "M"] },
@@ -68,7 +68,7 @@ internal static class MadeUpModel
         return new Table(
         [
             new Column("Alter (Jahre)", Numbers(() => 40 + 50 * random.NextUniform())),
-            new Column("crp", Numbers(() => 900 * random.NextUniform() * random.NextUniform() - 50)),
+            new Column("crp", Numbers(() => Math.Min(500, 900 * random.NextUniform() * random.NextUniform() - 50))),
             Words("sex", "F", "M"), Words("ward", "A", "B", "C", "D"), Words("grade", "1", "2", "3", "4"),
             Words("site", "left", "right", "both"),
         ], rows);

@@ -88,25 +88,6 @@ public class PreparationStatisticsTests
         Assert.That(sums.All(sum => sum == 0), Is.EqualTo(isLeftOut));
     }
 
-    [TestCase(2, 120)]
-    [TestCase(5, 0)]
-    public void A_column_with_more_words_than_the_sum_can_hold_is_left_out_for_this_reason(int hospitals, int values)
-    {
-        var notes = new List<string>();
-        var inputs = Complete([new InputPlan("x"), new InputPlan("ill")], notes, [.. Enumerable.Range(0, hospitals)
-            .Select(h => WordsOf([.. Enumerable.Range(60 * h, 60).Select(code => ((string?)$"C{code}", 10))]))]).Inputs;
-        Assert.That(inputs.Sum(input => input.Values.Length), Is.EqualTo(values));
-        Assert.That(notes, values > 0 ? Is.Empty : Has.One.Contains("more different values than the secure sum"));
-    }
-
-    [Test]
-    public void Many_patients_whose_words_no_hospital_sends_get_a_note()
-    {
-        var notes = new List<string>();
-        Complete([new InputPlan("x")], notes, WordsOf(("a", 50), ("b", 30), (new string('c', 65), 20)));
-        Assert.That(notes, Has.One.Contains("up to 20 % of the patients"));
-    }
-
     [Test]
     public void Large_numbers_with_a_small_spread_are_an_input_and_look_alike_at_all_hospitals()
     {
@@ -149,68 +130,24 @@ public class PreparationStatisticsTests
     {
         var notes = new List<string>();
         var fault = Assert.Throws<FaultException>(() => Complete(
-            [new InputPlan("x")], notes, RecordsOf([.. Enumerable.Repeat(value, 333)]),
+            [new InputPlan("x") { IsOptional = true }], notes, RecordsOf([.. Enumerable.Repeat(value, 333)]),
                 RecordsOf([.. Enumerable.Repeat(value, 71)])))!;
         Assert.That(fault.Faults.Single().Number, Is.EqualTo(FaultNumber.ConstantColumn));
         Assert.That(notes.Single(), Is.EqualTo("'x' has the same value for all patients. It is not an input."));
     }
 
     [Test]
-    public void Words_that_enough_patients_have_become_inputs_and_all_others_are_one()
+    public void Values_count_over_all_hospitals_and_a_rare_one_is_named()
     {
-        var north = WordsOf(("F", 12), ("M", 9), ("rare", 6), ("Ann Example", 1), (null, 11));
-        var south = WordsOf(("M", 9), ("F", 4), ("Bob Example", 4));
-        var input = Complete([new InputPlan("x")], north, south).Inputs.Single();
-        Assert.That((input.Kind, input.HasOthers, input.MarksMissing), Is.EqualTo((ColumnKind.Category, true, true)));
-        Assert.That(input.Values, Is.EqualTo(new[] { "F", "M" }), "only 6 patients have 'rare'");
-    }
-
-    [Test]
-    public void Repeated_records_of_a_patient_create_no_category_for_other_words()
-    {
-        var patients = WordsOf(("F", 20), ("M", 20));
-        int[] rows = [.. patients.Rows.SelectMany(row => Enumerable.Repeat(row, 5))];
-        var visits = new Records(patients.Table, rows, rows);
-        Assert.That(Complete([new InputPlan("x")], visits).Inputs.Single().HasOthers, Is.False);
-    }
-
-    [Test]
-    public void A_column_of_names_is_left_out()
-    {
-        var names = WordsOf([.. Enumerable.Range(0, 50).Select(i => ((string?)$"Ann {i}", 1))]);
+        var input = new InputPlan("x") { Kind = ColumnKind.Category, Values = ["M", "F", "rare", "empty"] };
+        var north = WordsOf(("F", 3), ("M", 9), ("rare", 4));
         var notes = new List<string>();
-        Assert.That(() => Complete([new InputPlan("x")], notes, names), Throws.TypeOf<FaultException>());
-        Assert.That(notes.Single(), Does.Contain("a column of names").And.Not.Contain("Ann"));
+
+        var prepared = Complete([input], notes, north, WordsOf(("F", 3))).Inputs.Single();
+
+        Assert.That(prepared.Values, Is.EqualTo(["M", "F"]));
+        Assert.That(notes.Single(), Does.EndWith("get no input: 'rare'. They count as 'M'."));
     }
-
-    // These 100 words are always the same, so that the test always ends the same.
-    [Test]
-    public void A_word_is_in_the_sum_with_exactly_the_hospitals_where_five_patients_have_it() =>
-        Gen.Int[0, 12].Array[100].Array[1, 8].Sample(hospitals =>
-        {
-            var sums = new double[WordSums.Length];
-            foreach (var counts in hospitals)
-            {
-                var own = new double[WordSums.Length];
-                WordSums.AddFrequent(counts.Select((patients, word) => ($"Wort {word} für Ä", patients)), own);
-                Add(own, sums);
-            }
-            var expected = Enumerable.Range(0, 100).Select(word =>
-            {
-                int[] enough = [.. hospitals.Select(counts => Sent(counts).Contains(word) ? counts[word] : 0)];
-                return ($"Wort {word} für Ä", enough.Count(patients => patients > 0), (long)enough.Sum());
-            });
-            return WordSums.Read(sums).ToHashSet().SetEquals(expected.Where(one => one.Item2 > 0));
-
-            // A hospital adds its most frequent words.
-            static HashSet<int> Sent(int[] counts) =>
-            [
-                .. Enumerable.Range(0, 100).Where(word => counts[word] >= WordSums.SmallestGroup)
-                    .OrderByDescending(word => counts[word])
-                        .ThenBy(word => $"Wort {word} für Ä", StringComparer.Ordinal)
-                    .Take(WordSums.MostWords),
-            ];
-        });
 
     [Test]
     public void Counts_of_groups_are_those_of_the_pooled_table() =>
@@ -246,13 +183,11 @@ public class PreparationStatisticsTests
     {
         var records = MadeUpColumns.RecordsOf(40,
             new Column("x", [.. Enumerable.Range(0, 40).Select(i => (double)i)]),
-            new Column("flag", [.. Enumerable.Range(0, 40).Select(i => i % 2.0)]),
-            MadeUpColumns.Words("stage", Enumerable.Range(0, 40).Select(i => i % 2 == 0 ? "II" : "I")));
+            new Column("flag", [.. Enumerable.Range(0, 40).Select(i => i % 2.0)]));
         TargetPlan Target(string column) =>
             Complete([new InputPlan("x")], new TargetPlan { Column = column }, [], [records]).Target;
         Assert.That(Target("flag").Kind, Is.EqualTo(OutcomeKind.Binary));
         Assert.That((Target("x").Kind, Target("x").Centre), Is.EqualTo((OutcomeKind.Real, 19.5)));
-        Assert.That(Target("stage").Classes, Is.EqualTo(new[] { "I", "II" }));
     }
 
     // Nearly all values of a skewed column lie in one of many equal ranges.
@@ -296,10 +231,10 @@ public class PreparationStatisticsTests
     }
 
     [Test]
-    public void A_target_with_several_words_gives_a_cross_table_and_rare_words_are_one_group()
+    public void A_target_with_several_words_gives_a_cross_table()
     {
-        string[] arms = [.. Enumerable.Range(0, 92).Select(i => i >= 90 ? $"rare {i}" : $"{"CAB"[i % 3]}")];
-        var described = Describe(new TargetPlan { Column = "arm" }, MadeUpColumns.RecordsOf(92,
+        string[] arms = [.. Enumerable.Range(0, 92).Select(i => i >= 90 ? "other" : $"{"CAB"[i % 3]}")];
+        var described = Describe(new TargetPlan { Column = "arm", Classes = ["A", "B", "C", "other"] }, MadeUpColumns.RecordsOf(92,
             MadeUpColumns.Words("x", arms.Select((arm, i) => arm == "A" || i % 2 == 0 ? "f" : "m")),
             MadeUpColumns.Words("arm", arms)));
         Assert.That(described.Groups, Is.EqualTo((TargetGroup[])[new("A", 30), new("B", 30), new("C", 30), new("other", 2)]));
@@ -416,7 +351,9 @@ public class PreparationStatisticsTests
 
     private static PatientStatistics Describe(TargetPlan target, Records records)
     {
-        var job = Plan with { Model = new Preparation([new InputPlan("x")], target).In(Plan.Model) };
+        var words = records.Table.Find("x")!.Words;
+        var input = new InputPlan("x") { Kind = words.IsEmpty ? ColumnKind.Number : ColumnKind.Category, Values = words };
+        var job = Plan with { Model = new Preparation([input], target).In(Plan.Model) };
         var first = job with { Model = job.Model with { Kind = ModelKind.None } };
         var second = CountingJob.Of(first, SumOf(PreparationStatistics.Before(first), [records]));
         return PatientStatistics.Of(second.Questions, SumOf(second, [records]));
@@ -444,16 +381,6 @@ public class PreparationStatisticsTests
             Assert.That(readiness.Notes.Any(note => note.Contains("Check their unit")), Is.EqualTo(isNamed && place == 0));
         }
         Assert.That(PatientStatistics.Of(job.Questions, SumOf(job, hospitals)).Doubts().Any(), Is.EqualTo(isNamed));
-    }
-
-    [Test]
-    public void A_class_that_means_unknown_is_named()
-    {
-        var (notes, outcome) = (new List<string>(), (string[])["alive", "dead", "unknown"]);
-        var records = MadeUpColumns.RecordsOf(60, new Column("x", [.. Enumerable.Range(0, 60).Select(i => 1.0 * i)]),
-            MadeUpColumns.Words("y", [.. Enumerable.Range(0, 60).Select(i => outcome[i % 3])]));
-        Complete([new InputPlan("x")], new TargetPlan { Column = "y" }, notes, [records]);
-        Assert.That(notes, Has.One.Contains("nullif(\"y\", 'unknown')"));
     }
 
     private static Preparation Complete(InputPlan[] inputs, TargetPlan target, List<string> notes, Records[] hospitals)

@@ -8,9 +8,9 @@ public class NumberChecksTests
 
     [TestCase(16, 0.01, ExpectedResult = true)]
     [TestCase(16, 88.4, ExpectedResult = true)]
-    [TestCase(3, 0.01, ExpectedResult = false)]
-    [TestCase(16, 0, ExpectedResult = false)]
-    [TestCase(16, -1, ExpectedResult = false)]
+    [TestCase(3, 0.9, ExpectedResult = false)]
+    [TestCase(16, 0, ExpectedResult = true)]
+    [TestCase(16, -1, ExpectedResult = true)]
     public bool A_group_of_values_in_another_unit_is_named(int count, double factor) =>
         DoubtOf("height", i => (150 + i % 50) * (i < count ? factor : 1)) is not null;
 
@@ -28,19 +28,12 @@ public class NumberChecksTests
     public bool Dates_and_codes_that_count_as_numbers_are_named(string name, int first) =>
         DoubtOf(name, i => first + i % 28) is not null;
 
-    [TestCase("crea_unit", "mg/dl", "umol/l", ExpectedResult = true)]
-    [TestCase("crea_unit", "mg/dl", "mg/dL", ExpectedResult = false)]
-    [TestCase("unit", "C", "F", ExpectedResult = false)]
-    [TestCase("care_unit", "ICU", "MICU/SICU", ExpectedResult = false)]
-    public bool A_column_with_several_units_is_named(string name, string one, string other) =>
-        NumberChecks.Doubt(MadeUpColumns.Words(name, [one, other]), 2) is not null;
-
-    [TestCase("M", "male", ExpectedResult = true)]
-    [TestCase("nein", "No", ExpectedResult = true)]
-    [TestCase("A", "AB", ExpectedResult = false)]
-    [TestCase("F", "W", ExpectedResult = false)]
-    public bool Two_words_with_one_meaning_are_named(string one, string other) =>
-        ColumnChecks.SpellingAdvice("x", [one, other]) is not null;
+    [TestCase(300, 10, ExpectedResult = true)]
+    [TestCase(999, 1, ExpectedResult = true)]
+    [TestCase(-1, 3, ExpectedResult = true)]
+    [TestCase(104, 3, ExpectedResult = false)]
+    public bool Ages_far_from_the_rest_are_named(int age, int count) =>
+        DoubtOf("age", i => i < count ? age : 18 + i % 72) is not null;
 
     private static string? DoubtOf(string name, Func<int, double> valueAt) =>
         NumberChecks.Doubt(new Column(name, [.. Enumerable.Range(0, Rows).Select(valueAt)]), Rows);

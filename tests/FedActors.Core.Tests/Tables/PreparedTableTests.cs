@@ -67,12 +67,6 @@ public class PreparedTableTests
     }
 
     [Test]
-    public void A_job_can_refuse_missing_values() => Assert.That(
-        () => PreparedTable.Of(new Preparation([Age with { Missing = MissingRule.Refuse }], Ill), Patients,
-            "the query"),
-        Throws.TypeOf<FaultException>().With.Message.Contain("A value of 'age' is missing."));
-
-    [Test]
     public void Patients_without_a_value_that_the_job_needs_are_left_out_and_counted()
     {
         var visits = new Records(Patients.Table, [0, 1, 2, 3], [0, 0, 1, 2]);
@@ -124,7 +118,7 @@ public class PreparedTableTests
     [TestCase(OutcomeKind.Binary, "time", FaultNumber.ValueNotAllowed, "\"time\" = VALUE AS \"time\"")]
     [TestCase(OutcomeKind.Binary, "stage", FaultNumber.ValueNotAllowed, "true and false")]
     [TestCase(OutcomeKind.Real, "stage", FaultNumber.NotANumber, "not a number")]
-    [TestCase(OutcomeKind.Class, "stage", FaultNumber.ValueNotAllowed, "classes = [...]")]
+    [TestCase(OutcomeKind.Class, "stage", FaultNumber.ValueNotAllowed, "declared values")]
     public void A_target_of_another_kind_is_refused_without_its_values(
         OutcomeKind kind, string column, FaultNumber number, string says)
     {
@@ -159,7 +153,7 @@ public class PreparedTableTests
     public void With_noise_no_value_of_a_patient_makes_a_hospital_refuse()
     {
         var preparation = new Preparation(
-            [Age with { Column = "sex" }, Sex with { Missing = MissingRule.Refuse }], Ill with { Column = "age" });
+            [Age with { Column = "sex" }, Sex with { Missing = MissingRule.Drop }], Ill with { Column = "age" });
         var patients = MadeUpColumns.RecordsOf(
             3, MadeUpColumns.Words("sex", "M", "F", null), new Column("age", [1, 70, 0]));
         Assert.That(PreparedTable.Misfit(preparation, patients.Table, isPrivate: true), Is.Null);
@@ -184,7 +178,7 @@ public class PreparedTableTests
         [
             Age with { Minimum = -1, Maximum = 0, Transform = Transform.Log, Missing = MissingRule.Drop,
                 Unit = "µmol/l" },
-            Sex with { HasOthers = true, MarksMissing = true, Missing = MissingRule.Refuse },
+            Sex with { HasOthers = true, MarksMissing = true, Missing = MissingRule.Drop },
         ];
         var plan = new Preparation(inputs,
             new TargetPlan { Column = "days", Kind = OutcomeKind.Real, Centre = 0, Scale = 3 })

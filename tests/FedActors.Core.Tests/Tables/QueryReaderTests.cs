@@ -51,16 +51,6 @@ public sealed class QueryReaderTests
         Assert.That(_files.Read("FROM 'p.csv'").Find("icd")!.Text(0), Is.EqualTo("I10,E11,J41"));
     }
 
-    [TestCase("I", OutcomeKind.Class)]
-    [TestCase("7.5", OutcomeKind.Real)]
-    public void NA_in_a_target_is_missing_unless_the_job_lists_it(string value, OutcomeKind kind)
-    {
-        _files.Write("p.csv", $"k,y\n1,{value}\n2,NA\n");
-        var (table, target) = (_files.Read("FROM 'p.csv'"), new TargetPlan { Column = "y", Kind = kind });
-        Assert.That(Enumerable.Range(0, 2).Select(table.WithTarget(target).Find("y")!.Text), Is.EqualTo(new[] { value, null }));
-        Assert.That(table.WithTarget(target with { Classes = [value, "NA"] }), Is.SameAs(table));
-    }
-
     [TestCase("'p.csv'", ExpectedResult = 1)]
     [TestCase("read_csv('p.csv', nullstr = 'NA')", ExpectedResult = 0)]
     public int A_comparison_that_turns_NA_into_false_gets_a_note(string from)

@@ -21,7 +21,7 @@ public sealed class DataCommandsTests
         foreach (var hospital in hospitals)
             WritePatients($"exports/{hospital}/patients.csv");
 
-        Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf")),
+        Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf"), "--target", "died"),
             Does.Contain("300 rows, 3 columns").And.Not.Contain("makes up"));
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "10");
         File.WriteAllText(In("new.csv"), "age,sex\n42,F\n78,F\n");
@@ -39,7 +39,7 @@ public sealed class DataCommandsTests
     public void Results_jobs_and_hidden_files_in_a_folder_are_not_tables()
     {
         WritePatients("patients.csv");
-        Run("data", "describe", In("."), "--write", In("job.conf"));
+        Run("data", "describe", In("."), "--write", In("job.conf"), "--target", "died");
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "2");
         File.WriteAllText(In(".DS_Store"), "");
         File.WriteAllText(In("README.txt"), "Exported on Monday.");
@@ -50,38 +50,28 @@ public sealed class DataCommandsTests
     }
 
     [Test]
-    public void A_prediction_names_numbers_with_a_unit_and_keeps_placeholders_on_request()
+    public void A_prediction_takes_only_a_declared_code_for_a_missing_value()
     {
         WritePatients("patients.csv");
-        Run("data", "describe", In("patients.csv"), "--write", In("job.conf"));
-        Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "2");
-        File.WriteAllLines(In("units.csv"), ["age,sex", .. Enumerable.Range(40, 30).Select(age => $"{age}{(age < 55 ? "" : " y")},F")]);
-        File.WriteAllText(In("far.csv"), "age,sex\n999,F\n");
+        Run("data", "describe", In("patients.csv"), "--write", In("job.conf"), "--target", "died");
+        File.AppendAllText(In("job.dictionary.conf"), "dictionary.age.missing = [999]");
+        Run("simulate", In("job.conf"), "--out", In("out"), "--no-comparison");
 
-        Assert.That(Run("predict", In("out"), "--data", In("units.csv")), Does.Contain("numbers with a unit"));
-        Assert.That(Run("predict", In("out"), "--data", In("far.csv")), Does.Contain("They count as missing"));
-        Assert.That(Run("predict", In("out"), "--data", In("far.csv"), "--keep-placeholders"),
-            Does.Contain("far from all that the model knows").And.Not.Contain("They count as missing"));
+        string Predict(string age) => Run("predict", In("out"), "--json", "--query", $"SELECT {age} AS age, 'F' AS sex");
+
+        Assert.That(Predict("999"), Is.EqualTo(Predict("NULL::int")));
+        Assert.That(Predict("888"), Does.Contain("They count as they are"));
     }
 
     [Test]
     public void A_first_job_says_that_it_makes_up_hospitals_and_never_replaces_a_file()
     {
         WritePatients("patients.csv");
-        string[] command = ["data", "describe", In("patients.csv"), "--write", In("job.conf")];
+        string[] command = ["data", "describe", In("patients.csv"), "--write", In("job.conf"), "--target", "died"];
         Assert.That(Run(command), Does.Contain("the job makes up three"));
         File.WriteAllText(In("job.conf"), "my changes");
         Assert.That(Fedactors.RunHere(command).Error, Does.Contain("exists already"));
         Assert.That(File.ReadAllText(In("job.conf")), Is.EqualTo("my changes"));
-    }
-
-    [Test]
-    public void A_first_job_predicts_a_number_if_no_column_has_two_values()
-    {
-        Assert.That(Run("data", "describe", "--write", In("job.conf"), "--query",
-            "SELECT 20 + range % 61 AS age, 10.5 * age + range * 37 % 301 AS cost FROM range(300)"), Does.Contain("predicts \"cost\""));
-        Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "5");
-        Assert.That((double)JsonNode.Parse(File.ReadAllText(In("out/summary.json")))!["federated"]!["rSquared"]!, Is.GreaterThan(0.6));
     }
 
     // With steps of the usual length, the model expected 77 cases instead of 17.
@@ -124,11 +114,11 @@ public sealed class DataCommandsTests
     public void A_prediction_for_a_value_that_the_model_never_saw_gets_a_note()
     {
         WritePatients("patients.csv");
-        Run("data", "describe", "--write", In("job.conf"),
+        Run("data", "describe", "--write", In("job.conf"), "--target", "died",
             "--query", $"SELECT age, sex = 'M' AS male, died FROM '{In("patients.csv")}'");
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison");
         Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50, 1), (50, 2), (5000, 0)) t(age, male)"),
-            Does.Contain("'male' other than 0 and 1: 1.").And.Contain("'age' far from all that the model knows: 1."));
+            Does.Contain("'male' that lie far from those of the training: 1.").And.Contain("'age' that lie far from those of the training: 1."));
         Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50, 1), (50, NULL)) t(age, male)"),
             Does.Contain("Empty cells in 'male': 1.").And.Contain("If empty means no"));
     }
@@ -137,7 +127,7 @@ public sealed class DataCommandsTests
     public void A_prediction_for_a_row_that_the_training_would_leave_out_gets_a_note()
     {
         WritePatients("patients.csv");
-        Run("data", "describe", "--write", In("job.conf"), "--query", $"SELECT age, died FROM '{In("patients.csv")}'");
+        Run("data", "describe", "--write", In("job.conf"), "--target", "died", "--query", $"SELECT age, died FROM '{In("patients.csv")}'");
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison",
             "--set", "job.inputs={ age.missing = drop }");
         Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50), (NULL)) t(age)"),
@@ -162,7 +152,7 @@ public sealed class DataCommandsTests
     public void A_prediction_reads_yes_and_no_beside_other_words_and_names_points_that_separate_thousands()
     {
         WritePatients("patients.csv");
-        Run("data", "describe", "--write", In("job.conf"),
+        Run("data", "describe", "--write", In("job.conf"), "--target", "died",
             "--query", $"SELECT age, sex = 'M' AS male, died FROM '{In("patients.csv")}'");
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison");
         File.WriteAllText(In("numbers.csv"), "age,male\n50,1\n50,0\n50,\n");
@@ -184,7 +174,7 @@ public sealed class DataCommandsTests
             File.WriteAllLines(file, Enumerable.Range(0, 30).Select(i => $$"""{"age": {{40 + i % 7}}, "died": {{i % 2}}}"""));
 
         Assert.That(Run(["data", "describe", .. files]), Does.Contain("60 rows, 2 columns"));
-        Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf")), Does.Contain("60 rows, 2 columns"));
+        Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf"), "--target", "died"), Does.Contain("60 rows, 2 columns"));
         Run("stats", In("job.conf"), "--out", In("out"));
         Assert.That(File.ReadAllText(In("job.conf")), Does.Contain("true) AS hospital").And.Contain("cohort.minimum = 2"));
     }
@@ -193,7 +183,7 @@ public sealed class DataCommandsTests
     public void A_prediction_repeats_the_ids_of_a_JSON_file_as_they_are()
     {
         WritePatients("patients.csv");
-        Run("data", "describe", "--write", In("job.conf"), "--query", $"SELECT age, died FROM '{In("patients.csv")}'");
+        Run("data", "describe", "--write", In("job.conf"), "--target", "died", "--query", $"SELECT age, died FROM '{In("patients.csv")}'");
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison");
         File.WriteAllText(In("new.ndjson"), """
             {"id": "01-02-03", "case": 123456789012345678901234, "key": "AB000000-0000-0000-0000-000000000000", "age": 50}
@@ -218,7 +208,7 @@ public sealed class DataCommandsTests
     public void A_horizon_for_a_model_without_times_is_refused()
     {
         WritePatients("patients.csv");
-        Run("data", "describe", In("patients.csv"), "--write", In("job.conf"));
+        Run("data", "describe", In("patients.csv"), "--write", In("job.conf"), "--target", "died");
         Assert.That(Fedactors.RunHere("simulate", In("job.conf"), "--out", In("out"), "--set", "job.evaluation.horizon=5").Error,
             Does.Contain("Only cox predicts a risk until a time"));
     }

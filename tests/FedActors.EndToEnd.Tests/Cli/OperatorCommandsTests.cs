@@ -62,6 +62,7 @@ public sealed class OperatorCommandsTests
                   name = small, patients = 24
                   target = y
                   inputs { x { centre = 2, scale = 4 } }
+                  dataset = ward, {{SmallFederation.Dictionary}}
                 }
                 """);
             Assert.That(

@@ -38,7 +38,7 @@ public sealed class RehearseTests
     [Category("Slow")]
     [TestCase("model.kind = cox, target { time = days, event = sick }, training { algorithm = newton, rounds = 8 }")]
     [TestCase("model.kind = mlp, training.batch-size = 8, secure-aggregation.enabled = off")]
-    [TestCase("inputs { sex { values = [M, F] }, \"*\" { centre = 40, scale = 20 } }")]
+    [TestCase("inputs { sex {}, \"*\" { centre = 40, scale = 20 } }")]
     [TestCase("training.batch-size = 8, data.query = \"SELECT hospital, sex, age, sick FROM 'patients.csv'\"")]
     public void A_table_with_gaps_categories_and_repeated_rows_gives_the_simulated_model(string settings)
     {

@@ -45,10 +45,9 @@ public sealed class RehearsedJobTests
     [TestCase("größe 体重")]
     public void Any_name_of_a_column_survives_the_way_to_the_hub(string name)
     {
-        var inputs = new JsonArray(new JsonObject { ["column"] = name, ["values"] = HoconWriter.List([name, "b"]) });
-        var job = new JsonObject { ["name"] = "a", ["target"] = "y", ["inputs"] = inputs };
+        var dictionary = DictionaryFile.Write([new DeclaredColumn(name, ColumnType.Category) { Values = [name, "b"] }]);
 
-        var plan = JobFile.Of(HoconWriter.Write(new JsonObject { ["job"] = job }), "job.conf", []).ReadOrThrow();
+        var plan = FederationJob.Parse($"job {{ name = a, analysis = describe, dataset = b\n{dictionary} }}", "job.conf");
 
         var input = Preparation.Of(plan.Model).Inputs.Single();
         Assert.That((input.Column, input.Values[0]), Is.EqualTo((name, name)));
@@ -61,7 +60,7 @@ public sealed class RehearsedJobTests
         var simulated = SimulatedJob.Load(job.Options, CancellationToken.None);
         var milan = simulated.Cohort.Hospitals[1];
 
-        HospitalExport.Write(simulated.Cohort, milan, Preparation.Of(simulated.Plan.Model), job.PathOf("m.parquet"));
+        HospitalExport.Write(simulated.Cohort, milan, job.PathOf("m.parquet"));
 
         var (table, _) = PatientQuery.ReadAny(new PatientSource("FROM 'm.parquet'", "") { Folders = [job.PathOf()] });
         var rows = Enumerable.Range(0, table.Rows).ToList();

@@ -1,0 +1,151 @@
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Data;
+
+namespace FedActors.Actors.Tests.Data;
+
+/// <summary>Which rows and columns of a hospital a job reaches.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class DatasetTests : IDisposable
+{
+    private const string Declared = """
+        dictionary {
+          age { type = number, minimum = 0, maximum = 110, step = 5, missing = [999] }
+          sex { type = category, values = [M, F] }
+          died { type = boolean }
+        }
+        """;
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
+    private readonly List<string> _log = [];
+
+    public DatasetTests()
+    {
+        File.WriteAllText(In("d.conf"), Declared);
+        File.WriteAllText(In("node.conf"), """
+            node {
+              role = hospital, data = state, identity { kit = kit, key = a.key }
+              hospital.datasets {
+                ward { query = "FROM 'ward.csv'", dictionary = d.conf }
+                other { query = "SELECT range AS age, 'M' AS sex, true AS died FROM range(30)", dictionary = d.conf }
+              }
+            }
+            """);
+        WritePatients(100);
+    }
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public async Task A_job_keeps_its_rows_across_a_restart_even_if_the_new_ones_are_broken()
+    {
+        var before = await Open(Start());
+        WritePatients(30, "300,F,1,x");
+
+        var after = await Open(Start());
+
+        Assert.That(Rows(after), Has.Count.EqualTo(100).And.EqualTo(Rows(before)));
+        Assert.That(after.Train.GroupOf(0, 3).Rows, Is.EqualTo(before.Train.GroupOf(0, 3).Rows));
+    }
+
+    [Test]
+    public async Task A_new_job_gets_new_rows_without_a_restart()
+    {
+        var node = Start();
+        await Open(node);
+        WritePatients(40);
+
+        Assert.That(Rows(await Open(node, "name = second")), Has.Count.EqualTo(40));
+        Assert.That(Rows(await Open(node)), Has.Count.EqualTo(100));
+    }
+
+    [Test]
+    public async Task A_job_whose_snapshot_has_expired_or_is_damaged_takes_no_other([Values] bool hasExpired)
+    {
+        var node = Start();
+        await Open(node);
+        var file = Directory.GetFiles(In("state/snapshots"), "*.rows").Single();
+        if (hasExpired)
+            File.SetLastWriteTimeUtc(file, DateTime.UnixEpoch);
+        else
+            File.AppendAllText(file, "x");
+        await Open(node, "dataset = other");
+
+        Assert.That(Refusal(node), Does.StartWith("FA-2074"));
+    }
+
+    [TestCase("31337,F,1,x", "'age' is outside its range of 0 to 110")]
+    [TestCase("31337 y,F,1,x", "'age' is not a number")]
+    [TestCase("50,31337,1,x", "'sex' has other values than M, F")]
+    [TestCase("50,F,31337,x", "'died' has other values than true and false")]
+    public async Task A_row_that_breaks_the_dictionary_stops_only_its_dataset_and_only_the_hospital_learns_why(
+        string row, string cause)
+    {
+        WritePatients(100, row, row);
+        var node = Start();
+
+        Assert.That(Refusal(node), Does.StartWith("FA-2073").And.Not.Contain(cause[..5]));
+        Assert.That(_log.Single(), Does.Contain(cause).And.Contain("in 2 of 102 rows").And.Not.Contain("31337"));
+        Assert.That(Rows(await Open(node, "dataset = other")), Has.Count.EqualTo(30));
+        WritePatients(50);
+        Assert.That(Rows(await Open(node)), Has.Count.EqualTo(50));
+    }
+
+    [TestCase("dictionary.secret.type = number", "FA-2071")]
+    [TestCase("dictionary.age.minimum = 80", "FA-2072")]
+    [TestCase("dictionary.sex.values = [M, F, Ann]", "FA-2072")]
+    [TestCase("inputs = [sex], dictionary.age.step = 1, where = \"age == 83\"", "FA-2072")]
+    [TestCase("dataset = third", "FA-2073")]
+    public void A_job_must_declare_its_columns_as_the_hospital_does(string keys, string code) =>
+        Assert.That(Refusal(Start(), keys), Does.StartWith(code));
+
+    [Test]
+    public void A_hub_cannot_narrow_a_range_behind_the_dictionary()
+    {
+        var job = Job("");
+        var narrow = new InputPlan("age") { Kind = ColumnKind.Number, Minimum = 83, Missing = MissingRule.Drop };
+
+        Assert.That(async () => await Start().OpenAsync(job.With(Preparation.Of(job.Model) with { Inputs = [narrow] }), default),
+            Throws.TypeOf<FaultException>().With.Message.StartsWith("FA-2072"));
+    }
+
+    [TestCase("inputs = [age]", "age died")]
+    [TestCase("model.kind = cnn, patients = 100", "age sex died")]
+    public async Task A_model_or_a_program_gets_no_other_columns(string keys, string columns) => Assert.That(
+        (await Open(Start(), keys)).Train.Table.Columns.Select(column => column.Name), Is.EqualTo(columns.Split(' ')));
+
+    // The database reads a column with only F as false.
+    [Test]
+    public async Task A_filter_sees_declared_values_and_no_codes_for_missing_ones()
+    {
+        WritePatients(100, "999,F,1,x");
+
+        var patients = await Open(Start(), "where = \"age >= 80 & sex == 'F'\"");
+
+        Assert.That((Rows(patients).Count, patients.Excluded), Is.EqualTo((20, 81)));
+    }
+
+    private IHospitalData Start() =>
+        HospitalPatients.Load(NodeFile.Read(In("node.conf")), HospitalTrainers.Load, log: _log.Add).Loaded.Data;
+
+    private static JobPlan Job(string keys) =>
+        FederationJob.Parse($"job {{ name = first, dataset = ward, target = died\n{Declared}\n{keys} }}", "job.conf");
+
+    private static async Task<JobPatients> Open(IHospitalData node, string keys = "") =>
+        (JobPatients)await node.OpenAsync(Job(keys), default);
+
+    private static string Refusal(IHospitalData node, string keys = "") =>
+        Assert.ThrowsAsync<FaultException>(() => Open(node, keys))!.Message;
+
+    private static List<string> Rows(JobPatients patients) => [.. patients.Train.Rows.Concat(patients.Test.Rows)
+        .Select(row => string.Join(' ', patients.Train.Table.Columns.Select(column => column.Text(row))))];
+
+    private void WritePatients(int count, params string[] more) => File.WriteAllLines(In("ward.csv"),
+        ["age,sex,died,secret", .. Enumerable.Range(0, count).Select(i => $"{i},F,{i % 2},{i}"), .. more]);
+
+    private string In(string name) => Path.Combine(_folder, name);
+}
