@@ -9,7 +9,7 @@ public static class Divergence
     /// and the model stays bad.</summary>
     public const string Checks = "Check in this order: "
         + "1. Does the job give centre and scale of its inputs? Leave them out, and the hospitals compute them. "
-        + "2. Do the data contain placeholder values such as 999999? Give the input a minimum and a maximum. "
+        + "2. Do the data contain placeholder values such as 999999? Declare them as missing in the dictionary. "
         + "3. If the data are right, divide job.training.learning-rate by 10. "
         + "Many inputs that resemble each other need short steps. newton has no learning rate: give skewed inputs "
         + "transform = log instead.";

@@ -67,9 +67,7 @@ public sealed record DescribedPatients(PatientStatistics Statistics, JobPlan Pla
     /// <param name="cases">What the patients are called, in the plural.</param>
     public string LeftOut(string cases)
     {
-        var sentences = Shown.Columns.Where(column => column.Words is [{ Word: "other" }]).Select(column =>
-            $"All values of '{column.Column}' count as other, because they are too rare, too long or too many. "
-            + ColumnSummary.TooManyAdvice(column.Column));
+        IEnumerable<string> sentences = [];
         if (Shown.LeftOut != 0)
             sentences = sentences.Prepend(
                 $"{(Shown.LeftOut < 0 ? "A few" : $"{Shown.LeftOut:#,0}")} {cases} are not counted, "

@@ -299,7 +299,6 @@ internal sealed partial class Report
     private static string MissingOf(InputPlan input) => input.Missing switch
     {
         MissingRule.Drop => "the record is left out",
-        MissingRule.Refuse => "is refused",
         MissingRule.Mean when input.Kind == ColumnKind.Category =>
             input.MarksMissing ? "has an input of its own" : "counts as the first value",
         MissingRule.Mean =>

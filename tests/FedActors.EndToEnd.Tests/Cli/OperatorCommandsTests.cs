@@ -57,7 +57,7 @@ public sealed class OperatorCommandsTests
                 || Fedactors.Run("job", "list", "--node", at).ExitCode == 0, Is.True);
 
             var job = At("job.conf");
-            File.WriteAllText(job, """
+            File.WriteAllText(job, $$"""
                 job {
                   name = small, patients = 24
                   target = y
@@ -94,20 +94,18 @@ public sealed class OperatorCommandsTests
     }
 
     [Test]
-    public async Task A_job_without_inputs_is_submitted_with_those_of_its_simulation()
+    public async Task A_job_is_submitted_with_its_dictionary_and_takes_its_inputs_from_it()
     {
         await using var federation = new SmallFederation();
         var (job, port) = (federation.Office.PathOf("hub", "plain.conf"), FreePorts.Reserve());
         var hub = await federation.StartHub($"management {{ port = {port} }}");
-        File.WriteAllText(job, """
-            job { name = plain, target = y }
-            job.data.query = "SELECT range % 3 AS hospital, range % 7 AS \"größe (m.)\", range % 2 = 0 AS y FROM range(90)"
-            """);
+        File.WriteAllText(job, "job { name = plain, target = y, dataset = ward, dictionary = d.conf }");
+        File.WriteAllText(federation.Office.PathOf("hub", "d.conf"),
+            """dictionary { "größe (m.)" { type = number }, y { type = boolean } }""");
 
         var (exit, _, error) = Fedactors.RunHere("job", "submit", job, "--node", $"127.0.0.1:{port}");
 
         Assert.That(exit, Is.Zero, error);
-        Assert.That(error, Does.Contain("It gets those of its simulation: größe (m.)."));
         var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(30));
         Assert.That(Preparation.Of(FederationJob.Parse(view.Jobs[0].Job.Text, job).Model).Inputs.Single().Column, Is.EqualTo("größe (m.)"));
     }
