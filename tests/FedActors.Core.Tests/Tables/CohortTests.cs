@@ -153,7 +153,7 @@ public class CohortTests
 
     [Test]
     public void A_second_line_with_the_names_of_the_columns_is_refused() => Assert.That(() => Cohort.Of(new Table([
-        MadeUpColumns.Words("hospital", "berlin", "hospital"), MadeUpColumns.Words("age", "51", "age")], 2), null, Holdout, true, "the query"),
+        MadeUpColumns.Words("hospital", "berlin", "hospital"), MadeUpColumns.Words("age", "51", "age")], 2), null, Holdout, "the query"),
         Throws.TypeOf<FaultException>().With.Message.Contain("is repeated among the patients"));
 
     [Test]
@@ -165,7 +165,7 @@ public class CohortTests
     public void An_id_with_far_more_records_than_all_others_is_mentioned() => Assert.That(Cohort.Of(new Table([
             MadeUpColumns.Words("hospital", Enumerable.Repeat("berlin", 90)),
             MadeUpColumns.Words("patient", Enumerable.Range(0, 90).Select(i => i < 30 ? "unknown" : $"p{i}"))], 90),
-        null, Holdout, true, "the query").Notes, Has.Some.Contains("has 30 records"));
+        null, Holdout, "the query").Notes, Has.Some.Contains("has 30 records"));
 
     [Test]
     public void Roles_have_a_value_in_every_row()
@@ -189,7 +189,7 @@ public class CohortTests
     private static void AssertFault(Table table, FaultNumber number, string says)
     {
         var fault = Assert.Throws<FaultException>(() =>
-            Cohort.Of(table, null, Holdout, false, "the query"))!.Faults.Single();
+            Cohort.Of(table, null, Holdout, "the query"))!.Faults.Single();
         Assert.That((fault.Number, fault.Where), Is.EqualTo((number, "the query")));
         Assert.That($"{fault}", Does.Contain(says));
     }
