@@ -71,7 +71,7 @@ internal static class DictionaryCommands
         {
             var notes = new List<string>();
             var snapshot = Snapshot.Take(
-                dataset.Source with { MayQuote = true }, dataset.ReadDictionary(), KeyedHoldout.PublicKey(1), notes);
+                dataset.Source with { MayQuote = true }, dataset.ReadDictionary(), new KeyedHoldout([]), notes);
             var patients = snapshot.Records.Train.Count + snapshot.Records.Test.Count;
             return new Finding(dataset.Name, snapshot.Table.Rows, patients, notes, []);
         }

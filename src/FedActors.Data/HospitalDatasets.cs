@@ -4,6 +4,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
 
@@ -24,7 +25,7 @@ internal sealed class HospitalDatasets(
         try
         {
             var advice = new List<string>();
-            var (own, hasIds) = Snapshot.Take(dataset.Source, dataset.ReadDictionary(), holdoutKey, advice);
+            var (own, hasIds) = Snapshot.Take(dataset.Source, dataset.ReadDictionary(), new(holdoutKey), advice);
             if (trainers.HasPrograms)
                 advice.AddRange(new PatientFolder(own.Train, own.Test, dataset.Source).Unlisted());
             notes.AddRange(advice.Select(note => $"Dataset {dataset.Name}: {note}"));
@@ -63,7 +64,8 @@ internal sealed class HospitalDatasets(
 
     private Snapshot Begin(JobPlan job, DatasetPlan dataset, DataDictionary dictionary)
     {
-        var snapshot = Snapshot.Take(dataset.Source, dictionary, holdoutKey);
+        var holdout = new KeyedHoldout(holdoutKey) { Share = job.Evaluation.HeldOut };
+        var snapshot = Snapshot.Take(dataset.Source, dictionary, holdout);
         // Checks the names of all files, so that no refusal depends on the patients that the job selects.
         if (job.Model.Kind == ModelKind.External)
             _ = new PatientFolder(snapshot.Records.Train, snapshot.Records.Test, dataset.Source);

@@ -17,7 +17,7 @@ namespace FedActors.Data;
 /// <param name="log">The hospital's own log.</param>
 public sealed class HospitalTrainers(
     TabularTrainer tables, ImmutableSortedDictionary<string, ProgramTrainer> programs, Action<string> log)
-    : ITrainer, IClipsPatients, ITrainsGroups
+    : ITrainer, IClipsPatients, ITrainsGroups, ITrainsTables
 {
     private static readonly Records Nobody = new(new Table([], 0), [], []);
     private static readonly PatientFolder NoFiles = new(Nobody, Nobody, new PatientSource("", ""));
@@ -77,6 +77,9 @@ public sealed class HospitalTrainers(
             ],
             [.. programs.All.Select(ProgramFiles.StartOf).OfType<Digest>()]);
     }
+
+    /// <inheritdoc />
+    public TabularTrainer Tables => _tables;
 
     /// <inheritdoc />
     public int Patients => ((IClipsPatients)_current).Patients;

@@ -22,7 +22,7 @@ public sealed record Snapshot(HospitalRecords Records, bool HasPatientIds)
     /// <param name="notes">Receives advice for the hospital; null if nobody reads it.</param>
     /// <exception cref="FaultException">FA-20nn: the query fails, or a row breaks the dictionary.</exception>
     public static Snapshot Take(
-        PatientSource source, DataDictionary dictionary, byte[] holdoutKey, List<string>? notes = null)
+        PatientSource source, DataDictionary dictionary, KeyedHoldout holdout, List<string>? notes = null)
     {
         var table = PatientQuery.Read(source, PatientRoles.IsName);
         if (table.Find(PatientRoles.Hospital) is not null)
@@ -31,7 +31,7 @@ public sealed record Snapshot(HospitalRecords Records, bool HasPatientIds)
                     + "belong to one hospital.",
                 source.Where, "Leave the column out: SELECT * EXCLUDE (hospital)."));
         table = new DictionaryCheck(table, source).Apply(dictionary);
-        var cohort = Cohort.Of(table, Own, new KeyedHoldout(holdoutKey), source.Where);
+        var cohort = Cohort.Of(table, Own, holdout, source.Where);
         var snapshot = new Snapshot(cohort.Select(all => all, dictionary).Hospitals[0], cohort.HasPatientIds);
         notes?.AddRange(snapshot.Advise(cohort));
         return snapshot;

@@ -94,6 +94,11 @@ public sealed record SimulatedJob(
         plan = isDecided ? plan.With(preparation) : Prepare(plan, cohort, notes);
         preparation = Preparation.Of(plan.Model);
         var data = FederatedData.Of(cohort, preparation, source.Where);
+        if (data.TestsOnTraining && options.Fold is not null)
+            throw new FaultException(new Fault(FaultNumber.EmptyHospital,
+                "No patient is held out, so nothing can test the models.", source.Where, "Choose fewer folds."));
+        if (data.TestsOnTraining)
+            notes.Add("No patient is held out. All models are tested on training patients, so they look too good.");
         if (options.Fold is not null && cohort.Patients - cohort.PatientsOf(cohort.OfHospitals) is > 0 and var others)
             data = data with { LeftOut = data.LeftOut.Add(new("", others, "no hospital trains on them")) };
         plan = plan with { Patients = PatientsOf(data, plan, said, path) };
@@ -114,7 +119,8 @@ public sealed record SimulatedJob(
         var leftOut = data.LeftOut.IsEmpty ? 0 : cohort.Patients - PatientsIn(cohort, preparation);
         if (cohort.Patients < cohort.Table.Rows && cohort.Table.Files is null
             && cohort.OfHospitals.Append(cohort.OfNoHospital).Sum(one => one.Rows.Length)
-                - data.Hospitals.Sum(one => one.Train.Rows) - data.Test.Rows is > 0 and var records)
+                - data.Hospitals.Sum(one => one.Train.Rows) - (data.TestsOnTraining ? 0 : data.Test.Rows)
+                is > 0 and var records)
             notes.Add($"Records without a usable value in '{string.Join("' or '", preparation.Needed)}': "
                 + $"{records:#,0}. They are left out. A patient with other records still counts.");
         return new SimulatedJob(plan, source, cohort, data, [.. notes])
@@ -213,6 +219,10 @@ public sealed record SimulatedJob(
         };
         var described = DescribePatients.Read(Analyse(quick, AnalysisCatalog.Create, cohort).Result);
         notes.AddRange([.. described.Doubts().Except(notes)]);
+        // On real nodes, each hospital finds these differences in its own log.
+        var pooled = described.Columns.Where(column => column is { IsBinary: false, Deviation: > 0 }).Select(column =>
+            new InputPlan(column.Column) { Kind = ColumnKind.Number, Centre = column.Mean, Scale = column.Deviation });
+        notes.AddRange(DifferencesOf(cohort, new Preparation([.. pooled], new TargetPlan())));
         if (cohort.OfNoHospital.Count > 0)
             notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. They are not counted.");
         return new DescribedPatients(described, counting, source.Story, IsSimulation: true) { Notes = notes };
@@ -223,7 +233,7 @@ public sealed record SimulatedJob(
     {
         var secure = plan.SecureAggregation;
         if (largest.Value <= secure.WeightCap || largest.Value > 1 << 24 || plan.Privacy.Mode != PrivacyMode.Off
-            || secure.WeightCap != Reference.Config.GetInt("job.secure-aggregation.weight-cap"))
+            || plan.IsExactFit || secure.WeightCap != Reference.Config.GetInt("job.secure-aggregation.weight-cap"))
             return plan;
         secure = secure with { WeightCap = (int)BitOperations.RoundUpToPowerOf2((uint)largest.Value), RingBits = 64 };
         notes.Add(
@@ -272,7 +282,9 @@ public sealed record SimulatedJob(
         if (isNetwork)
             table = ImageCheck.Of(table, source, program!, notes, cancel);
         var key = KeyedHoldout.PublicKey(plan.Seed);
-        var holdout = options.Fold is var (parts, part) ? new KeyedHoldout(key, parts, part) : new KeyedHoldout(key);
+        var holdout = options.Fold is var (parts, part)
+            ? new KeyedHoldout(key, parts, part)
+            : new KeyedHoldout(key) { Share = plan.Evaluation.HeldOut };
         var ignoresHeldOut = options.Fold is not null && table.Find(PatientRoles.HeldOut) is not null;
         if (ignoresHeldOut)
             table = table with

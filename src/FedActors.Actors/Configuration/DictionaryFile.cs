@@ -73,7 +73,7 @@ public static class DictionaryFile
         var column = new DeclaredColumn(name, Names.Read<ColumnType>(entry, "type"))
         {
             Label = entry.Text("label", ""),
-            Missing = [.. entry.Texts("missing")],
+            Missing = [.. entry.Cells("missing")],
         };
         if (entry.IsFaulty("type"))
             return column;
@@ -104,7 +104,7 @@ public static class DictionaryFile
 
     private static DeclaredColumn ReadCategory(HoconReader entry, DeclaredColumn column)
     {
-        var values = entry.Texts("values");
+        var values = entry.Cells("values");
         if (values.Count == 0 && !entry.IsFaulty("values"))
             entry.Report(FaultNumber.MissingKey, "A category needs its values.", "values", "Write values = [F, M].");
         if (values.Except(column.Missing).Count() < values.Count)

@@ -183,6 +183,12 @@ public sealed class HoconReader
         return [];
     }
 
+    /// <summary>As <see cref="Texts"/>, for the values of a table. The word null can be such a value.</summary>
+    public IReadOnlyList<string> Cells(string key) =>
+        Has(key) && IsList(_values[key]) && _values[key].GetArray().All(item => item.IsString())
+            ? [.. _values[key].GetArray().Select(item => item.GetString() ?? "null")]
+            : Texts(key);
+
     /// <summary>A list of different hospitals. A missing list reads as empty.</summary>
     public ImmutableArray<HospitalId> Hospitals(string key)
     {

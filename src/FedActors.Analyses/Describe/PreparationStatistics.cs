@@ -72,6 +72,8 @@ public static class PreparationStatistics
         var (_, patients, rows) = PatientsQuestion.Read(sums);
         var summaries = SummariesOf(preparation, sums);
         var target = TargetOf(preparation.Target, summaries);
+        if (target.Kind == OutcomeKind.Class)
+            RefuseRareClasses(target, summaries[target.Column], 5);
         if (target.Kind == OutcomeKind.Binary && job.Privacy.Mode == PrivacyMode.Off)
             target = target with { Share = BinaryEvaluation.ThresholdFor(summaries[target.Column].Mean) };
         var length = PatientsQuestion.Everybody.Length;
@@ -268,6 +270,14 @@ public static class PreparationStatistics
     }
 
     private static double RoundShare(double share) => Math.Round(share, 2);
+
+    private static void RefuseRareClasses(TargetPlan target, ColumnSummary summary, int minimumCount)
+    {
+        if (summary.Words.FirstOrDefault(one => one.Patients > 0 && one.Patients < minimumCount) is { } rare)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                $"Fewer than {minimumCount} training patients have '{rare.Word}' in the target '{target.Column}'.",
+                "job.target", "In the query, correct misspelt classes, join rare ones, or make them NULL."));
+    }
 
     internal static Fault EventFault(string column) => new(FaultNumber.OneClassOnly,
         $"'{column}' does not tell who had the event: it is never true, or has other values than true and false.",

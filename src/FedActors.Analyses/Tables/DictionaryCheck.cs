@@ -17,6 +17,10 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     /// <exception cref="FaultException">FA-2070, for each column that breaks the dictionary.</exception>
     public Table Apply(DataDictionary dictionary)
     {
+        if (table.Columns.Count(column => column.Words.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                "The line with the names of the columns is repeated among the patients.", source.Where,
+                "Remove this line from the file."));
         var results = table.Columns.AsParallel().AsOrdered()
             .Select(column => Check(column, dictionary.Find(column.Name))).ToList();
         var absent = dictionary.Entries.Where(entry => !entry.IsPattern).Select(entry => entry.Name)

@@ -125,7 +125,8 @@ public sealed class RehearsedJob
             job["secure-aggregation"]!["weight-cap"] = Plan.SecureAggregation.WeightCap;
             job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;
         }
-        return HoconWriter.Write(new JsonObject { ["job"] = job }) + $"job.{DictionaryFile.Write(Plan.Dictionary)}";
+        IdleSettings.RemoveFrom(job, Plan);
+        return HoconWriter.Write(new JsonObject { ["job"] = job });
     }
 
     private void DescribeProgram(JsonNode model, JobFile file)

@@ -47,6 +47,7 @@ public sealed class PlanHashTests
         TimeSpan time => time + TimeSpan.FromTicks(1),
         ImmutableArray<string> texts => texts.Add(""),
         ImmutableArray<int> numbers => numbers.Add(0),
+        ImmutableArray<DeclaredColumn> columns => columns.Add(new DeclaredColumn("x", ColumnType.Number)),
         ImmutableArray<HospitalId> hospitals => hospitals.Add(new HospitalId("other")),
         _ when type == typeof(Digest) => Digest.Of([77]),
         _ => Convert.ChangeType(77, type, null),

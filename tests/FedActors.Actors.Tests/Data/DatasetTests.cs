@@ -118,6 +118,10 @@ public sealed class DatasetTests : IDisposable
     public async Task A_model_or_a_program_gets_no_other_columns(string keys, string columns) => Assert.That(
         (await Open(Start(), keys)).Train.Table.Columns.Select(column => column.Name), Is.EqualTo(columns.Split(' ')));
 
+    [Test]
+    public async Task A_job_can_train_on_all_patients() =>
+        Assert.That((await Open(Start(), "evaluation.held-out = 0")).Train.Count, Is.EqualTo(100));
+
     // The database reads a column with only F as false.
     [Test]
     public async Task A_filter_sees_declared_values_and_no_codes_for_missing_ones()

@@ -126,7 +126,7 @@ public sealed class HospitalPatientsTests
         Records? trained = null;
         HospitalPatients.Load(plan, (datasets, programs, key, snapshots) =>
         {
-            trained = Snapshot.Take(datasets[0].Source, datasets[0].ReadDictionary(), key).Records.Train;
+            trained = Snapshot.Take(datasets[0].Source, datasets[0].ReadDictionary(), new KeyedHoldout(key)).Records.Train;
             return HospitalTrainers.Load(datasets, programs, key, snapshots);
         });
         return [.. trained!.Rows.Select(row =>

@@ -50,7 +50,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That(_federation.ResultOf("small"),
             Is.EqualTo(await SmallFederation.Simulated(simulated.Plan, simulated.Trainers)));
 
-        var further = _federation.WriteJob("further", $"{Open}, start-from = small, training.rounds = 2");
+        var further = _federation.WriteJob("further", $"{Open}, {Declared}, start-from = small, training.rounds = 2");
         Assert.That((await Submit(hub, further)).WasNew, Is.True);
         var ended = await EndOf(hub);
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);

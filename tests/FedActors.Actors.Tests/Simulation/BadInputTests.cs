@@ -32,7 +32,7 @@ public sealed class BadInputTests
         {
             Settings = ["job.target=STAEG"],
         },
-        ["a target with other values"] = new("FA-2005", "'DAYS'", "true and false")
+        ["a target with other values"] = new("FA-2070", "'DAYS'", "true and false")
         {
             Settings = ["job.model.kind=logistic-regression", "job.target=DAYS"],
         },
@@ -56,7 +56,7 @@ public sealed class BadInputTests
             Settings =
             [
                 "job.model.kind=linear-regression", "job.target=DAYS", "job.training.learning-rate=1e6",
-                "job.training.local-steps=200",
+                "job.training.local-steps=200", "job.training.algorithm=fedavg",
             ],
             IsFoundByTraining = true,
         },

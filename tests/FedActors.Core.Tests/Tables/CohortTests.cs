@@ -152,8 +152,8 @@ public class CohortTests
         FaultNumber.NotANumber, "at hospital paris");
 
     [Test]
-    public void A_second_line_with_the_names_of_the_columns_is_refused() => Assert.That(() => Cohort.Of(new Table([
-        MadeUpColumns.Words("hospital", "berlin", "hospital"), MadeUpColumns.Words("age", "51", "age")], 2), null, Holdout, "the query"),
+    public void A_second_line_with_the_names_of_the_columns_is_refused() => Assert.That(() => new DictionaryCheck(new Table([
+        MadeUpColumns.Words("hospital", "berlin", "hospital"), MadeUpColumns.Words("age", "51", "age")], 2), new("", "")).Apply(new()),
         Throws.TypeOf<FaultException>().With.Message.Contain("is repeated among the patients"));
 
     [Test]

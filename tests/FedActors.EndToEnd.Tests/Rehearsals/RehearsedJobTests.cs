@@ -16,7 +16,7 @@ public sealed class RehearsedJobTests
     [Test]
     public void The_hub_gets_every_input_with_its_settings_in_the_order_of_the_table()
     {
-        using var job = new MadeUpJob("""inputs { crp { transform = log }, "*" { missing = drop } }""");
+        using var job = new MadeUpJob("""inputs { age { missing = drop }, crp { transform = log }, "*" { missing = drop } }""");
 
         var inputs = Preparation.Of(ReadAtHub(job.Options).Model).Inputs;
 
@@ -56,7 +56,7 @@ public sealed class RehearsedJobTests
     [Test]
     public void A_hospital_gets_only_its_own_rows_with_the_holdout_of_the_simulation()
     {
-        using var job = new MadeUpJob();
+        using var job = new MadeUpJob("inputs = [age]");
         var simulated = SimulatedJob.Load(job.Options, CancellationToken.None);
         var milan = simulated.Cohort.Hospitals[1];
 
