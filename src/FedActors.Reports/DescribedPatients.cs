@@ -64,13 +64,10 @@ public sealed record DescribedPatients(JobResult Result, DataStory Story, bool I
     /// <param name="cases">What the patients are called, in the plural.</param>
     public string LeftOut(string cases)
     {
-        var sentences = Shown.Columns.Where(column => column.Words is [{ Word: "other" }]).Select(column =>
-            $"All values of '{column.Column}' count as other, because they are too rare, too long or too many. "
-            + ColumnSummary.TooManyAdvice(column.Column));
-        if (Shown.LeftOut != 0)
-            sentences = sentences.Prepend(
-                $"{(Shown.LeftOut < 0 ? "A few" : $"{Shown.LeftOut:#,0}")} {cases} are not counted, "
-                + $"because they have no usable value in '{string.Join("' or '", Shown.Needed)}'.");
-        return string.Join(' ', sentences);
+        if (Shown.LeftOut == 0)
+            return "";
+        var count = Shown.LeftOut < 0 ? "A few" : $"{Shown.LeftOut:#,0}";
+        var columns = string.Join("' or '", Shown.Needed);
+        return $"{count} {cases} are not counted, because they have no usable value in '{columns}'.";
     }
 }

@@ -53,7 +53,7 @@ public sealed class JobFile
         foreach (var (key, value) in overrides)
         {
             // HOCON merges two sections. But a new list of inputs must not keep the old ones.
-            if (key.Trim() is "job.inputs" or "job.target")
+            if (key.Trim() is "job.inputs" or "job.target" or "job.dictionary")
                 own = Parse($"{key} = []", path).WithFallback(own);
             set = Merge(Parse($"{key} = {Hocon(value)}", $"--set {key}={value}"), set);
         }
@@ -177,6 +177,9 @@ public sealed class JobFile
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _config.HasPath("job.data");
 
+    /// <summary>Whether the job's dictionary is in another file.</summary>
+    public bool NamesDictionary => TextAt(_config, $"job.{DictionaryFile.Key}").Length > 0;
+
     /// <summary>The name of the analysis, before any check.</summary>
     public string Analysis => TextAt(_config, "job.analysis");
 
@@ -206,6 +209,7 @@ public sealed class JobFile
         var (model, start) = ReadModel(job);
         var plan = SettingReader.Read<JobPlan>(job) with
         {
+            Dictionary = ReadDictionary(job, faults),
             Start = start,
             Model = model,
             Training = training,
@@ -236,6 +240,7 @@ public sealed class JobFile
         var secure = ReadSecureAggregation(job.Section("secure-aggregation"), Algorithm.Sum);
         var plan = SettingReader.Read<JobPlan>(job) with
         {
+            Dictionary = ReadDictionary(job, faults),
             Cohort = ReadAll<CohortPlan>(job.Section("cohort")),
             SecureAggregation = secure,
             Evaluation = ReadAll<EvaluationPlan>(job.Section("evaluation")),
@@ -277,6 +282,21 @@ public sealed class JobFile
             return false;
         return OverriddenKeys.Count == 0
             || IdleSettings.List(Of(Text, Path, []).Read([])).Any(idle => idle.Key == idleKey);
+    }
+
+    private static ImmutableArray<DeclaredColumn> ReadDictionary(HoconReader job, List<Fault> faults)
+    {
+        if (!job.Has(DictionaryFile.Key))
+            return [];
+        try
+        {
+            return DictionaryFile.Locate(job)().Entries;
+        }
+        catch (FaultException e)
+        {
+            faults.AddRange(e.Faults);
+            return [];
+        }
     }
 
     private static void CheckName(HoconReader job, string name)

@@ -42,6 +42,7 @@ public sealed class DescribePatients(JobPlan job) : IAnalysis
         var noise = HasNoise ? JobPrivacy.LeastNoise(step.Plan) : 0;
         var questions = ((Questionnaire)step.Question).Questions;
         var statistics = PatientStatistics.Of(questions, state.Find<Counts>()!.Totals.AsSpan(), noise);
+        statistics = statistics with { Excluded = state.Find<Selection>()?.Excluded ?? 0 };
         return PublishedStatistics.Add(statistics, result with { Plan = step.Plan });
     }
 

@@ -37,9 +37,7 @@ internal sealed class NoisyTestQuestion(JobPlan plan, GlobalModel weights) : ITa
         var usable = records.Usable(preparation, isPrivate: true);
         if (usable.Count == 0)
             return [];
-        // A refusal would reveal the patient who lacks a value.
-        var inputs = preparation.Inputs.Select(input => input with { Missing = MissingRule.Mean });
-        var table = PreparedTable.Of(preparation with { Inputs = [.. inputs] }, usable, "the hospital's query");
+        var table = PreparedTable.Of(preparation, usable, "the hospital's query");
         var risks = ModelCatalog.Create(plan.Model).Predict(weights.As(plan.Model.Layout).Parameters, table).Answers;
         return Enumerable.Range(0, table.Rows).GroupBy(table.UnitOf, FindCell).Select(cells => cells.ToArray());
 

@@ -32,7 +32,7 @@ public sealed class BadInputTests
         {
             Settings = ["job.target=STAEG"],
         },
-        ["a target with other values"] = new("FA-2005", "'DAYS'", "true and false")
+        ["a target with other values"] = new("FA-2070", "'DAYS'", "true and false")
         {
             Settings = ["job.model.kind=logistic-regression", "job.target=DAYS"],
         },

@@ -69,9 +69,8 @@ public sealed class RowFilterTests
         Assert.Throws<FaultException>(() => Apply(new string('!', levels) + "died"));
 
     [Test]
-    public void Any_text_is_a_filter_or_gets_a_numbered_refusal() => Gen
-        .OneOfConst("age", "sex", "died", "is.na", "c", "(", ")", "!", "&", "|", "==", "<", "%in%", ",", "'F'", "'", "`",
-            "80", "7e28", "1e-40", "-")
+    public void Any_text_is_a_filter_or_gets_a_numbered_refusal() => Gen.Int[0, 20]
+        .Select(k => "age sex died is.na c ( ) ! & | == < %in% , 'F' ' ` 80 7e28 1e-40 -".Split(' ')[k])
         .Array[1, 9].Sample(words =>
         {
             try

@@ -152,8 +152,8 @@ public class CohortTests
         FaultNumber.NotANumber, "at hospital paris");
 
     [Test]
-    public void A_second_line_with_the_names_of_the_columns_is_refused() => Assert.That(() => Cohort.Of(new Table([
-        MadeUpColumns.Words("hospital", "berlin", "hospital"), MadeUpColumns.Words("age", "51", "age")], 2), null, Holdout, true, "the query"),
+    public void A_second_line_with_the_names_of_the_columns_is_refused() => Assert.That(() => new DictionaryCheck(new Table([
+        MadeUpColumns.Words("hospital", "berlin", "hospital"), MadeUpColumns.Words("age", "51", "age")], 2), new("", "")).Apply(new()),
         Throws.TypeOf<FaultException>().With.Message.Contain("is repeated among the patients"));
 
     [Test]
@@ -165,7 +165,7 @@ public class CohortTests
     public void An_id_with_far_more_records_than_all_others_is_mentioned() => Assert.That(Cohort.Of(new Table([
             MadeUpColumns.Words("hospital", Enumerable.Repeat("berlin", 90)),
             MadeUpColumns.Words("patient", Enumerable.Range(0, 90).Select(i => i < 30 ? "unknown" : $"p{i}"))], 90),
-        null, Holdout, true, "the query").Notes, Has.Some.Contains("has 30 records"));
+        null, Holdout, "the query").Notes, Has.Some.Contains("has 30 records"));
 
     [Test]
     public void Roles_have_a_value_in_every_row()
@@ -184,12 +184,12 @@ public class CohortTests
     [Test]
     public void Held_out_may_be_the_words_true_and_false() => Assert.That(
         Cohort.Of(new Table([new Column("age", [50, 60]), MadeUpColumns.Words("held_out", "true", "False")], 2),
-            new("own"), Holdout, cleans: false, "query").Hospitals[0].Test.Rows, Is.EqualTo(new[] { 0 }));
+            new("own"), Holdout, "query").Hospitals[0].Test.Rows, Is.EqualTo(new[] { 0 }));
 
     private static void AssertFault(Table table, FaultNumber number, string says)
     {
         var fault = Assert.Throws<FaultException>(() =>
-            Cohort.Of(table, null, Holdout, false, "the query"))!.Faults.Single();
+            Cohort.Of(table, null, Holdout, "the query"))!.Faults.Single();
         Assert.That((fault.Number, fault.Where), Is.EqualTo((number, "the query")));
         Assert.That($"{fault}", Does.Contain(says));
     }
@@ -225,6 +225,6 @@ public class CohortTests
             .. hasId ? [MadeUpColumns.Words("patient", visits.Select(visit => visit.Patient))] : (Column[])[],
             .. hasHeldOut ? [new("held_out", [.. visits.Select(visit => visit.IsHeldOut ? 1.0 : 0)])] : (Column[])[],
         ];
-        return Cohort.Of(new Table([.. columns], visits.Length), null, Holdout, cleans: false, "the query");
+        return Cohort.Of(new Table([.. columns], visits.Length), null, Holdout, "the query");
     }
 }
