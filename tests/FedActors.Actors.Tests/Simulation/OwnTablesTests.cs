@@ -83,10 +83,10 @@ public sealed class OwnTablesTests
     public void A_description_warns_counts_each_person_once_and_gives_whole_quartiles_of_whole_numbers()
     {
         Load(Flaw.Placeholders, Files,
-            "row_number() OVER () % 100 AS patient, 1 + row_number() OVER () % 3 AS stage");
+            "(row_number() OVER () + 1) // 2 AS patient, 1 + row_number() OVER () % 3 AS stage");
         var described = SimulatedJob.Describe(Options, CancellationToken.None);
         Assert.That(described.Notes, Has.Some.Contain("In 'CRP', a group of values"));
-        Assert.That(described.Shown.Patients, Is.EqualTo(100));
+        Assert.That(described.Shown.Patients, Is.EqualTo(120));
         Assert.That(described.Shown.Columns.Single(column => column.Column == "stage").Quantiles,
             Is.EqualTo(new[] { 1, 1, 2, 3, 3 }));
     }
