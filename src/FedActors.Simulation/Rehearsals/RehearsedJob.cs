@@ -126,7 +126,7 @@ public sealed class RehearsedJob
             job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;
         }
         IdleSettings.RemoveFrom(job, Plan);
-        return HoconWriter.Write(new JsonObject { ["job"] = job });
+        return HoconWriter.Write(new JsonObject { ["job"] = job }) + $"job.{DictionaryFile.Write(Plan.Dictionary)}";
     }
 
     private void DescribeProgram(JsonNode model, JobFile file)
