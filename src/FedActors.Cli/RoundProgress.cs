@@ -24,6 +24,7 @@ internal sealed class RoundProgress : IRunObserver
     private long _started;
     private long _refreshed;
     private int _closed;
+    private bool _isExactFit;
 
     private RoundProgress(Terminal terminal, LiveDisplayContext? live)
     {
@@ -56,8 +57,9 @@ internal sealed class RoundProgress : IRunObserver
         {
             _started = _terminal.Clock.GetTimestamp();
             _figure = header.Figure;
+            _isExactFit = header.IsExactFit;
             _title = $"{header.Job}: {header.Algorithm}, {header.Hospitals:#,0} hospitals, "
-                + Simulation.Results.ResultText.Plural(header.Rounds, "round");
+                + (_isExactFit ? "until convergence" : ResultText.Plural(header.Rounds, "round"));
             if (header.CommittedRounds > 0 && header.CommittedRounds < header.Rounds)
                 _title += $", continuing after round {header.CommittedRounds:#,0}";
             if (_live is null)
@@ -72,17 +74,17 @@ internal sealed class RoundProgress : IRunObserver
         lock (_gate)
         {
             _closed++;
-            var round = $"{line.Round:#,0}/{totalRounds:#,0}";
+            var round = _isExactFit ? $"{line.Round:#,0}" : $"{line.Round:#,0}/{totalRounds:#,0}";
             var epsilon = line.Epsilon > 0 ? ResultText.Bound(line.Epsilon) : "none";
             var sent = ResultText.Bytes(line.BytesUp + line.BytesDown);
-            var left = ResultText.Duration(TimeLeft(totalRounds - line.Round));
+            var left = _isExactFit ? "" : ResultText.Duration(TimeLeft(totalRounds - line.Round));
             if (_live is null)
             {
                 _terminal.ProgressText.WriteLine(string.Create(CultureInfo.InvariantCulture,
                     $"round {round}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; loss "
                         + $"{ResultText.Number(line.Loss)}, "
-                    + $"{_figure} {ResultText.Number(line.Main)}, epsilon {epsilon}, sent {sent}, {left} "
-                    + $"left{Without(line)}{ByHospitals(line)}"));
+                    + $"{_figure} {ResultText.Number(line.Main)}, epsilon {epsilon}, sent {sent}"
+                    + $"{(_isExactFit ? "" : $", {left} left")}{Without(line)}{ByHospitals(line)}"));
                 return;
             }
             _rows.Enqueue(

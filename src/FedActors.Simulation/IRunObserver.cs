@@ -25,7 +25,11 @@ public interface IRunObserver
 /// <param name="Figure">The name of the metric that is shown for each round.</param>
 public sealed record RunHeader(
     string Job, string Algorithm, int Hospitals, int Rounds, int CommittedRounds, string OutDirectory,
-    string Figure = "AUROC");
+    string Figure = "AUROC")
+{
+    /// <summary>Whether the job stops at convergence, so that <see cref="Rounds"/> is only a limit.</summary>
+    public bool IsExactFit { get; init; }
+}
 
 /// <summary>The outcome of a run.</summary>
 /// <param name="Rounds">All committed rounds, including those of an earlier run.</param>

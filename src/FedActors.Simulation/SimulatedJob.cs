@@ -291,6 +291,7 @@ public sealed record SimulatedJob(
             notes.Add(opposite);
         if (isNetwork)
             table = ImageCheck.Of(table, source, program!, notes, cancel);
+        CheckHoldout(plan, table, options);
         var key = KeyedHoldout.PublicKey(plan.Seed);
         var holdout = options.Fold is var (parts, part)
             ? new KeyedHoldout(key, parts, part)
@@ -325,6 +326,18 @@ public sealed record SimulatedJob(
     /// <summary>The parameters that training starts from: an earlier job's, or those of a program. Null: they follow
     /// from the seed.</summary>
     public ImmutableArray<double>? Start { get; private init; }
+
+    private static void CheckHoldout(JobPlan plan, Table table, SimulationOptions options)
+    {
+        var share = plan.Evaluation.HeldOut;
+        var isColumnUsed = share > 0 && table.Find(PatientRoles.HeldOut) is not null;
+        if (share == EvaluationPlan.UsualHeldOut || options.Fold is null && !isColumnUsed)
+            return;
+        var decider = options.Fold is null ? "the column held_out" : "--folds";
+        throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+            $"evaluation.held-out has no effect, because {decider} decides who is held out.",
+            $"{options.JobFile}: job.evaluation.held-out", "Remove one of them."));
+    }
 
     // The weights of a model only fit the inputs that they were trained on. So the earlier job also decides the inputs.
     private static TrainedModel? EarlierOf(JobPlan plan, SimulationOptions options, Table table)

@@ -174,7 +174,10 @@ public static class SimulationRun
                     lines.AddRange(RoundRecord.ListIterations(started.Committed).Select(NextLine));
                     observer.Started(new RunHeader(
                         plan.Name, Names.Of(plan.Training.Algorithm), data.Hospitals.Length, plan.LastRound,
-                        committedBefore, folder.Path, MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name));
+                        committedBefore, folder.Path, MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name)
+                    {
+                        IsExactFit = plan.IsExactFit,
+                    });
                     foreach (var note in job.Notes)
                         observer.Note(note);
                     // This sentence is not among the notes, because the report has a table of these patients.

@@ -225,6 +225,8 @@ public sealed record EvaluationPlan(
         Minimum = 1, Maximum = 1_000_000, Word = "off")]
     int Patience = 0)
 {
+    public const double UsualHeldOut = 0.2;
+
     [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
         + "simulation uses it for all models that it compares, and model.json contains it. A hub knows the share only "
         + "from the statistics before round 1. The hospitals' own evaluation uses one half.",
@@ -240,7 +242,7 @@ public sealed record EvaluationPlan(
 
     [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
         + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
-    public double HeldOut { get; init; } = 0.2;
+    public double HeldOut { get; init; } = UsualHeldOut;
 
     /// <summary>Whether the hospitals' evaluations decide which model is kept or when the job stops.</summary>
     public bool Selects => Keep == KeptModel.Best || Patience > 0;

@@ -147,6 +147,9 @@ public readonly record struct ParticipationState
             return null;
         if (job.Privacy.Mode != PrivacyMode.Off)
             return RefusePlan(offer, job, facts);
+        // An exact fit has only sums, but the limits on rounds and weights apply to it too.
+        if (job.IsExactFit)
+            return RefusePlan(offer, step with { Training = job.Training }, facts);
         var limits = facts.Policy is null ? facts.Updates : facts.Policy.Updates;
         return limits is null ? null : PolicyRules.CheckAlgorithm(limits, job).Refusal;
     }

@@ -99,7 +99,7 @@ public static class PolicyRules
     /// uses the true number, because the hub could find that number by trying different caps. Statistics without noise
     /// have no weights and always pass.</summary>
     public static RuleVerdict CheckWeight(HospitalPolicy policy, JobPlan plan) => Verdict("nominal-patients",
-        plan is { IsSum: true, Privacy.Mode: PrivacyMode.Off }
+        plan is { IsSum: true, Privacy.Mode: PrivacyMode.Off } or { IsExactFit: true }
             || policy.NominalPatients <= plan.SecureAggregation.WeightCap,
         FaultNumber.ValueOutOfRange, $"weight-cap {plan.SecureAggregation.WeightCap}",
         $"a weight-cap of at least {policy.NominalPatients}");

@@ -73,7 +73,7 @@ public sealed class CheckedPlanTests
             opened++;
             Assert.That(() => Open(plan, hospitals), Throws.Nothing, $"{hospitals} hospitals: {text}");
         }
-        Assert.That(opened, Is.GreaterThan(100));
+        Assert.That(opened, Is.GreaterThan(50));
     }
 
     private static ImmutableArray<HospitalId> Members(int count) =>

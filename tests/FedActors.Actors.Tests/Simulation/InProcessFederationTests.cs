@@ -280,7 +280,7 @@ public sealed class InProcessFederationTests
     public void A_fit_for_comparison_that_has_no_minimum_says_so_and_the_others_are_made()
     {
         var sites = Plans.Sites(rows: 80);
-        sites[3] = sites[3] with { Patients = Constant(sites[3].Patients) };
+        sites[3] = sites[3] with { Patients = Separate(sites[3].Patients) };
         var data = new FederatedData(
             [.. sites.Select(site => new HospitalData(site.Hospital, site.Patients, sites[0].Patients))],
             sites[0].Patients);
@@ -290,7 +290,7 @@ public sealed class InProcessFederationTests
 
         Assert.That(baselines.Alone.Where(one => one.Metrics is null).Select(one => $"{one.Hospital}"),
             Is.EqualTo((string[])["h03"]));
-        Assert.That(baselines.Alone[3].Failed, Does.StartWith("FA-4005"));
+        Assert.That(baselines.Alone[3].Failed, Does.StartWith("FA-4060"));
         Assert.That((baselines.Ensemble, baselines.EnsembleFailed),
             Is.EqualTo(((Metrics?)null, "h03 has no model of its own.")));
         Assert.That((baselines.Pooled is null, baselines.PooledFailed), Is.EqualTo((false, "")));
@@ -300,12 +300,12 @@ public sealed class InProcessFederationTests
     private static PatientTable InAnotherUnit(PatientTable patients) => new(
         patients.FeatureNames, [.. patients.Values.ToArray().Select(value => 1e60 * value)], patients.Labels.ToArray());
 
-    // Gives all patients the same value in the last feature.
-    private static PatientTable Constant(PatientTable patients)
+    // Copies the outcome into the last feature.
+    private static PatientTable Separate(PatientTable patients)
     {
         var values = patients.Values.ToArray();
         for (var at = patients.Features - 1; at < values.Length; at += patients.Features)
-            values[at] = 0.5;
+            values[at] = patients.Labels[at / patients.Features];
         return new PatientTable(patients.FeatureNames, values, patients.Labels.ToArray());
     }
 

@@ -14,7 +14,7 @@ public sealed class SavedResultsTests
 
     // At cork, exactly the old patients die. So cork cannot fit the model alone.
     private const string WithOld = $"SELECT *, if(hospital = 'cork', died, AGE > 60) AS old FROM ({Hospitals})";
-    private const string Newton = "training { algorithm = newton, rounds = 15, l2 = 0 }\ninputs { SEX { values = [F, M, X] }, \"*\" {} }";
+    private const string Newton = "training { algorithm = newton, l2 = 0 }\ninputs { SEX { values = [F, M, X] }, \"*\" {} }";
 
     private const string Pima =
         "SELECT * EXCLUDE (n), 'h' || n % 3 AS hospital FROM (SELECT row_number() OVER () AS n, * FROM read_csv('pima.csv', "
@@ -52,7 +52,7 @@ public sealed class SavedResultsTests
     }
 
     [TestCase("inputs { \"*\" { centre = 0, scale = 1 } }")]
-    [TestCase("inputs { \"*\" { centre = 0, scale = 1 } }")]
+    [TestCase("inputs { \"*\" { centre = 0, scale = 1 } }\nsecure-aggregation.range = 1000")]
     [Category(Needs.SharedData)]
     public async Task Training_on_unscaled_real_patients_is_reported_as_diverging_at_any_range(string keys) =>
         AssertDiverged(await Run(SharedFolder.Path("cases/first-hour"), Pima, keys));
@@ -81,7 +81,7 @@ public sealed class SavedResultsTests
         var file = Path.Combine(_folder, "job.conf");
         File.WriteAllText(file, $$"""
             job {
-              name = wards, target = died
+              name = wards, target = died, training.algorithm = fedavg
               data.query = "{{query}}"
               {{keys}}
             }
