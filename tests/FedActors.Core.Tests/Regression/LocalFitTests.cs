@@ -1,6 +1,7 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 
@@ -18,6 +19,41 @@ public class LocalFitTests
         model.LossAndGradient(parameters, PatientBatch.All(patients), gradient);
         Assert.That(gradient.Select((g, k) => 120 * g + (k < 4 ? l2 * parameters[k] : 0)),
             Is.All.EqualTo(0).Within(1e-9));
+    }
+
+    // Without separation, a far smaller penalty changes nothing. With separation, it lets the weights grow.
+    [Test]
+    public void Small_tables_are_called_separated_exactly_if_their_weights_have_no_limit([Values] bool isCox)
+    {
+        SecondOrderModel model = isCox ? new CoxRegression(3) : new LogisticRegression(3);
+        var wrong = new List<string>();
+        for (var seed = 1UL; seed <= 300; seed++)
+        {
+            var source = new SplitMix64(seed);
+            var rows = Enumerable.Range(0, 14).Select(row => (double[])
+                [source.NextNormal(), Math.Exp(2 * source.NextNormal()), row < 4 ? 1 : 0]).ToList();
+            double[] labels = [.. rows.Skip(2).Select(row => source.NextNormal() > 0.5 ? 1.0 : 0), 0, 1];
+            double[] times = [.. rows.Select(row => Math.Exp(row[0] + source.NextNormal()))];
+            var patients = new PatientTable(["a", "b", "c"], [.. rows.SelectMany(row => row)],
+                isCox ? Outcomes.Survival(times, labels) : Outcomes.Binary(labels));
+            var growth = Fit(1e-9).Point.Zip(Fit(1e-7).Point, (a, b) => Math.Abs(a - b)).Max();
+            var search = Fit(0);
+            if (search.Status != (growth > 0.05 ? FitStatus.Separated : FitStatus.Converged))
+                wrong.Add($"seed {seed}: {search.Status} after {search.Sums} sums, growth {growth}, loss {search.Value}");
+
+            Search Fit(double l2)
+            {
+                var minimiser = new Minimiser(new Objective(model.Layout, l2), mostSums: 100);
+                var state = Search.Begin(model.Layout.Length);
+                while (state.Status == FitStatus.Running)
+                {
+                    var sums = Derivatives.Compute(model, state.Propose(), patients);
+                    state = minimiser.Advance(state, sums.ToNumbers().All(double.IsFinite) ? sums : null);
+                }
+                return state;
+            }
+        }
+        Assert.That(wrong, Is.Empty, string.Join('\n', wrong));
     }
 
     [Test]
