@@ -1,7 +1,6 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 
@@ -23,9 +22,9 @@ public class LocalFitTests
 
     // Without separation, a far smaller penalty changes nothing. With separation, it lets the weights grow.
     [Test]
-    public void Small_tables_are_called_separated_exactly_if_their_weights_have_no_limit([Values] bool isCox)
+    public void Small_tables_are_called_separated_exactly_if_their_weights_have_no_limit()
     {
-        SecondOrderModel model = isCox ? new CoxRegression(3) : new LogisticRegression(3);
+        var model = new LogisticRegression(3);
         var wrong = new List<string>();
         for (var seed = 1UL; seed <= 300; seed++)
         {
@@ -33,9 +32,7 @@ public class LocalFitTests
             var rows = Enumerable.Range(0, 14).Select(row => (double[])
                 [source.NextNormal(), Math.Exp(2 * source.NextNormal()), row < 4 ? 1 : 0]).ToList();
             double[] labels = [.. rows.Skip(2).Select(row => source.NextNormal() > 0.5 ? 1.0 : 0), 0, 1];
-            double[] times = [.. rows.Select(row => Math.Exp(row[0] + source.NextNormal()))];
-            var patients = new PatientTable(["a", "b", "c"], [.. rows.SelectMany(row => row)],
-                isCox ? Outcomes.Survival(times, labels) : Outcomes.Binary(labels));
+            var patients = new PatientTable(["a", "b", "c"], [.. rows.SelectMany(row => row)], labels);
             var growth = Fit(1e-9).Point.Zip(Fit(1e-7).Point, (a, b) => Math.Abs(a - b)).Max();
             var search = Fit(0);
             if (search.Status != (growth > 0.05 ? FitStatus.Separated : FitStatus.Converged))

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Regression;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -39,6 +40,21 @@ public sealed class ParticipationStateTests
         Assert.That(ParticipationState.Of(Berlin).AnswerTraining(
             Offer(1) with { Plan = statistics, PlanHash = PlanHash.Of(statistics) },
             Facts with { Policy = Lenient with { NominalPatients = 1 << 20 } }), Is.InstanceOf<OfferAnswer.Train>());
+    }
+
+    [TestCase(3, true)]
+    [TestCase(2, false)]
+    public void An_exact_fit_has_no_weight_cap_but_keeps_the_policys_limit_of_rounds(int limit, bool isAnswered)
+    {
+        var job = Plan with { Training = Plan.Training with { Algorithm = Algorithm.Newton } };
+        var offer = Offer(1) with { Plan = job, PlanHash = PlanHash.Of(job) };
+        var run = new AnalysisRun(job, new ExactFit(job, _ => job));
+        var facts = Facts with
+        {
+            Round = run.PlanRound(run.Start(GlobalModel.None), offer.Cohort),
+            Policy = Lenient with { NominalPatients = 1 << 20, MaximumRounds = limit },
+        };
+        Assert.That(ParticipationState.Of(Berlin).Answer(offer, facts) is OfferAnswer.Train, Is.EqualTo(isAnswered));
     }
 
     [Test]
