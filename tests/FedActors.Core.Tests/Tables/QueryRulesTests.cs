@@ -237,7 +237,7 @@ public sealed class QueryRulesTests
     public async Task With_noise_a_hospital_answers_alike_whether_or_not_it_has_a_patient(string trap)
     {
         var old = new InputPlan("age") { Kind = ColumnKind.Number, Centre = 0, Scale = 1, Minimum = 97, Missing = MissingRule.Drop };
-        var stage = new InputPlan("stage") { Kind = ColumnKind.Category, Values = ["1", "9"], Missing = MissingRule.Refuse };
+        var stage = new InputPlan("stage") { Kind = ColumnKind.Category, Values = ["1", "9"], Missing = MissingRule.Drop };
         var preparation = trap == "an unlisted value"
             ? new Preparation([old, stage], new TargetPlan { Column = "y", Kind = OutcomeKind.Binary })
             : new Preparation([old], new TargetPlan { Event = "stage", Kind = OutcomeKind.Binary });
