@@ -139,6 +139,10 @@ public static class PolicyRules
         // Statistics have no steps, and each hospital's numbers count once.
         if (plan.IsSum)
             return [algorithms, counts];
+        var fewWeights = Rule("maximum-weights", weights <= limits.MaximumWeights,
+            $"{Text(weights)} weights", $"at most {limits.MaximumWeights}");
+        if (plan.IsExactFit)
+            return [algorithms, fewWeights, counts];
         var enough = Rule("minimum-range", range >= limits.MinimumRange,
             $"range {Text(range)}", $"at least {Text(limits.MinimumRange)}");
         var capped = Rule("minimum-weight-cap",
@@ -166,8 +170,7 @@ public static class PolicyRules
             Rule("minimum-batch-size", training.BatchSize is not { } size || size >= limits.MinimumBatchSize,
                 training.BatchSize is { } batch ? $"batches of {batch} patients" : "batches of all patients",
                 $"at least {limits.MinimumBatchSize}"),
-            Rule("maximum-weights", weights <= limits.MaximumWeights,
-                $"{Text(weights)} weights", $"at most {limits.MaximumWeights}"),
+            fewWeights,
             capped,
             counts,
         ];
