@@ -1,6 +1,8 @@
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
+using FedActors.Analyses.Validation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -12,7 +14,9 @@ namespace FedActors.Analyses;
 public static class AnalysisCatalog
 {
     /// <inheritdoc cref="AnalysisFactory"/>
-    public static IAnalysis Create(JobPlan job) => job.Analysis switch
+    public static IAnalysis Create(JobPlan job) => new Sequence(new CountSelection(job), CreateNamed(job));
+
+    private static Sequence CreateNamed(JobPlan job) => job.Analysis switch
     {
         JobPlan.Train => new Sequence(ListTrainingParts(job)),
         DescribePatients.Name => new Sequence(new DescribePatients(job)),
@@ -24,9 +28,16 @@ public static class AnalysisCatalog
     {
         var inputs = new PrepareInputs(job);
         yield return inputs;
-        yield return new TrainingRounds(job, inputs.PlanIn);
+        yield return new DescribeModel(inputs.PlanIn);
+        yield return job.IsExactFit ? new ExactFit(job, inputs.PlanIn) : new TrainingRounds(job, inputs.PlanIn);
+        // With local layers, each hospital has other coefficients.
+        if (ModelTraits.Of(job.Model.Kind).HasHessian && job.Training.LocalLayers.IsEmpty)
+            yield return new EstimateTerms(job, inputs.PlanIn);
         // Exact sums would reveal more than the epsilon of a job with noise says.
         if (job is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off })
             yield return new CoxBaseline(inputs.PlanIn);
+        yield return job.Privacy.Mode == PrivacyMode.Off
+            ? new Sequence(new CountPatients(inputs.PlanIn), new EvaluateModel(inputs.PlanIn))
+            : new EvaluateWithNoise(job, inputs.PlanIn);
     }
 }

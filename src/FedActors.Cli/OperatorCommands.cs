@@ -8,8 +8,10 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Reports;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
 using static FedActors.Cli.CommandOptions;
@@ -85,7 +87,7 @@ internal static class OperatorCommands
     /// <summary>Submits a job file, as <c>job submit</c> does.</summary>
     public static async Task SubmitAsync(string node, string file, Terminal terminal, CancellationToken cancel)
     {
-        var request = await PrepareAsync(node, OperatorRequest.SubmitJob.Read(file), terminal, cancel);
+        var request = await PrepareAsync(node, OperatorRequest.SubmitJob.Read(file), cancel);
         await AnswerAsync(node, request, cancel);
     }
 
@@ -93,13 +95,26 @@ internal static class OperatorCommands
     public static IAsyncEnumerable<OperatorReply> WatchAsync(string node, string job, CancellationToken cancel) =>
         OperatorClient.RunAsync(new OperatorRequest.WatchJob(job), UriOf(node), cancel);
 
-    /// <summary>Fetches a job's model from the hub, and writes its files into a folder.</summary>
-    public static async Task<TrainedModel> ExportModelAsync(
-        string node, string job, string folder, CancellationToken cancel)
+    /// <summary>Fetches a job's result from the hub, and writes its files into a folder.</summary>
+    /// <param name="story">The words of the report.</param>
+    public static async Task<JobResult> ExportAsync(
+        string node, string job, string folder, DataStory story, CancellationToken cancel)
     {
-        var model = TrainedModel.Of(await AnswerAsync(node, new OperatorRequest.ExportJob(job), cancel));
-        new ResultFolder(folder).WriteModel(model);
-        return model;
+        var answer = (await AnswerAsync(node, new OperatorRequest.ExportJob(job), cancel)).AsObject();
+        var parameters = answer["parameters"].Deserialize<double[]>();
+        answer.Remove("parameters");
+        var result = answer.Deserialize<JobResult>(ResultJson.Indented)!;
+        var files = new ResultFolder(folder);
+        if (result.Description is not null)
+            files.WritePatients(new DescribedPatients(result, story, IsSimulation: false));
+        else
+            files.WriteResult(result);
+        if (parameters is null)
+            return result;
+        var model = TrainedModel.Read(result, parameters);
+        files.WriteModel(model);
+        files.WriteReport(new ModelView(result, model.Model, story));
+        return result;
     }
 
     private static CommandWithExample Create(OperatorCommand command, Terminal terminal, Option<bool> json)
@@ -109,7 +124,7 @@ internal static class OperatorCommands
         var node = Node;
         made.Add(node);
         var output = Optional<string?>("--out", "DIR",
-            "Writes model.json, model.safetensors and model.onnx into this folder, as a simulation does.");
+            "Writes result.json, report.html, the tables and the model into this folder, as a simulation does.");
         if (command is { Group: "job", Name: "export" })
             made.Add(output);
         made.SetAction(async (parsed, cancel) =>
@@ -117,7 +132,7 @@ internal static class OperatorCommands
             var endpoint = parsed.GetValue(node)!;
             var request = command.Parse(argument => readers[argument](parsed));
             if (request is OperatorRequest.SubmitJob job)
-                request = await PrepareAsync(endpoint, job, terminal, cancel);
+                request = await PrepareAsync(endpoint, job, cancel);
             if (request is OperatorRequest.ExportJob export && parsed.GetValue(output) is { } folder)
                 return await ExportAsync(endpoint, export.Name, folder, terminal, parsed.GetValue(json), cancel);
             return await RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
@@ -154,45 +169,18 @@ internal static class OperatorCommands
         if (File.Exists(Path.Combine(folder, "summary.json")))
             throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
                 "The folder holds the results of a simulation.", folder, "Give another folder with --out."));
-        var model = await ExportModelAsync(node, job, folder, cancel);
-        terminal.Notes(model.Notes);
-        terminal.OutputText.WriteLine(isJson
-            ? new JsonObject { ["job"] = model.Job, ["modelSha256"] = model.Sha256, ["folder"] = folder }.ToJsonString()
-            : $"The model of {model.Job} is in {folder}.");
+        var result = await ExportAsync(node, job, folder, DataStory.None, cancel);
+        terminal.Notes(result.Warnings.Select(warning => $"{warning}"));
+        var document = new JsonObject { ["job"] = job, ["modelSha256"] = result.ModelSha256, ["folder"] = folder };
+        terminal.OutputText.WriteLine(isJson ? document.ToJsonString() : $"The result of {job} is in {folder}.");
         return (int)ExitCode.Done;
-    }
-
-    /// <summary>If a job lists no inputs, adds those of a simulation on this machine. A hub has no table, so it cannot
-    /// find them. Without local data, the text stays unchanged and the hub reports the missing inputs.</summary>
-    /// <param name="text">The text of the job file.</param>
-    /// <param name="path">Its path.</param>
-    /// <param name="terminal">Shows the number of inputs.</param>
-    /// <param name="cancel">Stops the job's query.</param>
-    internal static string WithInputs(string text, string path, Terminal terminal, CancellationToken cancel)
-    {
-        try
-        {
-            var model = JobFile.Of(text, path, []).ReadOrThrow().Model;
-            if (model.Kind is ModelKind.External or ModelKind.None || !Preparation.Of(model).Inputs.IsEmpty)
-                return text;
-            var inputs = Preparation.Of(SimulatedJob.Load(new(path, null, null, [], Fresh: false), cancel).Plan.Model)
-                .Inputs.Select(input => input.Column).ToList();
-            terminal.ProgressText.WriteLine(
-                $"The job lists no inputs. It gets those of its simulation: {HospitalChecks.Some(inputs)}.");
-            return $"{text}\n# Added at submission.\njob.inputs = {JsonSerializer.Serialize(inputs)}\n";
-        }
-        catch (FaultException)
-        {
-            return text;
-        }
     }
 
     // A job of the hospitals' own program starts from weights that only this machine has.
     private static async Task<OperatorRequest.SubmitJob> PrepareAsync(
-        string node, OperatorRequest.SubmitJob job, Terminal terminal, CancellationToken cancel)
+        string node, OperatorRequest.SubmitJob job, CancellationToken cancel)
     {
-        var text = WithInputs(job.File, job.FilePath, terminal, cancel);
-        var submission = JobSubmission.Of(text, job.FilePath, ProgramFiles.DigestOf);
+        var submission = JobSubmission.Of(job.File, job.FilePath, ProgramFiles.DigestOf);
         if (submission.Start is { } start)
             await OperatorClient.SendWeightsAsync(UriOf(node), start, cancel);
         return job with { File = submission.Text };

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
-using FedActors.Simulation.Results;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;
 
@@ -25,7 +26,11 @@ public interface IRunObserver
 /// <param name="Figure">The name of the metric that is shown for each round.</param>
 public sealed record RunHeader(
     string Job, string Algorithm, int Hospitals, int Rounds, int CommittedRounds, string OutDirectory,
-    string Figure = "AUROC");
+    string Figure = "AUROC")
+{
+    /// <summary>Whether the job stops at convergence, so that <see cref="Rounds"/> is only a limit.</summary>
+    public bool IsExactFit { get; init; }
+}
 
 /// <summary>The outcome of a run.</summary>
 /// <param name="Rounds">All committed rounds, including those of an earlier run.</param>
@@ -41,9 +46,6 @@ public sealed record RunOutcome(
     int ResumedAfterRound)
 {
     /// <summary>A warning if training did not go well, with what to check; else null.</summary>
-    public Fault? Warning => WarningOf(Rounds);
-
-    /// <inheritdoc cref="Warning"/>
-    internal static Fault? WarningOf(IReadOnlyList<RoundLine> rounds) => TrainingCheck.Of(
-        [.. rounds.Select(line => new TrainingCheck.Course(line.Loss, line.Shortened, line.Failed))]);
+    public Fault? Warning => TrainingCheck.Of(
+        [.. Rounds.Select(line => new TrainingCheck.Course(line.Loss, line.Shortened, line.Failed))]);
 }

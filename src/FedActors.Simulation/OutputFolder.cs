@@ -1,5 +1,8 @@
+using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Simulation.Results;
 
 namespace FedActors.Simulation;
 
@@ -51,6 +54,15 @@ public sealed class OutputFolder : IDisposable
         System.IO.Path.Combine(System.IO.Path.GetDirectoryName(System.IO.Path.TrimEndingDirectorySeparator(
             System.IO.Path.GetFullPath(path))) ?? path, job);
 
+    /// <summary>Writes the dictionary that the run uses. It never replaces a file that a person has written.</summary>
+    public void WriteDictionary(IEnumerable<DeclaredColumn> entries)
+    {
+        const string Heading = "# The dictionary of this run. Each run replaces this file, so edit a copy.";
+        var file = System.IO.Path.Combine(Path, DictionaryFile.UsualName);
+        if (!File.Exists(file) || File.ReadLines(file).FirstOrDefault(Heading) == Heading)
+            File.WriteAllText(file, $"{Heading}\n{DictionaryFile.Write(entries)}");
+    }
+
     public void Dispose() => _lock.Dispose();
 
     private static void Empty(string path)
@@ -60,6 +72,7 @@ public sealed class OutputFolder : IDisposable
             "state.db", "state.db-wal", "state.db-shm", "hospitals.db", "hospitals.db-wal", "hospitals.db-shm",
             "summary.json", "rounds.jsonl", "model.json", "model.safetensors", "model.onnx", "report.html",
         ];
+        new ResultFolder(path).DeleteResult();
         foreach (var file in left)
             File.Delete(System.IO.Path.Combine(path, file));
         foreach (var name in (string[])["spool", "trainers"])

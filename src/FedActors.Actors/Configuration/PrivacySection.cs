@@ -10,15 +10,13 @@ internal static class PrivacySection
     public static PrivacyPlan Read(HoconReader reader)
     {
         var plan = SettingReader.Read<PrivacyPlan>(reader);
+        if (!reader.IsFaulty("clip") && reader.Text("clip", "auto") == "auto")
+            plan = plan with { Clip = 1, DerivesClip = true };
         CheckProfiles(reader.Section("profiles"));
         var mode = reader.IsFaulty("mode") ? (PrivacyMode?)null : plan.Mode;
         foreach (var fault in JobPrivacy.OfPrivacy(plan with { Mode = mode ?? PrivacyMode.Off }).ToArray())
             if (!reader.IsFaulty(fault.Where))
                 reader.Report(fault.Number, fault.What, fault.Where, fault.Fix);
-        foreach (var key in (string[])["epsilon", "noise-multiplier"])
-            if (mode == PrivacyMode.Off && reader.Has(key))
-                reader.Report(FaultNumber.NotAllowedTogether, $"{key} has no effect, because mode = off adds no noise.",
-                    key, $"Set a mode, for example patient-local, or remove {key}.");
         reader.Done();
         return plan;
     }

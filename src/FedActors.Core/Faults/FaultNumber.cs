@@ -50,6 +50,14 @@ public enum FaultNumber
     QueryFailed = 2050,
     NoImageEncoded = 2060,
     EncoderUnfit = 2061,
+    DictionaryBroken = 2070,
+    ColumnNotDeclared = 2071,
+    DeclarationDiffers = 2072,
+    DatasetUnavailable = 2073,
+    SnapshotLost = 2074,
+    InputUnusable = 2075,
+    SelectionTooSmall = 2076,
+    OutcomeNotChosen = 2077,
 
     OutputUnwritable = 3001,
     OutputInUse = 3002,
@@ -64,7 +72,6 @@ public enum FaultNumber
     HospitalRequired = 4002,
     JobFailed = 4003,
     NotFinite = 4004,
-    Singular = 4005,
     Interrupted = 4006,
     SumContradicts = 4007,
     NoModelToStartFrom = 4008,
@@ -83,6 +90,22 @@ public enum FaultNumber
     TrainerHangs = 4053,
     TrainerResultUnfit = 4054,
     TrainerFolderUnusable = 4055,
+    Separation = 4060,
+    Aliased = 4061,
+    PenaltyDecides = 4062,
+    ScaleUnusable = 4063,
+    EntryTimesMissing = 4064,
+    FewClusters = 4065,
+    TooWideToCheck = 4066,
+
+    HospitalsAbsent = 4080,
+    MetricsTooGood = 4081,
+    NotEvaluated = 4082,
+    ModelDoubtful = 4083,
+    NoiseCaveat = 4084,
+    JobNotDone = 4085,
+    ColumnDoubtful = 4086,
+    CountBelowPolicy = 4087,
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,
@@ -237,5 +260,6 @@ public static class FaultNumbers
             or FaultNumber.LedgerUnavailable or FaultNumber.LedgerLocked or FaultNumber.LedgerDamaged
             or FaultNumber.LedgerRollback or FaultNumber.LedgerMissing or FaultNumber.LedgerOfAnotherScope
             or FaultNumber.PlanChanged or FaultNumber.AccountantDisagreement or FaultNumber.PolicyMissing
+            or FaultNumber.CountBelowPolicy
             or FaultNumber.UnitMismatch or FaultNumber.UpdateAgainstPolicy or FaultNumber.LedgerOfAnotherVersion;
 }

@@ -54,6 +54,21 @@ public sealed record JobPlan(
     /// <summary>See <see cref="ForSum"/>. The step sets it, so the value in a job has no meaning.</summary>
     public int AnswerLength { get; init; }
 
+    [Setting("The hospitals' dataset that the job reads: a name in node.hospital.datasets. A simulation needs none.",
+        Example = "stroke")]
+    public string Dataset { get; init; } = "";
+
+    [Setting("Selects patients. Compare declared columns with declared values, or with multiples of their steps. Join "
+        + "comparisons with &, | and !, as in R. Left out: all patients.", Example = "\"age >= 80 & sex == 'F'\"")]
+    public string Where { get; init; } = "";
+
+    /// <summary>The entries of the job's <see cref="DataDictionary"/>.</summary>
+    public ImmutableArray<DeclaredColumn> Dictionary { get; init; } = [];
+
+    [Setting("A result hides counts of patients above 0 and below this number. A hospital refuses a number below the "
+        + "minimum-count of its policy.", Minimum = 1, Maximum = 1_000_000)]
+    public int MinimumCount { get; init; } = 5;
+
     /// <summary>The plan with the inputs and the target that this preparation makes. Chooses the metric if the job
     /// leaves it open.</summary>
     public JobPlan With(Preparation preparation)
@@ -97,6 +112,9 @@ public sealed record JobPlan(
 
     /// <summary>Whether these are the rules <see cref="ForSum"/>.</summary>
     public bool IsSum => Training.Algorithm == Algorithm.Sum;
+
+    /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
+    public bool IsExactFit => Training.Algorithm == Algorithm.Newton;
 
     /// <summary>Count of numbers in one hospital's update or answer.</summary>
     public int UpdateLength => IsSum ? Math.Max(1, AnswerLength) : Training.UpdateLength(Model.Layout);
@@ -168,8 +186,7 @@ public sealed record SecureAggregationPlan(
     int RingBits,
     [Setting("Largest absolute value of an update's coordinate. A hospital shortens an update that is beyond it: one "
         + "factor for the whole update, so that its direction stays. The round's record says how many hospitals "
-        + "did so. The training loss is capped by itself. With newton, the limit is range times weight-cap, divided by "
-        + "the hospital's patients.", Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
+        + "did so. The training loss is capped by itself.", Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
     double Range,
     [Setting("Largest number of patients that one hospital counts for in a weighted mean.",
         Default = "4096", Minimum = 1, Maximum = 1 << 24)]
@@ -198,7 +215,7 @@ public enum Metric
 public enum KeptModel { Last = 1, Best = 2 }
 
 public sealed record EvaluationPlan(
-    [Setting("Number of rounds between two evaluations. The last model is always evaluated.",
+    [Setting("Number of rounds between two evaluations. The last model is always evaluated. newton has the default 1.",
         Default = "5", Minimum = 1, Maximum = 1_000_000)]
     int Every,
     [Setting("The metric that tables and plots show, and by which the best model is chosen. For yes or no: auroc, "
@@ -208,8 +225,8 @@ public sealed record EvaluationPlan(
     Metric Metric,
     [Setting("Hospitals also evaluate the model on their own patients, inside the secure sum. A hospital uses its "
         + "test patients. If it has none, it uses its training patients. They evaluate the models that rounds "
-        + "every + 1, 2 every + 1, ... start from. Hospitals do not evaluate with plain sums or with a privacy "
-        + "mode.", Default = "on")]
+        + "every + 1, 2 every + 1, ... start from. With plain sums, they evaluate only the final model. With "
+        + "noise, see privacy.evaluation-share. off: they evaluate no model.", Default = "on")]
     bool ByHospitals = false,
     [Setting("Minimum number of patients for showing the hospitals' combined metrics.",
         Default = "10", Minimum = 1, Maximum = 1_000_000)]
@@ -223,9 +240,11 @@ public sealed record EvaluationPlan(
         Minimum = 1, Maximum = 1_000_000, Word = "off")]
     int Patience = 0)
 {
+    public const double UsualHeldOut = 0.2;
+
     [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
-        + "simulation uses it for all models that it compares, and model.json contains it. A hub knows the share only "
-        + "from the statistics before round 1. The hospitals' own evaluation uses one half.",
+        + "simulation uses it for all models that it compares, and model.json contains it. With noise, auto is one half. "
+        + "The evaluation during the training always uses one half.",
         Maximum = 1, Word = "auto")]
     public double? Threshold { get; init; }
 
@@ -235,6 +254,10 @@ public sealed record EvaluationPlan(
     [Setting("cox: the model predicts the risk of an event until this time, in the unit of the target's time. auto: a "
         + "round number near the median time of observation.", Minimum = 0.01, Maximum = 9e7, Word = "auto")]
     public double? Horizon { get; init; }
+
+    [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
+        + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
+    public double HeldOut { get; init; } = UsualHeldOut;
 
     /// <summary>Whether the hospitals' evaluations decide which model is kept or when the job stops.</summary>
     public bool Selects => Keep == KeptModel.Best || Patience > 0;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Jobs;
 
@@ -29,12 +28,14 @@ public static class Algorithms
 public sealed record TrainingPlan(
     [Setting("How updates become the next model. fedavg: local gradient steps, averaged by patients. fedprox, "
         + "scaffold: the same, held near the round's model, or corrected for each hospital's drift. fedavgm, "
-        + "fedadam, fedyogi, fedadagrad: the mean update drives an optimiser at the coordinator. newton: gradients "
-        + "and Hessians summed, solved at the coordinator. Without secure aggregation, one that a few faulty "
+        + "fedadam, fedyogi, fedadagrad: the mean update drives an optimiser at the coordinator. newton: the exact "
+        + "fit of a regression, as with pooled data. Without secure aggregation, one that a few faulty "
         + "hospitals cannot steer: median, trimmed-mean, krum, multi-krum, geometric-median, norm-bound. See "
-        + "docs/strategies.md.", Default = "fedavg")]
+        + "docs/strategies.md. A regression without noise has the default newton.", Default = "fedavg")]
     Algorithm Algorithm,
-    [Setting("Rounds of training.", Default = "60", Minimum = 1, Maximum = 1_000_000)] int Rounds,
+    [Setting("Rounds of training. newton stops as soon as it has converged; its default limit is 500.",
+        Default = "60", Minimum = 1, Maximum = 1_000_000)]
+    int Rounds,
     [Setting("Gradient steps that a hospital takes in a round. newton takes none.",
         Default = "5", Minimum = 1, Maximum = 1_000_000)]
     int LocalSteps,
@@ -48,6 +49,9 @@ public sealed record TrainingPlan(
         + "biases.", Default = "1.0", Maximum = 1e12)]
     double L2)
 {
+    /// <summary>The default limit of an exact fit. Newton needs about 7 rounds, L-BFGS can need hundreds.</summary>
+    public const int RoundsOfExactFit = 500;
+
     /// <summary>No training: a single sum. The privacy ledger counts it as one round of one step.</summary>
     public static TrainingPlan OneSum { get; } =
         new(Algorithm.Sum, Rounds: 1, LocalSteps: 1, LearningRate: 1, BatchSize: null, L2: 0);
@@ -56,13 +60,14 @@ public sealed record TrainingPlan(
     public ServerPlan Server { get; init; } = ServerPlan.Plain;
 
     /// <summary>The plan with a learning rate that suits the model, unless the job gives one.</summary>
+    /// <param name="squaredLength">Of a row's inputs. Null: each input adds 1.</param>
     // A step longer than 2/c diverges, where c is the largest curvature of the loss. With n scaled inputs, c is at most
     // n for a squared loss and n/4 for a log loss, and only if all inputs are equal. A log loss has this curvature
     // only near the start, so it gets steps twice as long.
-    public TrainingPlan For(ModelPlan model) => LearningRate > 0 ? this : this with
+    public TrainingPlan For(ModelPlan model, double? squaredLength = null) => LearningRate > 0 ? this : this with
     {
         LearningRate =
-            Math.Min(0.5, (model.Outcome == OutcomeKind.Real ? 2.0 : 16.0) / Math.Max(1, model.Features.Length)),
+            Math.Min(0.5, (model.Outcome == OutcomeKind.Real ? 2.0 : 16.0) / Math.Max(1, squaredLength ?? model.Features.Length)),
     };
 
     [Setting("fedprox: weight of (mu/2)|w - w0|^2, added to a hospital's loss. w0 is the round's model.",
@@ -75,14 +80,9 @@ public sealed record TrainingPlan(
     /// <summary>The robust rule that replaces the mean, or null for the mean.</summary>
     public RobustPlan? Robust { get; init; }
 
-    /// <summary>
-    /// Count of numbers in one hospital's update. Newton sends the gradient and the packed Hessian. The other
-    /// algorithms send the shared layers.
-    /// </summary>
-    public int UpdateLength(ModelLayout layout) => Algorithm == Algorithm.Newton
-        ? checked(layout.Length + PackedUpper.Length(layout.Length))
-        : layout.Length
-            - layout.Tensors.Where(tensor => LocalLayers.Contains(tensor.Name)).Sum(tensor => tensor.Length);
+    /// <summary>Count of numbers in one hospital's update: those of the shared layers.</summary>
+    public int UpdateLength(ModelLayout layout) =>
+        layout.Length - layout.Tensors.Where(tensor => LocalLayers.Contains(tensor.Name)).Sum(tensor => tensor.Length);
 
     /// <summary>
     /// Count of numbers that a hospital keeps between rounds: SCAFFOLD's control variate, or its local layers.

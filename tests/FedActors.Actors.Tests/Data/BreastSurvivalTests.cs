@@ -1,5 +1,6 @@
 using System.Globalization;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
@@ -45,7 +46,10 @@ public class BreastSurvivalTests
                 .Select(patients => ModelEvaluation.Of(
                     new CoxRegression(data.Test.Features).Predict(model, patients)).Of(Metric.CIndex));
             // Canada alone has only two events for 39 weights, so rounding can change the order of two patients.
-            var tolerance = row[1].StartsWith("Cox alone 5", StringComparison.Ordinal) ? 0.005 : 1e-12;
+            // The reference uses Breslow's method for ties, which differs a little if all regions are one stratum.
+            var isNear = row[1].StartsWith("Cox alone 5", StringComparison.Ordinal)
+                || row[1].StartsWith("Cox pooled", StringComparison.Ordinal);
+            var tolerance = isNear ? 0.005 : 1e-12;
             Assert.That(actual, Is.EqualTo(row.Skip(2).Select(text => double.Parse(text, CultureInfo.InvariantCulture)))
                 .Within(tolerance), row[1]);
         }
@@ -57,10 +61,7 @@ public class BreastSurvivalTests
         var data = Load();
         var job = Job(data, 10);
         var pooled = Baselines.Of(data, job).PooledParameters;
-        Assert.That(
-            BareFederation.Rounds(data, BareFederation.Newton(10) with { L2 = 10 },
-                new CoxRegression(data.Test.Features)).Last(),
-            Is.EqualTo(pooled).Within(1e-8));
+        Assert.That(BareFederation.FitExactly(data, job), Is.EqualTo(pooled).Within(1e-8));
     }
 
     [Test]

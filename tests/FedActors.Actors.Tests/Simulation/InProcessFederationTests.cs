@@ -25,9 +25,7 @@ public sealed class InProcessFederationTests
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
     [TestCase(Algorithm.FedAvg, false)]
-    [TestCase(Algorithm.Newton, false)]
     [TestCase(Algorithm.FedAvg, true)]
-    [TestCase(Algorithm.Newton, true)]
     [TestCase(Algorithm.FedAvgM, true)]
     [TestCase(Algorithm.FedAdam, true)]
     [TestCase(Algorithm.FedAdagrad, false)]
@@ -279,41 +277,10 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task A_column_that_never_changes_at_one_hospital_is_learned_from_the_others()
-    {
-        var sites = Plans.Sites();
-        var small = Plans.Small(rounds: 2, algorithm: Algorithm.Newton);
-        sites[3] = sites[3] with { Patients = Constant(sites[3].Patients) };
-
-        var records = await Run(small with { Training = small.Training with { L2 = 0 } }, sites);
-
-        Assert.That(records.Select(record => record.Included.Length), Is.All.EqualTo(5));
-        Assert.That(FinalWeights, Is.All.Matches<double>(double.IsFinite));
-    }
-
-    [Test]
-    public async Task A_column_that_is_constant_everywhere_fails_the_job_and_the_last_good_model_stays()
-    {
-        var sites = Plans.Sites();
-        var small = Plans.Small(rounds: 2, algorithm: Algorithm.Newton);
-        var plan = small with { Training = small.Training with { L2 = 0 } };
-        var good = await Run(plan, sites);
-        Plans.SampleSite[] constant = [.. sites.Select(site => site with { Patients = Constant(site.Patients) })];
-
-        var failure = Assert.ThrowsAsync<FaultException>(() =>
-            Run(plan with { Training = plan.Training with { Rounds = 4 } }, constant))!;
-
-        Assert.That(failure.Message,
-            Does.Contain("FA-4005").And.Contain("Round 3").And.Contain("job.training.l2"));
-        await Run(plan, sites);
-        Assert.That(_finished!.Model, Is.EqualTo(good[^1].Model));
-    }
-
-    [Test]
     public void A_fit_for_comparison_that_has_no_minimum_says_so_and_the_others_are_made()
     {
         var sites = Plans.Sites(rows: 80);
-        sites[3] = sites[3] with { Patients = Constant(sites[3].Patients) };
+        sites[3] = sites[3] with { Patients = Separate(sites[3].Patients) };
         var data = new FederatedData(
             [.. sites.Select(site => new HospitalData(site.Hospital, site.Patients, sites[0].Patients))],
             sites[0].Patients);
@@ -323,7 +290,7 @@ public sealed class InProcessFederationTests
 
         Assert.That(baselines.Alone.Where(one => one.Metrics is null).Select(one => $"{one.Hospital}"),
             Is.EqualTo((string[])["h03"]));
-        Assert.That(baselines.Alone[3].Failed, Does.StartWith("FA-4005"));
+        Assert.That(baselines.Alone[3].Failed, Does.StartWith("FA-4060"));
         Assert.That((baselines.Ensemble, baselines.EnsembleFailed),
             Is.EqualTo(((Metrics?)null, "h03 has no model of its own.")));
         Assert.That((baselines.Pooled is null, baselines.PooledFailed), Is.EqualTo((false, "")));
@@ -333,12 +300,12 @@ public sealed class InProcessFederationTests
     private static PatientTable InAnotherUnit(PatientTable patients) => new(
         patients.FeatureNames, [.. patients.Values.ToArray().Select(value => 1e60 * value)], patients.Labels.ToArray());
 
-    // Gives all patients the same value in the last feature.
-    private static PatientTable Constant(PatientTable patients)
+    // Copies the outcome into the last feature.
+    private static PatientTable Separate(PatientTable patients)
     {
         var values = patients.Values.ToArray();
         for (var at = patients.Features - 1; at < values.Length; at += patients.Features)
-            values[at] = 0.5;
+            values[at] = patients.Labels[at / patients.Features];
         return new PatientTable(patients.FeatureNames, values, patients.Labels.ToArray());
     }
 

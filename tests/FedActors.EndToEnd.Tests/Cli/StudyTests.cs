@@ -15,7 +15,7 @@ public sealed class StudyTests
         _folder = Directory.CreateTempSubdirectory("fedactors-study-").FullName;
         File.WriteAllText(Path.Combine(_folder, "job.conf"), $$""""
             job {
-              name = study, seed = 7, target = ill, model.kind = logistic-regression, training.rounds = 3
+              name = study, seed = 7, target = ill, model.kind = logistic-regression, training { algorithm = fedavg, rounds = 3 }
               data.query = """
                 SELECT range AS patient, 'h' || range % 3 AS hospital, range % 41 AS age, age % 2 AS male,
                        1 - male AS female, age + range % 23 > 30 AS ill FROM range({{Patients}})
@@ -84,11 +84,10 @@ public sealed class StudyTests
     [Test]
     public void A_setting_that_fails_has_its_row_and_the_other_settings_still_run()
     {
-        var (exit, output, error) = Simulate("--set", "job.training.algorithm=newton", "--set", "job.training.l2=0",
-            "--sweep", "job.inputs=[age,male,female],[age,male]", "--json");
-        Assert.That(exit, Is.EqualTo(1), error);
+        var (exit, output, error) = Simulate("--sweep", "job.inputs=[age,unknown],[age,male]", "--json");
+        Assert.That(exit, Is.EqualTo(4), error);
         Assert.That(JsonNode.Parse(output)!.AsArray().Select(row => ((string?)row!["setting"], (int)row["runs"]!, (string?)row["failed"])),
-            Is.EqualTo(new[] { ("job.inputs=[age,male,female]", 0, "FA-4005"), ("job.inputs=[age,male]", 1, null) }));
+            Is.EqualTo(new[] { ("job.inputs=[age,unknown]", 0, "FA-2003"), ("job.inputs=[age,male]", 1, null) }));
     }
 
     [TestCase("logistic-regression", "ill")]
@@ -172,9 +171,9 @@ public sealed class StudyTests
         File.WriteAllText(job, File.ReadAllText(job).Replace(" AS ill", " AS ill, range >= 12 AS held_out", StringComparison.Ordinal));
         Simulate("--set", "job={ model.kind = linear-regression, target = age, inputs = [male] }",
             "--set", "job.training={ algorithm = newton, l2 = 0 }");
-        var male = Summary("")["coefficients"]![0]!;
+        var male = ReadLastTerm();
         // The ages 0 to 11 give the estimate 1 and the error sqrt(14 / 3). 2.228139 is the 97.5 % point for 10 degrees.
-        Assert.That((double)male["interval"]![1]!, Is.EqualTo(1 + 2.228139 * Math.Sqrt(14 / 3.0)).Within(1e-4));
+        Assert.That((double)male["high"]!, Is.EqualTo(1 + 2.228139 * Math.Sqrt(14 / 3.0)).Within(1e-4));
     }
 
     [Test]
@@ -192,7 +191,7 @@ public sealed class StudyTests
         var rows = Enumerable.Range(0, All).ToList();
         var mean = rows.Average(X);
         var slope = rows.Sum(row => (X(row) - mean) * Y(row)) / rows.Sum(row => (X(row) - mean) * (X(row) - mean));
-        Assert.That((double)Summary("")["coefficients"]![0]!["estimate"]!, Is.EqualTo(slope).Within(1e-4).Percent);
+        Assert.That((double)ReadLastTerm()["estimate"]!, Is.EqualTo(slope).Within(1e-4).Percent);
     }
 
     [Test]
@@ -203,17 +202,8 @@ public sealed class StudyTests
             "--set", "job.data.query=SELECT range AS patient, 'h' || range % 3 AS hospital, range % 37 = 0 AS shock, "
                 + "-ln((hash(range) % 9973 + 1) / 9974) * if(shock, 5, 100) AS days, range % 4 > 0 AS died FROM range(3000)");
         Assert.That(exit, Is.Zero, error);
-        Assert.That((double)Summary("")["coefficients"]![0]!["estimate"]!, Is.EqualTo(Math.Log(20)).Within(0.4));
+        Assert.That((double)ReadLastTerm()["estimate"]!, Is.EqualTo(Math.Log(20)).Within(0.4));
         Assert.That(Summary("")["warnings"]!.AsArray(), Is.Empty);
-    }
-
-    [TestCase("range % 200 = 0", true)]
-    [TestCase("hash(range) % 2 = 0 OR range % 41 > 35", false)]
-    public void A_model_that_has_not_learnt_how_rare_its_outcome_is_says_so(string ill, bool warns)
-    {
-        Simulate("--set", "job.data.query=SELECT range AS patient, 'h' || range % 3 AS hospital, range % 41 AS age, "
-            + $"{ill} AS ill FROM range(3000)");
-        Assert.That(Summary("")["warnings"]!.ToJsonString().Contains("predicts too many cases"), Is.EqualTo(warns));
     }
 
     [TestCase(2, true)]
@@ -240,6 +230,9 @@ public sealed class StudyTests
         Assert.That(exit, Is.Zero, error);
         return JsonNode.Parse(output)!.AsArray();
     }
+
+    private JsonNode ReadLastTerm() =>
+        JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "out", "result.json")))!["terms"]!.AsArray()[^1]!;
 
     private JsonNode Summary(string run) =>
         JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "out", run, "summary.json")))!;

@@ -5,6 +5,8 @@ namespace FedActors.EndToEnd.Tests.Rehearsals;
 /// <summary>A job with 150 made-up patients at three hospitals, in a folder that is deleted after the test.</summary>
 internal sealed class MadeUpJob : IDisposable
 {
+    private const string Training = "training { algorithm = fedavg, rounds = 3 }";
+
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
 
     /// <param name="settings">More keys of the job. They replace the usual ones.</param>
@@ -22,7 +24,8 @@ internal sealed class MadeUpJob : IDisposable
         File.WriteAllLines(PathOf("patients.csv"), rows.Prepend("hospital,patient,sex,crp,age,days,sick"));
         File.WriteAllText(JobFile, $$"""
             job {
-              name = trial, target = sick, training.rounds = 3
+              name = trial, target = sick
+              {{(settings.Contains("describe", StringComparison.Ordinal) ? "" : Training)}}
               data.query = "FROM 'patients.csv'"
               {{settings}}
             }

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using FedActors.Analyses.Export;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Results;
 
 namespace FedActors.EndToEnd.Tests.Results;
@@ -41,7 +42,7 @@ public sealed class ResultFolderTests
             "pooled", "alone",
             "ensemble", "secureAggregation", "privacy", "traffic", "participation", "modelSha256", "test",
             "peakMemoryMb",
-            "modelRound", "stoppedEarly", "byHospitals", "patients", "threshold", "atSpecificity", "coefficients",
+            "modelRound", "stoppedEarly", "byHospitals", "patients", "threshold", "atSpecificity",
             "warnings", "testSha256",
         ]));
         Assert.That((string?)summary["schema"], Is.EqualTo("fedactors.summary/2"));
@@ -227,7 +228,7 @@ public sealed class ResultFolderTests
     {
         var folder = new ResultFolder(_folder);
         folder.WriteModel(MadeUpRun.Rounds, MadeUpRun.Model);
-        folder.WriteComparison(summary ?? MadeUpRun.Summary, MadeUpRun.Rounds, MadeUpRun.Model, MadeUpRun.Extras);
+        folder.WriteReport(MadeUpRun.Show(summary ?? MadeUpRun.Summary));
     }
 
     private string PathOf(string file) => Path.Combine(_folder, file);
