@@ -392,6 +392,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
     private void Finish()
     {
         var result = _run!.Finish(_analysis, _state.Rounds);
+        result = RoundSummary.WarnOfUninvited(result, _state.Rounds, _state.Roster);
         var bytes = result.ToBytes();
         var name = Digest.Of(bytes);
         Store($"result-{PersistenceId}", name, [.. bytes], committed: default, () =>

@@ -132,7 +132,11 @@ internal static class OperatorCommands
             var endpoint = parsed.GetValue(node)!;
             var request = command.Parse(argument => readers[argument](parsed));
             if (request is OperatorRequest.SubmitJob job)
+            {
+                if (JobFile.Of(job.File, job.FilePath, []).QueryNotice is { } notice)
+                    terminal.Notes([notice]);
                 request = await PrepareAsync(endpoint, job, cancel);
+            }
             if (request is OperatorRequest.ExportJob export && parsed.GetValue(output) is { } folder)
                 return await ExportAsync(endpoint, export.Name, folder, terminal, parsed.GetValue(json), cancel);
             return await RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);

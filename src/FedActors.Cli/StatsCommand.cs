@@ -64,6 +64,8 @@ internal static class StatsCommand
         var text = Actors.Configuration.JobSubmission.IncludeDictionary(OperatorRequest.SubmitJob.Read(file).File, file);
         var read = Actors.Configuration.JobFile.Open(file, []);
         var plan = read.ReadOrThrow();
+        if (read.QueryNotice is { } notice)
+            terminal.Notes([notice]);
         var name = DescribePatients.NameFor(plan);
         text = Actors.Configuration.JobFile
             .Of(text, file, [new("job.analysis", DescribePatients.Name), new("job.name", name)]).WriteForHub();

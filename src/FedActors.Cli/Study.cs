@@ -109,11 +109,6 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
                         $"Run {rows.Count * runsOfEach + row.Runs.Count + 1} of {settings.Count * runsOfEach}: "
                             + run.OutDirectory);
                     var outcome = await simulate(run);
-                    if (outcome.Summary.Rounds > plan.LastRound)
-                        throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
-                            $"An earlier run has {outcome.Summary.Rounds} rounds, but this study asks for "
-                                + $"{plan.Training.Rounds}.", run.OutDirectory!,
-                            "Add --fresh, or choose another folder with --out."));
                     row.Runs.Add(outcome.Summary);
                 }
             }

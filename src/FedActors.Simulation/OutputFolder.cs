@@ -63,6 +63,9 @@ public sealed class OutputFolder : IDisposable
             File.WriteAllText(file, $"{Heading}\n{DictionaryFile.Write(entries)}");
     }
 
+    /// <summary>Removes the journal and the results of an earlier run. Other files stay.</summary>
+    public void Empty() => Empty(Path);
+
     public void Dispose() => _lock.Dispose();
 
     private static void Empty(string path)

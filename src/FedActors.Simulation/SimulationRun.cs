@@ -67,6 +67,13 @@ public static class SimulationRun
         var initial = job.Start;
         if (initial is { } start)
             plan = plan with { Start = GlobalModel.Of(start.AsSpan(), element: plan.Model.Element).Hash };
+        var patients = HashPatients(data);
+        var setup = $"{Identify(plan with { Training = plan.Training with { Rounds = 0 } }, patients)}";
+        if (CanRepeatWithMoreRounds(job, setup, folder))
+        {
+            observer.Note("The folder holds this job with fewer rounds. That job has ended, so its rounds are repeated.");
+            folder.Empty();
+        }
         var storage = SimulationStorage.In(folder.Path);
         var threshold = ThresholdOf(plan, data);
         var comparison = IComparison.Of(job, threshold, folder.Trainers);
@@ -99,7 +106,7 @@ public static class SimulationRun
         {
             var roster = data.Hospitals.Select(hospital => hospital.Hospital).ToImmutableArray();
             records = await await Task.WhenAny(failure.Task, federation.RunAsync(
-                unhurriedPlan, IdentityOf(plan, data), roster, Watch, cancel, initial));
+                unhurriedPlan, Identify(plan, patients), roster, Watch, cancel, initial));
         }
         records = RoundRecord.ListIterations(records);
         var finishedBefore = committedBefore == records.Length;
@@ -139,7 +146,7 @@ public static class SimulationRun
             remarks.Add($"The job keeps the model of round {model!.Result.KeptRound ?? records.Length:#,0} of "
                 + $"{records.Length:#,0}. The hospitals chose it on their test patients, so its figures are somewhat too good.");
         summary = summary with { Warnings = [.. result.Warnings.Select(one => $"{one}"), .. remarks] };
-        summary = summary with { TestSha256 = tested };
+        summary = summary with { TestSha256 = tested, SetupSha256 = setup, PlannedRounds = plan.Training.Rounds };
         foreach (var warning in result.Warnings.Where(one => !told.Contains(one.Text)))
             observer.Note($"{warning}");
         remarks.ForEach(observer.Note);
@@ -249,11 +256,22 @@ public static class SimulationRun
                 job.Data.Hospitals.Select(one => KeyValuePair.Create(one.Hospital, (long)one.Train.Units)),
                 TimeProvider.System, patientId: job.Cohort.HasPatientIds ? PatientSource.PatientColumn : null);
 
+    // Repeating loses nothing: it gives the same rounds. But noise would cost budget, and a program may take days.
+    private static bool CanRepeatWithMoreRounds(SimulatedJob job, string setup, OutputFolder folder)
+    {
+        if (job.Program is not null || job.Plan.Privacy.Mode != PrivacyMode.Off)
+            return false;
+        var earlier = new ResultFolder(folder.Path).Read()?.Summary;
+        return earlier?.SetupSha256 == setup && earlier.PlannedRounds < job.Plan.Training.Rounds;
+    }
+
     // A run can continue only with the same plan and the same patients.
-    private static Digest IdentityOf(JobPlan plan, FederatedData data)
+    private static Digest Identify(JobPlan plan, Digest patients) =>
+        Digest.Of([.. PlanHash.Of(plan).ToBytes(), .. patients.ToBytes()]);
+
+    private static Digest HashPatients(FederatedData data)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        hash.AppendData(PlanHash.Of(plan).ToBytes());
         foreach (var hospital in data.Hospitals)
         {
             var sizes = $"{hospital.Hospital} {hospital.Train.Rows} {hospital.Train.Units}\n";

@@ -132,11 +132,11 @@ public sealed class SimulateTests
     {
         // The job has many spare rounds, because it keeps running until this busy process has read its output. If a run
         // first reports a later round than the chosen one, it is killed in that round.
-        string[] command = ["simulate", Job, "--no-comparison", "--set", strategy, "--out"];
+        string[] command = ["simulate", Job, "--no-comparison", "--set", strategy, "--rounds", "300", "--out"];
         var kills = 0;
         foreach (var round in rounds)
         {
-            using var run = Fedactors.Start([.. command, Out("killed"), "--rounds", "1000"]);
+            using var run = Fedactors.Start([.. command, Out("killed")]);
             run.Said += line =>
             {
                 if (line.Split(' ', '/') is ["round", var number, ..] && int.Parse(number) >= round)
@@ -146,9 +146,8 @@ public sealed class SimulateTests
                 kills++;
             Assert.That(Models("killed"), Has.Count.GreaterThanOrEqualTo(round), "committed rounds can be read");
         }
-        string[] fewMore = ["--rounds", $"{Models("killed").Count + 10}"];
-        Assert.That(Fedactors.Run([.. command, Out("undisturbed"), .. fewMore]).ExitCode, Is.Zero);
-        var (exit, _, error) = Fedactors.Run([.. command, Out("killed"), .. fewMore]);
+        Assert.That(Fedactors.Run([.. command, Out("undisturbed")]).ExitCode, Is.Zero);
+        var (exit, _, error) = Fedactors.Run([.. command, Out("killed")]);
 
         Assert.That(exit, Is.Zero, error);
         Assert.That(kills, Is.EqualTo(rounds.Length), "the process ended before it could be killed");
@@ -230,13 +229,13 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void More_rounds_go_on_from_a_finished_run()
+    public void A_finished_run_is_repeated_if_the_job_asks_for_more_rounds()
     {
         Fedactors.RunHere("simulate", Job, "--rounds", "3", "--out", Out("short"));
         var more = Fedactors.RunHere("simulate", Job, "--rounds", "6", "--out", Out("short"));
         Fedactors.RunHere("simulate", Job, "--rounds", "6", "--out", Out("long"));
 
-        Assert.That(more.Error, Does.Not.Contain("round 3/6").And.Contain("round 4/6"));
+        Assert.That(more.Error, Does.Contain("its rounds are repeated").And.Contain("round 6/6"));
         Assert.That(Models("short"), Is.EqualTo(Models("long")));
     }
 

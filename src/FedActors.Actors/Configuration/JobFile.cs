@@ -174,6 +174,24 @@ public sealed class JobFile
         return HoconWriter.Write(new JsonObject { ["job"] = job });
     }
 
+    /// <summary>The file's own settings, without the data section. A query can name files and patients.</summary>
+    /// <exception cref="FaultException">The job has faults.</exception>
+    public string WriteWithoutData()
+    {
+        if (!HasData)
+            return Text;
+        ReadOrThrow();
+        var job = HoconReader.Of(Parse(Text, Path), "job", Path, []).ToTree();
+        job.Remove("data");
+        return HoconWriter.Write(new JsonObject { ["job"] = job });
+    }
+
+    /// <summary>What a person who sends this file to a hub must know; null if the file has no query.</summary>
+    public string? QueryNotice => _config.HasPath("job.data.query") || _config.HasPath("job.data.query-file")
+        ? "job.data.query is not sent, so its WHERE has no effect. Each hospital uses the query of its own dataset. "
+            + "To select patients, use job.where."
+        : null;
+
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _config.HasPath("job.data");
 

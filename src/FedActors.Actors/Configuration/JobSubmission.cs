@@ -6,8 +6,8 @@ using FedActors.Core.Jobs;
 namespace FedActors.Actors.Configuration;
 
 /// <summary>A job as it is sent to a hub. A hub cannot read the files that a job file names.</summary>
-/// <param name="Text">The job file. If a program of the hospitals trains, the text also says what its files
-/// contain.</param>
+/// <param name="Text">The job file without its data section. If a program of the hospitals trains, the text also says
+/// what its files contain.</param>
 /// <param name="Start">The weights that the job starts from; null if the text is enough.</param>
 public sealed record JobSubmission(string Text, GlobalModel? Start)
 {
@@ -24,7 +24,7 @@ public sealed record JobSubmission(string Text, GlobalModel? Start)
         if (file.Start is not { } start)
             return faults.Count > 0 && plan.Model.Kind == ModelKind.External
                 ? throw new FaultException(faults)
-                : new JobSubmission(text, null);
+                : new JobSubmission(file.WriteWithoutData(), null);
         faults.Clear();
         var program = file.ReadTrainer(plan.Model.Trainer, faults);
         if (faults.Count > 0)
@@ -33,7 +33,7 @@ public sealed record JobSubmission(string Text, GlobalModel? Start)
         var version = program is null || plan.Model.Program.Length > 0 ? "" : $"\n  sha256 = \"{versionOf(program)}\"";
         return new JobSubmission(
             $$"""
-            {{text}}
+            {{file.WriteWithoutData()}}
 
             # Added at submission: what the job's files contain.
             job.model {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Studies;
@@ -35,6 +36,25 @@ public static class RoundSummary
         return iterations.IsEmpty ? result : AddTraining(result, iterations, cohort);
     }
 
+    /// <summary>Names the members that no round has invited, because they were suspended or away.</summary>
+    public static JobResult WarnOfUninvited(
+        JobResult result, IReadOnlyList<RoundRecord> rounds, ImmutableArray<HospitalId> members)
+    {
+        var dropped = rounds.SelectMany(round => round.Dropped).Select(drop => drop.Hospital);
+        var uninvited = members.Except(dropped).Select(member => $"{member}").Except(result.Hospitals).ToHashSet();
+        // A job that draws a share of the hospitals does not expect all of them.
+        if (uninvited.Count == 0 || result.Plan!.Cohort.Fraction < 1)
+            return result;
+        return result.Warn(FaultNumber.HospitalsAbsent, "The result has no patient of these members: "
+            + $"{NameSome(uninvited)}. They were suspended, away, or not members yet when the job chose its hospitals.");
+    }
+
+    private static string NameSome(HashSet<string> hospitals)
+    {
+        var names = string.Join(", ", hospitals.Order(StringComparer.Ordinal).Take(MostNamed));
+        return hospitals.Count > MostNamed ? $"{names} and {hospitals.Count - MostNamed:#,0} more" : names;
+    }
+
     private static ImmutableArray<string> ListHospitals(IEnumerable<RoundRecord> rounds) =>
         [.. rounds.SelectMany(round => round.Included).Distinct().Order().Select(hospital => $"{hospital}")];
 
@@ -50,9 +70,7 @@ public static class RoundSummary
             absent.UnionWith(result.Hospitals.Where(hospital => included.GetValueOrDefault(hospital) < step.Count));
         if (absent.Count == 0)
             return result;
-        var names = string.Join(", ", absent.Order(StringComparer.Ordinal).Take(MostNamed));
-        if (absent.Count > MostNamed)
-            names += $" and {absent.Count - MostNamed:#,0} more";
+        var names = NameSome(absent);
         var rounds = step.Count == 1 ? "" : "rounds of ";
         return result.Warn(FaultNumber.HospitalsAbsent, $"These hospitals missed {rounds}the step '{step[0].Step}': "
             + $"{names}. Those sums lack their patients. To include them, submit the job under another name.");

@@ -63,8 +63,12 @@ public sealed class OperatorCommandsTests
                   target = y
                   inputs { x { centre = 2, scale = 4 } }
                   dataset = ward, {{SmallFederation.Dictionary}}
+                  data.query = "FROM 'secret.csv' WHERE x > 5"
                 }
                 """);
+            Assert.That(Fedactors.Run("job", "submit", job, "--node", at).Error,
+                Does.Contain("job.data.query is not sent").And.Contain("job.where"));
+            Assert.That(JobSubmission.Of(File.ReadAllText(job), job, _ => default).Text, Does.Not.Contain("secret"));
             Assert.That(
                 JsonNode.Parse(Done("job", "submit", job, "--node", at, "--json"))!["accepted"]!.GetValue<bool>(),
                 Is.True);

@@ -31,7 +31,7 @@ public sealed class StudyTests
     public void A_study_does_not_count_an_earlier_run_with_more_rounds()
     {
         Rows("--repeat", "2");
-        Assert.That(Simulate("--repeat", "2", "--rounds", "1").Error, Does.Contain("An earlier run has 3 rounds"));
+        Assert.That(Simulate("--repeat", "2", "--rounds", "1").Error, Does.Contain("FA-3003"));
     }
 
     [TestCase(2 * Patients, true)]

@@ -128,6 +128,26 @@ public sealed class RehearseTests
     }
 
     [Test]
+    [Category("Slow")]
+    public async Task An_exact_fit_gives_the_simulated_result_although_a_node_is_killed(
+        [Values("hub", "milan")] string node)
+    {
+        using var job = new MadeUpJob("training { algorithm = newton, rounds = 50 }");
+        using var rehearsal = await StartAsync(job, until: "All hospitals are connected");
+
+        using var victim = FindNode(job, node);
+        victim.Kill();
+
+        var (exitCode, _, error) = rehearsal.Wait();
+        Assert.That(exitCode, Is.Zero, error);
+        Assert.That(error, Does.Contain($"Node {node} was killed").And.Contain("started again"));
+        Fedactors.RunHere("simulate", job.JobFile, "--no-comparison", "--out", job.PathOf("simulated"));
+        Assert.That(File.ReadAllText(job.PathOf("out", "result.json")),
+            Is.EqualTo(File.ReadAllText(job.PathOf("simulated", "result.json"))));
+        Assert.That(ListProcesses(job), Is.Empty);
+    }
+
+    [Test]
     public void A_hub_that_cannot_start_is_named_with_its_reason()
     {
         using var job = new MadeUpJob();

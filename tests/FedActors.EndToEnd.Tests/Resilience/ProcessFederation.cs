@@ -4,6 +4,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.Versioning;
 using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 using Npgsql;
@@ -257,6 +258,9 @@ public sealed class ProcessFederation(
 
     /// <summary>SHA-256 of the model in the result file of a hub of one node.</summary>
     public string? ResultOf(string job) => _files.ResultOf(job);
+
+    /// <inheritdoc cref="SmallFederation.ReadResult"/>
+    public JobResult? ReadResult(string job) => _files.ReadResult(job);
 
     public PrivacyLedger LedgerOf(string hospital) => _files.LedgerOf(hospital);
 
