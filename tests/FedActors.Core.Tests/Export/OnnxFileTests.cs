@@ -18,7 +18,7 @@ public class OnnxFileTests
         [ValueSource(typeof(MadeUpModel), nameof(MadeUpModel.Names))] string name)
     {
         var (model, patients) = (MadeUpModel.Of(name), MadeUpModel.Patients(500));
-        var (own, theirs) = (model.Predict(patients), Answers(model, patients));
+        var (own, theirs) = (model.Predict(model.Known(patients)), Answers(model, patients));
         var difference = own.Zip(theirs, (one, other) => Math.Abs(one - other) / Math.Max(1, Math.Abs(one))).Max();
         TestContext.Out.WriteLine($"{name}: {difference:e1}");
         Assert.That(theirs, Has.Length.EqualTo(own.Length));

@@ -81,12 +81,12 @@ public sealed class PatientFolderTests
         Assert.That(folder.Of(Script with { Meaning = Network("age").Meaning }, isPrivate: false).Gaps, Does.StartWith("1 of the 1"));
     }
 
-    [TestCase("?", false)]
-    [TestCase("?", true)]
+    [TestCase(null, false)]
+    [TestCase(null, true)]
     [TestCase("unsure", true)]
-    public void A_network_gets_no_image_whose_label_is_neither_yes_nor_no(string label, bool isPrivate)
+    public void A_network_gets_no_image_whose_label_is_neither_yes_nor_no(string? label, bool isPrivate)
     {
-        Labelled("true", label, "0").Of(Network("sick"), isPrivate).WriteTo(Target);
+        Labelled("1", label, "0").Of(Network("sick"), isPrivate).WriteTo(Target);
         Assert.That(File.ReadAllText(Path.Combine(Target, "patients.csv")), Is.EqualTo("file,sick,held_out\n0.png,1,0\n2.png,0,0\n"));
     }
 
@@ -96,7 +96,7 @@ public sealed class PatientFolderTests
         Throws.TypeOf<FaultException>().With.Message.Contain("FA-4010").And.Message.Contain("'sick' has other values"));
 
     [Test]
-    public void The_log_of_a_node_names_the_rows_without_a_label() => Assert.That(Labelled("1", null, "NA").WithoutTarget(Network("sick")),
+    public void The_log_of_a_node_names_the_rows_without_a_label() => Assert.That(Labelled("1", null, null).WithoutTarget(Network("sick")),
         Is.EqualTo("Records without a value in the target 'sick': 2 (row 2, row 3). They are left out."));
 
     [Test]
@@ -116,6 +116,19 @@ public sealed class PatientFolderTests
         var table = PatientQuery.Read(_disk.Query("SELECT 1000 AS file"), _ => false);
         new PatientFolder(new Records(table, [0], [0]), new Records(table, [], []), _disk.Query("")).WriteTo(Target);
         Assert.That(File.ReadAllText(Path.Combine(Target, "1000")), Is.EqualTo("A"));
+    }
+
+    [Test]
+    public void A_column_of_the_type_file_can_name_a_folder()
+    {
+        _disk.Write("scans/ann/1.dcm", "A");
+        _disk.Write("scans/bob/1.dcm", "B");
+        var table = new DictionaryCheck(_disk.Read("SELECT 'scans/ann' AS scan"), _disk.Query(""))
+            .Apply(new DataDictionary(new DeclaredColumn("scan", ColumnType.File)));
+
+        new PatientFolder(new Records(table, [0], [0]), new Records(table, [], []), _disk.Query("")).WriteTo(Target);
+
+        Assert.That(Directory.GetFiles(Target, "*.dcm", SearchOption.AllDirectories).Select(File.ReadAllText), Is.EqualTo(["A"]));
     }
 
     private PatientFolder Labelled(params string?[] labels)
@@ -152,7 +165,9 @@ public sealed class PatientFolderTests
         string[] TablesOf(Column age)
         {
             var patients = MadeUpColumns.Words("patient", Enumerable.Range(0, 40).Select(i => $"p{i}"));
-            var own = Cohort.Of(new Table([age, patients], 40), new HospitalId("own"),
+            var declared = new DataDictionary(new DeclaredColumn("age", ColumnType.Number) { Missing = ["unknown"] });
+            var table = new DictionaryCheck(new Table([age, patients], 40), _disk.Query("")).Apply(declared);
+            var own = Cohort.Of(table, new HospitalId("own"),
                 new KeyedHoldout(new byte[KeyedHoldout.KeyBytes]), "").Hospitals.Single();
             var folder = new PatientFolder(own.Train, own.Test, _disk.Query(""));
             return [.. Enumerable.Range(0, Groups).Select(group =>

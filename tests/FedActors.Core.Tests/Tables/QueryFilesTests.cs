@@ -92,15 +92,6 @@ public sealed class QueryFilesTests
         Assert.That(_files.Read("FROM read_csv('notes.csv', quote = '')").Rows, Is.EqualTo(100));
     }
 
-    [TestCase("temp;crp\n", "36.5;{0},090\n", 40, 3090)]
-    [TestCase("age;crp\n", "36;{0},090\n", 3, double.NaN)]
-    public void Semicolons_do_not_decide_about_commas_beside_decimal_points_or_for_a_few_values(
-        string header, string line, int rows, double third)
-    {
-        _files.Write("crp.csv", header + string.Concat(Enumerable.Range(1, rows).Select(i => line.Replace("{0}", $"{i}"))));
-        Assert.That(_files.Read("FROM 'crp.csv'").Find("crp")!.Number(2), Is.EqualTo(third));
-    }
-
     [TestCase("\"fell, hurt\nher arm, leg, head\"", "fell, hurt\nher arm, leg, head")]
     [TestCase("\"fell\nand cried, sat, slept\"", "fell\nand cried, sat, slept")]
     [TestCase("\"a \"\"scar\"\", old\"", "a \"scar\", old")]
@@ -148,11 +139,11 @@ public sealed class QueryFilesTests
         Assert.That(FaultOf("FROM 'notes.csv'").What, Does.StartWith($"Line {row + 2} of notes.csv has 4 cells"));
     }
 
-    [TestCase(';', "{0},090", 3.09)]
-    [TestCase('\t', "{0},090", 3090)]
+    [TestCase(';', "{0},090", double.NaN)]
+    [TestCase('\t', "{0},090", double.NaN)]
     [TestCase(';', "{0}'090", 3090)]
     [TestCase(';', "{0}\u202F090,125", 3090.125)]
-    public void The_mark_between_cells_tells_what_a_comma_before_three_digits_means(char mark, string form, double third)
+    public void The_mark_between_cells_does_not_tell_what_a_comma_before_three_digits_means(char mark, string form, double third)
     {
         _files.Write("crp.csv", $"id{mark}crp\n"
             + string.Concat(Enumerable.Range(1, 40).Select(i => $"{i}{mark}{form.Replace("{0}", $"{i}")}\n")));

@@ -188,7 +188,7 @@ public sealed class QueryReaderTests
         Assert.That(Column.NumberOf(word), Is.EqualTo(number));
 
     [TestCase("2,125", 2.125, new[] { "2,5", "0,75" })]
-    [TestCase("9,420", 9420, new string[0])]
+    [TestCase("9,420", double.NaN, new string[0])]
     public void Commas_mean_the_same_in_all_words_of_a_column(string word, double number, string[] others)
     {
         var thousands = Enumerable.Range(0, others.Length == 0 ? 30 : 0).Select(i => $"{i + 1},{100 + i}");
@@ -196,18 +196,11 @@ public sealed class QueryReaderTests
         Assert.That((column.Number(0), column.HoldsWords), Is.EqualTo((number, false)));
     }
 
-    [Test]
-    public void Decimal_commas_of_one_hospital_and_points_of_another_mean_the_same()
-    {
-        var column = MadeUpColumns.Words("x", ["6.8", "9.25", .. Enumerable.Range(0, 30).Select(i => $"7,{411 + i}")]);
-        Assert.That(column.Number(2), Is.EqualTo(7.411));
-    }
-
-    [TestCase("950,\"1,194\",870", 1194, "")]
+    [TestCase("950,\"1,194\",870", double.NaN, "")]
     [TestCase("7.1,\"7,411\",7.2", double.NaN, "")]
     [TestCase("\"7,2\",\"7,411\",\"7,3\"", 7.411, "")]
-    [TestCase("\"7,211\",\"7,411\",\"7,311\"", 7.411, "\"37,9\"")]
-    public void Other_numbers_tell_what_a_comma_before_three_digits_means(string numbers, double second, string other)
+    [TestCase("\"7,211\",\"7,411\",\"7,311\"", double.NaN, "\"37,9\"")]
+    public void Only_a_decimal_comma_in_its_column_tells_what_a_comma_before_three_digits_means(string numbers, double second, string other)
     {
         _files.Write("commas.csv", "x,other\n" + string.Concat(Regex.Matches(numbers, "\"[^\"]*\"|[^,]+")
             .Select(number => $"{number.Value},{(other.Length > 0 ? other : "a")}\n")));

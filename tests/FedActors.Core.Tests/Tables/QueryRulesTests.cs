@@ -274,9 +274,9 @@ public sealed class QueryRulesTests
         var preparation = new Preparation(
             [new InputPlan("x") { Kind = ColumnKind.Category, Values = ["1.0", "2.0"], Missing = MissingRule.Drop }],
             new TargetPlan { Column = "y", Kind = OutcomeKind.Binary });
-        double[] InputsOf(Column x) => PreparedTable.Of(preparation,
-            new Records(new Table([x, new Column("y", [0, 1, 0])], 3), [0, 1], [0, 1]).Usable(preparation, isPrivate: true),
-            "test").Values.ToArray();
+        var declared = new DeclaredColumn("x", ColumnType.Category) { Values = ["1.0", "2.0"], Missing = ["unknown"] };
+        Table Check(Column x) => new DictionaryCheck(new([x, new Column("y", [0, 1, 0])], 3), new("", "")).Apply(new(declared));
+        double[] InputsOf(Column x) => PreparedTable.Of(preparation, new Records(Check(x), [0, 1], [0, 1]), "test").Values.ToArray();
 
         Assert.That(InputsOf(new Column("x", [0, 1, 2], ["1", "2", "unknown"])),
             Is.EqualTo(InputsOf(new Column("x", [1, 2, double.NaN]))).And.Some.Not.Zero);
