@@ -95,6 +95,10 @@ public static class PreparationStatistics
         if (inputs.IsEmpty)
             throw new FaultException(new Fault(FaultNumber.ConstantColumn, "No column can be an input of the model.",
                 "job.inputs", "Check the query. It needs columns with different values beside the target."));
+        // Shares change the steps of training. A job that scales all its numbers itself keeps the steps that it chose.
+        var numbers = preparation.Inputs.RemoveAll(input => input.Kind == ColumnKind.Category);
+        if (!numbers.IsEmpty && numbers.All(input => input.IsDecided))
+            inputs = [.. inputs.Select(input => input with { Shares = [] })];
         var counted = job.Privacy.Mode == PrivacyMode.Off ? rows : patients;
         job = job with
         {
