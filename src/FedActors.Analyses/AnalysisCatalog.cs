@@ -2,6 +2,7 @@ using FedActors.Analyses.Describe;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
+using FedActors.Analyses.Validation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -27,6 +28,7 @@ public static class AnalysisCatalog
     {
         var inputs = new PrepareInputs(job);
         yield return inputs;
+        yield return new DescribeModel(inputs.PlanIn);
         yield return job.IsExactFit ? new ExactFit(job, inputs.PlanIn) : new TrainingRounds(job, inputs.PlanIn);
         // With local layers, each hospital has other coefficients.
         if (ModelTraits.Of(job.Model.Kind).HasHessian && job.Training.LocalLayers.IsEmpty)
@@ -34,5 +36,8 @@ public static class AnalysisCatalog
         // Exact sums would reveal more than the epsilon of a job with noise says.
         if (job is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off })
             yield return new CoxBaseline(inputs.PlanIn);
+        yield return job.Privacy.Mode == PrivacyMode.Off
+            ? new Sequence(new CountPatients(inputs.PlanIn), new EvaluateModel(inputs.PlanIn))
+            : new EvaluateWithNoise(job, inputs.PlanIn);
     }
 }

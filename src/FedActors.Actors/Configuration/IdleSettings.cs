@@ -30,7 +30,7 @@ public static class IdleSettings
             "model", "training", "start-from", "cohort.fraction", "cohort.minimum-sample-share",
             "secure-aggregation.range", "secure-aggregation.ring-bits", "evaluation.every", "evaluation.metric",
             "evaluation.by-hospitals", "evaluation.keep", "evaluation.patience", "evaluation.threshold",
-            "evaluation.specificity", "evaluation.horizon", "evaluation.held-out");
+            "evaluation.specificity", "evaluation.horizon", "evaluation.held-out", "evaluation.minimum-patients");
         var uncapped = new Rule(plan.Privacy.Mode == PrivacyMode.Off, "exact sums cap no hospital",
             "set analysis = train", "secure-aggregation.weight-cap");
         return [withoutModel, uncapped, .. ListForPrivacy(plan.Privacy)];

@@ -23,13 +23,13 @@ public sealed class CountSelection(JobPlan job) : IAnalysis
     public State Fold(State state, OpenSum sum)
     {
         var (selected, excluded) = (sum.Totals[0], sum.Totals[1]);
-        var least = 5;
+        var least = job.MinimumCount;
         if (selected < least)
             throw Refuse($"The filter selects fewer than {least} patients.", "Select a larger group.");
         if (excluded > 0 && excluded < least)
             throw Refuse($"The filter excludes fewer than {least} patients. A job without it would reveal them.",
                 "Remove the filter, or exclude a larger group.");
-        return state;
+        return state.With(new Selection((long)excluded));
     }
 
     public JobResult Finish(State state, JobResult result) => job.Where.Length == 0
@@ -51,3 +51,6 @@ public sealed class CountSelection(JobPlan job) : IAnalysis
         }
     }
 }
+
+/// <summary>The finding of <see cref="CountSelection"/>.</summary>
+internal sealed record Selection(long Excluded);

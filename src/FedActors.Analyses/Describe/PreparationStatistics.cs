@@ -81,7 +81,7 @@ public static class PreparationStatistics
             .Chunk(length).Select(answer => PatientsQuestion.Read(answer)).ToList();
         // At a hub, two more counts follow the gaps: all patients, and those that the job can use.
         if (counts.Skip(preparation.Inputs.Length).ToList() is [var all, var usable] && all.Patients > usable.Patients)
-            notes?.Add($"{all.Patients - usable.Patients:#,0} of {all.Patients:#,0} patients are left out, because "
+            notes?.Add("Some patients are left out, because "
                 + $"they have no usable value in '{string.Join("' or '", preparation.Needed)}'.");
         var repeated = counts.ConvertAll(gaps => gaps.Rows - gaps.Patients);
         var inputs = preparation.Inputs.Select((input, k) => InputOf(input, summaries[input.Column],

@@ -80,6 +80,11 @@ public sealed record PrivacyPlan(
     /// <summary>Whether the job leaves the clip to <see cref="PublicConstants"/>.</summary>
     public bool DerivesClip { get; init; }
 
+    [Setting("Share of epsilon and delta that pays for a test of the final model and for counts of the patients. The "
+        + "training gets the rest. 0: the result has no figures about patients. Only for tables with a target of yes "
+        + "or no.", Maximum = 0.9)]
+    public double EvaluationShare { get; init; }
+
     /// <summary>The most that one protected unit changes a hospital's sum, in model units. With groups, a patient can
     /// turn the result of a group from the clip into its opposite.</summary>
     public double Sensitivity => Groups is null ? Clip : 2 * Clip;

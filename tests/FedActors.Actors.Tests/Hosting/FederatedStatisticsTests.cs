@@ -13,9 +13,9 @@ using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 using FedActors.Hosting;
 using FedActors.Simulation;
-using FedActors.Simulation.Results;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Hosting;
@@ -89,9 +89,13 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         return job;
     }
 
-    private static TrainedModel ExportOf(Node hub) => TrainedModel.Of(OperatorPalette
-        .RunAsync(hub.Operators!, new OperatorRequest.ExportJob("small"), default)
-        .ToBlockingEnumerable().Single().Document);
+    private static TrainedModel ExportOf(Node hub)
+    {
+        var answer = OperatorPalette.RunAsync(hub.Operators!, new OperatorRequest.ExportJob("small"), default)
+            .ToBlockingEnumerable().Single().Document;
+        return TrainedModel.Read(
+            answer.Deserialize<JobResult>(ResultJson.Indented)!, answer["parameters"].Deserialize<double[]>()!);
+    }
 
     [TestCase("Round 1 is committed")]
     [TestCase("Round 2 is committed")]
@@ -143,7 +147,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var ended = await EndOf(hub);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        var simulated = SimulatedJob.Describe(OptionsOf(job), CancellationToken.None).Statistics;
+        var simulated = SimulatedJob.Describe(OptionsOf(job), CancellationToken.None).Shown;
         Assert.That(simulated.Patients, Is.EqualTo(24));
         Assert.That(JsonSerializer.Serialize(Described("small"), ResultJson.Indented),
             Is.EqualTo(JsonSerializer.Serialize(simulated, ResultJson.Indented)));
@@ -174,7 +178,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         await Task.WhenAll(said);
         Assert.That(_federation.ReadResult("small")!.Warnings.Select(warning => warning.Text),
-            Does.Contain("3 of 24 patients are left out, because they have no usable value in 'y'."));
+            Does.Contain("Some patients are left out, because they have no usable value in 'y'."));
     }
 
     [Test]
@@ -274,7 +278,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     }
 
     private PatientStatistics Described(string job) =>
-        DescribePatients.Read(_federation.ReadResult(job)!);
+        PublishedStatistics.Read(_federation.ReadResult(job)!);
 
     // Events in the hub's journal.
     private long Count(string actor, string manifest)
