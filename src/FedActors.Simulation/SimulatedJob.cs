@@ -33,10 +33,16 @@ public sealed record SimulatedJob(
     private const int MostDifferences = 5;
     private const int MostMasked = 32;
 
+    /// <summary>The hospitals that take part. In an exact fit, those without a usable patient add zeros.</summary>
+    public ImmutableArray<HospitalId> Roster => Plan.IsExactFit
+        ? [.. Cohort.Hospitals.Select(one => one.Hospital)]
+        : [.. Data.Hospitals.Select(one => one.Hospital)];
+
     /// <summary>FedActors' own trainer for each hospital.</summary>
     /// <remarks>Without noise, the trainers share the tables of <see cref="Data"/>. With noise, a trainer treats
     /// unexpected values differently, so it prepares its own tables.</remarks>
-    public ImmutableArray<KeyValuePair<HospitalId, ITrainer>> Trainers => Plan.Privacy.Mode == PrivacyMode.Off
+    public ImmutableArray<KeyValuePair<HospitalId, ITrainer>> Trainers =>
+        Plan.Privacy.Mode == PrivacyMode.Off && Roster.Length == Data.Hospitals.Length
         ? [.. Data.Hospitals.Select(one => KeyValuePair.Create(
             one.Hospital, (ITrainer)new TabularTrainer(one.Train, one.Test.Rows > 0 ? one.Test : null)))]
         : [.. Cohort.Hospitals.Select(one =>
@@ -108,6 +114,9 @@ public sealed record SimulatedJob(
         if (faults.Count > 0)
             throw new FaultException(faults);
         var patients = data.Hospitals.ToDictionary(one => one.Hospital, one => CountOf(plan, one.Train));
+        var empty = cohort.Hospitals.Select(one => one.Hospital).Except(patients.Keys).ToList();
+        if (plan.IsExactFit)
+            empty.ForEach(hospital => patients.Add(hospital, 0));
         plan = WithRoomFor(patients.MaxBy(one => one.Value), plan, notes);
         faults.AddRange(PlanCheck.Faults(plan, patients, plan.UpdateLength, path));
         if (faults.Count > 0)
@@ -116,7 +125,7 @@ public sealed record SimulatedJob(
         int[] trained = [.. cohort.Hospitals.SelectMany(one => one.Train.Rows)];
         notes.AddRange(ColumnChecks.UnknownWords(preparation, new Records(cohort.Table, trained, trained)));
         notes.AddRange(ColumnChecks.OutOfRange(preparation, cohort.Table));
-        notes.AddRange(cohort.Hospitals.Select(one => one.Hospital).Except(patients.Keys)
+        notes.AddRange(empty
             .Select(hospital => $"All patients of {hospital} are left out, so {hospital} does not train."));
         var leftOut = data.LeftOut.IsEmpty ? 0 : cohort.Patients - PatientsIn(cohort, preparation);
         if (cohort.Patients < cohort.Table.Rows && cohort.Table.Files is null

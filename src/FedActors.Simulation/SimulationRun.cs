@@ -97,9 +97,8 @@ public static class SimulationRun
         ImmutableArray<RoundRecord> records;
         await using (federation)
         {
-            var roster = data.Hospitals.Select(hospital => hospital.Hospital).ToImmutableArray();
             records = await await Task.WhenAny(failure.Task, federation.RunAsync(
-                unhurriedPlan, IdentityOf(plan, data), roster, Watch, cancel, initial));
+                unhurriedPlan, IdentityOf(plan, data), job.Roster, Watch, cancel, initial));
         }
         records = RoundRecord.ListIterations(records);
         var finishedBefore = committedBefore == records.Length;

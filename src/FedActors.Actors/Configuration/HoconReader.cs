@@ -255,7 +255,7 @@ public sealed class HoconReader
             else if (Entries(key) is [_, ..] entries)
                 tree[key] = new JsonArray([.. entries.Select(entry => entry.ToTree())]);
             else if (IsList(_values[key]))
-                tree[key] = HoconWriter.List(Texts(key));
+                tree[key] = HoconWriter.List(Cells(key));
             else
                 tree[key] = Text(key);
         }

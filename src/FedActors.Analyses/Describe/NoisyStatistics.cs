@@ -154,7 +154,7 @@ internal static class NoisyStatistics
         if (axis.Edges.IsDefaultOrEmpty)
             return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing,
                 double.NaN, double.NaN, [], [],
-                [.. axis.Input.Values.Append(axis.Input.Others).Select((word, group) => new WordCount(
+                [.. axis.Input.Values.Select((word, group) => new WordCount(
                     word, Math.Max(0, noisy[group]), [.. by.Select(side => Math.Max(0, side[group]))]))])
             {
                 KnownByTarget = [.. by.Select(side => Math.Max(0, side[..^1].Sum()))],

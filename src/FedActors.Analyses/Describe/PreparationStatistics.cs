@@ -73,7 +73,7 @@ public static class PreparationStatistics
         var summaries = SummariesOf(preparation, sums);
         var target = TargetOf(preparation.Target, summaries);
         if (target.Kind == OutcomeKind.Class)
-            RefuseRareClasses(target, summaries[target.Column], 5);
+            RefuseRareClasses(target, summaries[target.Column], job.MinimumCount);
         if (target.Kind == OutcomeKind.Binary && job.Privacy.Mode == PrivacyMode.Off)
             target = target with { Share = BinaryEvaluation.ThresholdFor(summaries[target.Column].Mean) };
         var length = PatientsQuestion.Everybody.Length;
@@ -85,7 +85,7 @@ public static class PreparationStatistics
                 + $"they have no usable value in '{string.Join("' or '", preparation.Needed)}'.");
         var repeated = counts.ConvertAll(gaps => gaps.Rows - gaps.Patients);
         var inputs = preparation.Inputs.Select((input, k) => InputOf(input, summaries[input.Column],
-                rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), 5, notes))
+                rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), job.MinimumCount, notes))
             .OfType<InputPlan>().ToImmutableArray();
         if (inputs.IsEmpty
             && preparation.Inputs.Count(input => summaries[input.Column].Known == 0) > preparation.Inputs.Length / 2)

@@ -167,7 +167,8 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     }
 
     /// <summary>Finds the rows that the summary does not count as known.</summary>
-    internal Func<int, bool> GapsIn(Table table) => table.Find(Input.Column) is var column && Input.Kind != ColumnKind.Category
+    internal Func<int, bool> GapsIn(Table table) =>
+        table.Find(Input.Column) is var column && Input.Kind != ColumnKind.Category
         ? row => double.IsNaN(PreparedTable.NumberOf(Input, column!, row))
         : column!.IsMissing;
 

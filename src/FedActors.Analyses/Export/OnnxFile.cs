@@ -48,11 +48,11 @@ public static class OnnxFile
     private static IEnumerable<string> Category(OnnxGraph graph, InputPlan input)
     {
         string[] words = [.. input.Values, ""];
-        var (width, others) = (input.Inputs.Length, input.HasOthers ? input.Values.Length - 1 : -1);
-        // An unlisted word counts as "other", or else "missing".
+        var width = input.Inputs.Length;
+        // An unlisted word counts as missing.
         var unknown = new double[width];
-        if (width > 0 && (input.HasOthers || input.MarksMissing))
-            unknown[input.HasOthers ? others : width - 1] = 1;
+        if (input.MarksMissing)
+            unknown[^1] = 1;
         var matrix = new double[words.Length * width];
         for (var word = 0; word < words.Length; word++)
         {

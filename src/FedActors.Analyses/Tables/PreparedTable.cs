@@ -200,9 +200,7 @@ public static class PreparedTable
                 var isMissing = column.IsMissing(row);
                 var value = isMissing ? 0 : column.IsText ? codes[column.Code(row)]
                     : IndexOf(input, column.Number(row));
-                if (value == input.Values.Length && input.HasOthers)
-                    into[value - 1] = 1;
-                else if (value == input.Values.Length)
+                if (value == input.Values.Length)
                     isMissing = true;
                 else if (value > 0)
                     into[value - 1] = 1;

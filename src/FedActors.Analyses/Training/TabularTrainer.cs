@@ -25,8 +25,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
     private static readonly ConcurrentBag<TrainingScratch> Idle = [];
 
     private static readonly Fault NoPatients = new(FaultNumber.HospitalUnfit,
-        "No patient of this hospital has the job's target.", "job.target",
-        "Let the hospital's query return the target.");
+        "No patient of this hospital has the job's target and passes its filter.", "job.target",
+        "Let the hospital's query return the target, or widen job.where.");
 
     private readonly Records? _records;
     private readonly Records? _testRecords;
@@ -66,6 +66,9 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
         _model = null;
         _element = job.Model.Element;
         var misfit = Misfit(job.Model, job.Privacy.Mode != PrivacyMode.Off);
+        // An exact fit adds zeros for such a hospital. With noise, no refusal may depend on patients.
+        if (misfit is null && _table.Rows == 0 && job is { IsExactFit: false, Privacy.Mode: PrivacyMode.Off })
+            misfit = NoPatients;
         if (misfit is not null)
             return ValueTask.FromResult(new Readiness(misfit, 0));
         _model = ModelCatalog.Create(job.Model);
@@ -83,7 +86,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
     {
         if (Misfit(model, isPrivate: false) is not { } misfit)
             return _table.Rows > 0 ? _table : null;
-        return misfit == NoPatients ? null : throw new FaultException(misfit);
+        throw new FaultException(misfit);
     }
 
     /// <summary>Doubts about the prepared table, for the hospital's own log.</summary>
@@ -129,8 +132,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
                 "job.inputs", "Use fewer inputs, or categories with fewer values.");
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var usable = _records.Usable(preparation, leftOut, isPrivate);
-        if (usable.Rows.Length == 0 && !isPrivate)
-            return NoPatients;
         // If this fails halfway, the tables belong to no job.
         _preparedFor = null;
         try

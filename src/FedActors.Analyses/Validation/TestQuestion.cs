@@ -26,7 +26,7 @@ internal sealed record TestQuestion(
 
     public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
-        if (UsesHeldOut && patients.Test.Usable(Preparation.Of(Plan.Model)).Count == 0)
+        if ((UsesHeldOut ? patients.Test : patients.Train).Usable(Preparation.Of(Plan.Model)).Count == 0)
             return;
         if (!Known.TryGetValue(patients, out var known) || known.Plan != PlanHash.Of(Plan)
             || known.Weights != Weights.Hash)

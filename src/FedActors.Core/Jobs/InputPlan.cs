@@ -98,9 +98,6 @@ public sealed record InputPlan(string Column)
     /// <summary>Whether a sum must still show which <see cref="Values"/> enough patients have.</summary>
     public bool NeedsCounts { get; init; }
 
-    /// <summary>Whether a category has an input for all values that are not listed.</summary>
-    public bool HasOthers { get; init; }
-
     /// <summary>Whether the column can be prepared without statistics.</summary>
     [JsonIgnore]
     public bool IsDecided => Kind switch
@@ -121,7 +118,6 @@ public sealed record InputPlan(string Column)
     public ImmutableArray<string> Inputs =>
     [
         .. Kind == ColumnKind.Number ? [Column] : Values.Skip(1).Select(value => $"{Column}={value}"),
-        .. HasOthers ? (string[])[$"{Column}={Others}"] : [],
         .. MarksMissing ? (string[])[$"{Column} missing"] : [],
     ];
 }

@@ -85,7 +85,7 @@ public sealed class RehearsedJob
         var cohort = Opened.Dataset;
         var patients = training?.Data.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Units)
             ?? cohort.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Count);
-        var sites = SiteNames.Choose(patients.Keys);
+        var sites = SiteNames.Choose(training?.Roster ?? [.. patients.Keys]);
         var renamed = sites.Where(site => $"{site.Key}" != site.Value)
             .Select(site => $"'{site.Key}' is {site.Value}").ToList();
         if (renamed.Count > 0)
@@ -99,7 +99,7 @@ public sealed class RehearsedJob
         {
             // A node refuses a public number far below its true one, even if the job uses only a few patients.
             var least = (int)Math.Ceiling((double)records.Train.Count / HospitalPolicy.MostPatientsPerNominal);
-            return new(sites[records.Hospital], records, Math.Max(patients[records.Hospital], least));
+            return new(sites[records.Hospital], records, Math.Max(patients.GetValueOrDefault(records.Hospital), least));
         }
     }
 

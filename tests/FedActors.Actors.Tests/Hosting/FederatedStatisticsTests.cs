@@ -213,8 +213,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         // The numbers 0 to 9 count as the middles of their groups: 0.5 to 9.5.
         Assert.That(statistics.Columns.Single(column => column.Column == "x").Mean, Is.EqualTo(5).Within(1.2));
         var sex = statistics.Columns.Single(column => column.Column == "sex").Words;
-        Assert.That(sex.Select(word => word.Word), Is.EqualTo(new[] { "f", "m", "other" }));
-        Assert.That(sex.Select(word => word.Patients), Is.EqualTo(new[] { 900, 900, 0 }).Within(60));
+        Assert.That(sex.Select(word => word.Word), Is.EqualTo(new[] { "f", "m" }));
+        Assert.That(sex.Select(word => word.Patients), Is.EqualTo(new[] { 900, 900 }).Within(60));
         Assert.That(sex[0].ByTarget, Is.EqualTo(new[] { 600, 300 }).Within(60));
         foreach (var hospital in SmallFederation.Hospitals)
             Assert.That(_federation.LedgerOf(hospital).Spent.Epsilon, Is.InRange(3.8, 4));

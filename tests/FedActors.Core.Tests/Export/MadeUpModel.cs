@@ -23,9 +23,9 @@ internal static class MadeUpModel
             Fill = 1.4, MarksMissing = true,
         },
         new("sex") { Kind = ColumnKind.Category, Values = ["F", "M"] },
-        new("ward") { Kind = ColumnKind.Category, Values = ["A", "B", "C"], HasOthers = true, MarksMissing = true },
+        new("ward") { Kind = ColumnKind.Category, Values = ["A", "B", "C"], MarksMissing = true },
         new("grade") { Kind = ColumnKind.Category, Values = ["1", "2", "3"], MarksMissing = true },
-        new("site") { Kind = ColumnKind.Category, Values = ["left", "right"], HasOthers = true },
+        new("site") { Kind = ColumnKind.Category, Values = ["left", "right"] },
     ];
 
     public static TrainedModel Of(string name)

@@ -27,10 +27,6 @@ public class PreparedTableTests
             Age with { Transform = Transform.Log, Centre = 0, Scale = 1, Fill = 4 }, ["age"],
             [Math.Log(70), 4, Math.Log(130), 4]);
         yield return Case("a category", Sex, ["sex=M"], [1, 0, 0, 0]);
-        yield return Case("with others", Sex with { HasOthers = true }, ["sex=M", "sex=other"],
-            [1, 0, 0, 0, 0, 0, 0, 1]);
-        yield return Case("with others and marked gaps", Sex with { HasOthers = true, MarksMissing = true },
-            ["sex=M", "sex=other", "sex missing"], [1, 0, 0, 0, 0, 1, 0, 0, 0, 0, 1, 0]);
         yield return Case("with marked gaps, so that other words are gaps", Sex with { MarksMissing = true },
             ["sex=M", "sex missing"], [1, 0, 0, 1, 0, 0, 0, 1]);
         yield return Case("a category of numbers",
@@ -178,13 +174,13 @@ public class PreparedTableTests
         [
             Age with { Minimum = -1, Maximum = 0, Transform = Transform.Log, Missing = MissingRule.Drop,
                 Unit = "µmol/l" },
-            Sex with { HasOthers = true, MarksMissing = true, Missing = MissingRule.Drop },
+            Sex with { MarksMissing = true, Missing = MissingRule.Drop },
         ];
         var plan = new Preparation(inputs,
             new TargetPlan { Column = "days", Kind = OutcomeKind.Real, Centre = 0, Scale = 3 })
             .In(new ModelPlan(ModelKind.LinearRegression, []));
         var read = Preparation.Of(plan);
-        Assert.That(plan.Features, Is.EqualTo(new[] { "age", "sex=M", "sex=other", "sex missing" }));
+        Assert.That(plan.Features, Is.EqualTo(new[] { "age", "sex=M", "sex missing" }));
         Assert.That((plan.Outcome, plan.Unit), Is.EqualTo((OutcomeKind.Real, 3)));
         Assert.That(read.In(plan).Meaning, Is.EqualTo(plan.Meaning));
         Assert.That(read.Inputs[0] with { Values = [] }, Is.EqualTo(inputs[0] with { Values = [] }));

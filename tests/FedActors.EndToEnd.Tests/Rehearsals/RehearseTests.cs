@@ -47,6 +47,20 @@ public sealed class RehearseTests
         AssertSameResult(job.JobFile, job);
     }
 
+    [Test]
+    public void A_hospital_whose_patients_are_all_excluded_adds_zeros_and_they_are_counted()
+    {
+        using var job = new MadeUpJob("""
+            training { algorithm = newton, rounds = 10 }, evaluation.held-out = 0, inputs { age {}, sex {} }
+            where = "site != 'milan'", data.query = "SELECT *, hospital AS site FROM 'patients.csv'"
+            """);
+
+        AssertSameResult(job.JobFile, job);
+
+        var patients = JsonNode.Parse(File.ReadAllText(job.PathOf("out", "result.json")))!["patients"]!;
+        Assert.That(((int)patients["total"]!, (int)patients["used"]!), Is.EqualTo((150, 100)));
+    }
+
     [Category(Needs.SharedData)]
     [TestCase("heart-disease", "heart-disease")]
     [TestCase("breast-survival", "tcga-brca")]
