@@ -121,7 +121,7 @@ public sealed class SimulationTests
     {
         public void Started(RunHeader run) { }
 
-        public void RoundClosed(Simulation.Results.RoundLine round, int rounds) { }
+        public void RoundClosed(Reports.Comparisons.RoundLine round, int rounds) { }
 
         public void Note(string text) { }
     }
