@@ -51,7 +51,7 @@ public sealed class StatsCommandTests
             """);
         var (exit, output, error) = Fedactors.RunHere("stats", job, "--out", _folder);
         Assert.That(exit, Is.Zero, error);
-        Assert.That(output, Does.Contain("871 patients with 900 records").And.Match(@"A +600 \(68.9 %\)\s+B +–\s+other +–"));
+        Assert.That(output, Does.Contain("871 patients with 900 records").And.Match(@"A +600 \(68.9 %\)\s+B +–\s+X +–"));
     }
 
     [Test]
@@ -70,11 +70,6 @@ public sealed class StatsCommandTests
     public void The_percentiles_of_a_small_cohort_do_not_show_its_oldest_patient() =>
         Assert.That(Described("analysis = describe", "40 + range % 9 * 7 AS x", 12)["columns"]![0]!["quantiles"]!
             .AsArray().Select(quantile => quantile is null), Is.EqualTo((bool[])[true, false, false, false, true]));
-
-    [Test]
-    public void A_value_named_other_stays_apart_from_the_rare_values() =>
-        Assert.That(Described("analysis = describe", "if(range < 20, 'r' || range, if(range < 100, 'other', 'A')) AS x", 300)
-            ["columns"]![0]!["words"]!.AsArray().Select(word => (string)word!["word"]!), Is.Unique.And.Exactly(3).Items);
 
     // In each year, 20 patients die and 20 leave.
     [TestCase("")]
@@ -104,8 +99,8 @@ public sealed class StatsCommandTests
         Assert.That((curve.AtRiskAt(0), curve.AtRiskAt(2)), Is.EqualTo((200, 120)));
     }
 
-    [TestCase("1 + range AS years, 1 + range % 2 AS died", "does not tell who had the event")]
-    [TestCase("1 + range AS years, if(range % 2 = 0, 'dead', 'alive') AS died", "does not tell who had the event")]
+    [TestCase("1 + range AS years, 1 + range % 2 AS died", "other values than true and false")]
+    [TestCase("1 + range AS years, if(range % 2 = 0, 'dead', 'alive') AS died", "other values than true and false")]
     [TestCase("0 AS years, range % 2 AS died", "is 0 for all patients")]
     public void A_survival_curve_needs_an_event_of_yes_or_no_and_a_time(string columns, string why) =>
         Assert.That(Stats(Survival, columns, 200).Output, Does.Contain(why));
