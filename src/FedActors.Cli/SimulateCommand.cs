@@ -94,7 +94,8 @@ internal static class SimulateCommand
     }
 
     private static bool IsDescription(SimulationOptions options) =>
-        File.Exists(options.JobFile) && JobFile.Open(options.JobFile, options.Overrides).Analysis == DescribePatients.Name;
+        File.Exists(options.JobFile)
+        && JobFile.Open(options.JobFile, options.Overrides).Analysis == DescribePatients.Name;
 
     /// <summary>The content of summary.json, followed by facts about this call.</summary>
     private static string Document(RunOutcome outcome)

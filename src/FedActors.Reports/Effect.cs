@@ -12,7 +12,7 @@ public sealed record Effect(JobResult.Term Term, string Name, string Per, double
     /// <summary>The change that <see cref="Per"/> names. It is 1, unless the column varies far less.</summary>
     public double Unit { get; private init; } = 1;
 
-    /// <summary>The terms without intercepts, in their order. A model of classes has all inputs for each class.</summary>
+    /// <summary>The terms without intercepts. A model of classes has all inputs for each class.</summary>
     public static List<Effect> List(JobResult result, Preparation preparation)
     {
         var inputs = preparation.Inputs.SelectMany(column => column.Inputs.Select(name => (column, name))).ToList();

@@ -1,5 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Unicode;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
 using FedActors.Reports.Comparisons;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Web;
@@ -20,6 +22,14 @@ public static class Pages
 
     /// <summary>A hospital's page about its own images.</summary>
     public static string Render(OwnImages view) => Render<ImagesReport>(view);
+
+    /// <summary>Loads the code for results and reports on another thread, while the caller trains the model.</summary>
+    public static void WarmUp(JobPlan plan) => _ = Task.Run(() =>
+    {
+        var empty = new JobResult(plan.Name, plan.Analysis, []);
+        empty.ToBytes();
+        Render(new ModelView(empty, plan.Model, DataStory.None));
+    });
 
     private static string Render<TPage>(object view) where TPage : IComponent
     {

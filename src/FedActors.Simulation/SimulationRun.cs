@@ -75,6 +75,7 @@ public static class SimulationRun
         var comparing = options.Compares && job.Program is null ? comparison.TrainOthersAsync(cancel) : null;
         using var privacy = PrivacyOf(job, folder);
         var results = new ResultFolder(folder.Path);
+        Pages.WarmUp(plan);
         var lines = new List<RoundLine>();
         var told = job.Notes.ToHashSet();
         var committedBefore = 0;
@@ -137,7 +138,8 @@ public static class SimulationRun
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.");
         if (plan.Evaluation.Keep == KeptModel.Best)
             remarks.Add($"The job keeps the model of round {model!.Result.KeptRound ?? records.Length:#,0} of "
-                + $"{records.Length:#,0}. The hospitals chose it on their test patients, so its figures are somewhat too good.");
+                + $"{records.Length:#,0}. The hospitals chose it on their test patients, "
+                + "so its figures are somewhat too good.");
         summary = summary with { Warnings = [.. result.Warnings.Select(one => $"{one}"), .. remarks] };
         summary = summary with { TestSha256 = tested };
         foreach (var warning in result.Warnings.Where(one => !told.Contains(one.Text)))

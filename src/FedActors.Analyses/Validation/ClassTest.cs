@@ -77,7 +77,8 @@ internal sealed class ClassTest(ImmutableArray<string> names) : ModelTest
         return result.Add(new ResultTable("confusion", ["truth", .. names], [.. rows]));
     }
 
-    private List<Ranks> RankClasses(double[] histogram) => [.. histogram.Chunk(2 * _bins).Select(own => new Ranks(own))];
+    private List<Ranks> RankClasses(double[] histogram) =>
+        [.. histogram.Chunk(2 * _bins).Select(own => new Ranks(own))];
 
     private int FindBin(Predictions rows, int row, int k) =>
         FindBin(Logit(rows.Answers.Span[row * _classes + k]) - Logit(1.0 / _classes), _bins);

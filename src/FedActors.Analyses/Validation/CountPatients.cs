@@ -24,7 +24,8 @@ public sealed class CountPatients(Func<State, JobPlan> planIn) : IAnalysis
         if (Preparation.Of(plan.Model).Target is { Kind: OutcomeKind.Real, Centre: { } centre, Scale: { } scale })
             outcome = new Spread((outcome.Mean - centre) / scale, outcome.Deviation / scale);
         var share = tally.Counts[CensusQuestion.EventRowsAt] / tally.Counts[CensusQuestion.RowsAt];
-        return state.With(new Census(tally, outcome, plan.Evaluation.Threshold ?? BinaryEvaluation.ThresholdFor(share)));
+        var threshold = plan.Evaluation.Threshold ?? BinaryEvaluation.ThresholdFor(share);
+        return state.With(new Census(tally, outcome, threshold));
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -33,7 +34,8 @@ public sealed class CountPatients(Func<State, JobPlan> planIn) : IAnalysis
         var question = Ask(state);
         var counts = census.Tally.Counts;
         var small = new SmallCounts(result.MinimumCount);
-        var leftOut = question.Reasons.Select((reason, k) => new LeftOutPatients(reason, counts[CensusQuestion.ReasonsAt + k]));
+        var leftOut = question.Reasons.Select((reason, k) =>
+            new LeftOutPatients(reason, counts[CensusQuestion.ReasonsAt + k]));
         double? events = question.HasEvents ? counts[CensusQuestion.EventsAt] : null;
         var patients = small.Publish(census.Used, census.HeldOut, events, leftOut);
         if (counts[CensusQuestion.RowsAt] > patients.Used)
@@ -44,12 +46,12 @@ public sealed class CountPatients(Func<State, JobPlan> planIn) : IAnalysis
         if (small.IsSmall(census.Used))
             return result;
         if (planIn(state).Training.Robust is not null)
-            result = result.Explain("The robust rule protects only the model. One hospital can forge counts and metrics.");
+            result = result.Explain("The robust rule protects only the model. A hospital can forge other figures.");
         if (question.InputsLeftOut > 0)
             result = result.Explain($"The table of patients has only the first {CensusQuestion.MostInputs} inputs.");
         var rows = question.Columns.SelectMany(column => column.ListRows(census.Tally, census.Used, small));
-        return result.Add(
-            new ResultTable("patients", ["column", "value", "unit", "patients", "share", "mean", "deviation"], [.. rows]));
+        return result.Add(new ResultTable(
+            "patients", ["column", "value", "unit", "patients", "share", "mean", "deviation"], [.. rows]));
     }
 
     private CensusQuestion Ask(State state) => _questions.GetValue(planIn(state), plan => new CensusQuestion(plan));

@@ -35,8 +35,8 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
     public JobResult Finish(State state, JobResult result)
     {
         var plan = planIn(state);
-        if (state.Find<Baseline>() is { } baseline && plan.Evaluation.Horizon > baseline.Horizon)
-            result = result.Warn(FaultNumber.ModelDoubtful, baseline.ExplainShorterHorizon(plan.Evaluation.Horizon.Value));
+        if (plan.Evaluation.Horizon is { } time && state.Find<Baseline>() is { } baseline && time > baseline.Horizon)
+            result = result.Warn(FaultNumber.ModelDoubtful, baseline.ExplainShorterHorizon(time));
         if (FindObstacle(state) is { } obstacle)
             return result.Warn(FaultNumber.NotEvaluated, $"The hospitals did not test the final model. {obstacle}");
         var question = Ask(state);

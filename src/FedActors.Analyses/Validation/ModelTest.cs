@@ -75,7 +75,8 @@ public abstract class ModelTest
     /// <summary>Adds two ratios for each group of scores: the mean prediction and the mean label.</summary>
     /// <param name="bins">The bin of each row.</param>
     /// <param name="counts">The rows of all hospitals in each bin.</param>
-    private protected static void MeasureCalibration(Predictions rows, int[] bins, double[] counts, Tally tally, int first)
+    private protected static void MeasureCalibration(
+        Predictions rows, int[] bins, double[] counts, Tally tally, int first)
     {
         var groups = Divide(counts, Math.Clamp((int)(counts.Sum() / RowsInGroup), 2, MostGroups));
         var answers = rows.Answers.ToArray();

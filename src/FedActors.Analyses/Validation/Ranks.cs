@@ -1,6 +1,6 @@
 namespace FedActors.Analyses.Validation;
 
-/// <summary>Ranks a row among the rows of all hospitals, from a histogram of their scores. Rows in one bin tie.</summary>
+/// <summary>Ranks a row among those of all hospitals, from a histogram of their scores. Rows in one bin tie.</summary>
 internal sealed class Ranks
 {
     // For each bin: the share of the negatives below it, and the share of the positives above it.

@@ -15,7 +15,8 @@ internal sealed record RatioSums(double Value, double Error, double Denominator,
     public const int Length = 6;
 
     /// <summary>Adds the share of hits among the rows that count.</summary>
-    public static void AddShare(Tally tally, int ratio, Predictions rows, Func<int, bool> isHit, Func<int, bool> counts) =>
+    public static void AddShare(
+        Tally tally, int ratio, Predictions rows, Func<int, bool> isHit, Func<int, bool> counts) =>
         Add(tally, ratio, rows, row => counts(row) && isHit(row) ? 1 : 0, row => counts(row) ? 1 : 0);
 
     /// <summary>Adds the mean of a value over all rows.</summary>
@@ -59,6 +60,6 @@ internal sealed record RatioSums(double Value, double Error, double Denominator,
     public Interval BoundShare() =>
         Interval.OfShare(Value, Error > 0 ? Value * (1 - Value) / (Error * Error) : Patients);
 
-    /// <summary>The interval of a share of pairs. A pair counts for both of its rows, which doubles the error.</summary>
+    /// <summary>The interval of a share of pairs. A pair counts for both rows, which doubles the error.</summary>
     public Interval BoundPairs(double smallerGroup) => RatioEstimate.BoundPairs(Value, 2 * Error, smallerGroup);
 }

@@ -3,7 +3,7 @@ using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Validation;
 
-/// <summary>Tests relative hazards: the C-index, and a Kaplan-Meier curve for each third of the predicted risk.</summary>
+/// <summary>Tests relative hazards: the C-index, and a Kaplan-Meier curve for each third of the risks.</summary>
 /// <param name="times">Of the times of observation. They decide the grid of the curves.</param>
 internal sealed class SurvivalTest(Spread times) : ModelTest
 {

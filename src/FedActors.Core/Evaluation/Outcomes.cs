@@ -61,7 +61,7 @@ public sealed class Outcomes
     /// or an event is neither 0 nor 1.</exception>
     public static Outcomes Survival(double[] times, double[] events, int[]? strata = null, double[]? entries = null)
     {
-        if (entries is not null && (entries.Length != times.Length || !entries.Zip(times).All(r => r.First < r.Second)))
+        if (entries is not null && (entries.Length != times.Length || entries.Where((at, i) => !(at < times[i])).Any()))
             throw new ArgumentException("Each time needs an entry before it.", nameof(entries));
         if (times.Length != events.Length || (strata is not null && strata.Length != times.Length))
             throw new ArgumentException($"{times.Length} times do not fit {events.Length} events.", nameof(times));

@@ -243,7 +243,8 @@ public sealed record EvaluationPlan(
     public const double UsualHeldOut = 0.2;
 
     [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
-        + "simulation uses it for all models that it compares, and model.json contains it. With noise, auto is one half. "
+        + "simulation uses it for all models that it compares, and model.json contains it. With noise, "
+        + "model.json has no automatic threshold. "
         + "The evaluation during the training always uses one half.",
         Maximum = 1, Word = "auto")]
     public double? Threshold { get; init; }

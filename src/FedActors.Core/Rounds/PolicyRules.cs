@@ -42,7 +42,9 @@ public static class PolicyRules
             Rule("modes", policy.Modes.Contains(privacy.Mode), FaultNumber.ModeNotAllowed,
                 EnumText.Of(privacy.Mode), modes.Length > 0 ? modes : "no noise at all");
             // Fails closed: if the cost of a job is unknown, it counts as infinite.
-            var cost = terms is null ? new PrivacyBudget(double.PositiveInfinity, 1) : JobPrivacy.AddUpCost(plan, terms);
+            var cost = terms is null
+                ? new PrivacyBudget(double.PositiveInfinity, 1)
+                : JobPrivacy.AddUpCost(plan, terms);
             Rule("epsilon-per-job", cost.Epsilon <= policy.PerJob.Epsilon, FaultNumber.JobBudgetAbovePolicy,
                 $"epsilon {Above(cost.Epsilon)}", $"at most {Text(policy.PerJob.Epsilon)}");
             Rule("delta-per-job", cost.Delta <= policy.PerJob.Delta, FaultNumber.JobBudgetAbovePolicy,

@@ -95,14 +95,16 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     public JobResult Add(ResultTable table) => this with { Tables = Tables.Add(table) };
 
     /// <summary>The result with this curve, unless the curve has no point.</summary>
-    public JobResult Add(ResultCurve curve) => curve.Points.Length == 0 ? this : this with { Curves = Curves.Add(curve) };
+    public JobResult Add(ResultCurve curve) =>
+        curve.Points.Length == 0 ? this : this with { Curves = Curves.Add(curve) };
 
     public ResultTable? FindTable(string name) => Tables.FirstOrDefault(table => table.Name == name);
 
     public ResultCurve? FindCurve(string name) => Curves.FirstOrDefault(curve => curve.Name == name);
 
     /// <summary>The result of a job that trains the model of this plan.</summary>
-    public JobResult WithModel(JobPlan decided) => this with { Plan = decided, Model = ModelSettings.Describe(decided) };
+    public JobResult WithModel(JobPlan decided) =>
+        this with { Plan = decided, Model = ModelSettings.Describe(decided) };
 
     /// <summary>The result with one more key in its <see cref="Model"/>.</summary>
     public JobResult AddToModel(string key, JsonNode value)

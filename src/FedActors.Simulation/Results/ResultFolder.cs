@@ -48,7 +48,8 @@ public sealed class ResultFolder(string path)
             // The folder may also hold the user's data. Our own file begins with the same columns.
             if (File.Exists(PathOf(name)) && !Read(name, text => CsvTables.HasHeader(text, table)))
                 throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
-                    $"The folder holds '{name}', which is not from a result.", path, "Give another folder with --out."));
+                    $"The folder holds '{name}', which is not from a result.", path,
+                    "Give another folder with --out."));
         }
         Write("result.json", result.ToBytes());
         foreach (var (name, table) in tables)

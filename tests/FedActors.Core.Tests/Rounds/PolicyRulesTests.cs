@@ -182,7 +182,7 @@ public sealed class PolicyRulesTests
         Assert.That(
             PolicyRules.Check(Policy with { Modes = [] },
                 Plan with { Patients = 1, Privacy = Shared with { MinimumSurvivors = 2 } }, default, null),
-            Has.Length.EqualTo(12 + 10));
+            Has.Length.EqualTo(12 + 11));
 
     private static RuleVerdict[] Refused(HospitalPolicy policy, JobPlan plan) =>
         [.. PolicyRules.Check(policy, plan, PlanHash.Of(plan), TermsOf(plan))
