@@ -34,7 +34,7 @@ public sealed class RowFilter
         return new RowFilter(parser.ReadAll(), [.. parser.Columns]);
     }
 
-    /// <summary>The records for which the filter is true. As with R's subset, a row that is unknown is left out.</summary>
+    /// <summary>The records for which the filter is true. As with R's subset, an unknown row is left out.</summary>
     /// <param name="records">Their table follows the dictionary.</param>
     public Records Apply(Records records)
     {

@@ -129,12 +129,10 @@ public static class PreparedTable
                 inputs.AsSpan(i * width, width).CopyTo(values.AsSpan(places[part * step + i] * width));
             return inputs;
         }, _ => { });
-        // The categories of a job that keeps its own steps have no shares. The outcome's share changes the steps too.
-        var keepsSteps = preparation.Inputs.Any(input => input is { Kind: ColumnKind.Category, Shares.IsEmpty: true });
         return new PatientTable([.. names], outcomes, values, records.HasSeveralRows ? records.Patients : null)
         {
             Shares = [.. shares],
-            OutcomeShare = keepsSteps ? null : preparation.Target.Share,
+            OutcomeShare = preparation.Target.Share,
         };
     }
 

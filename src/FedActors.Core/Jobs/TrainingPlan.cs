@@ -66,8 +66,8 @@ public sealed record TrainingPlan(
     // only near the start, so it gets steps twice as long.
     public TrainingPlan For(ModelPlan model, double? squaredLength = null) => LearningRate > 0 ? this : this with
     {
-        LearningRate =
-            Math.Min(0.5, (model.Outcome == OutcomeKind.Real ? 2.0 : 16.0) / Math.Max(1, squaredLength ?? model.Features.Length)),
+        LearningRate = Math.Min(0.5,
+            (model.Outcome == OutcomeKind.Real ? 2.0 : 16.0) / Math.Max(1, squaredLength ?? model.Features.Length)),
     };
 
     [Setting("fedprox: weight of (mu/2)|w - w0|^2, added to a hospital's loss. w0 is the round's model.",
