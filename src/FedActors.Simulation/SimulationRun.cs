@@ -82,6 +82,7 @@ public static class SimulationRun
         var comparing = options.Compares && job.Program is null ? comparison.TrainOthersAsync(cancel) : null;
         using var privacy = PrivacyOf(job, folder);
         var results = new ResultFolder(folder.Path);
+        Pages.WarmUp(plan);
         var lines = new List<RoundLine>();
         var told = job.Notes.ToHashSet();
         var committedBefore = 0;
@@ -104,9 +105,8 @@ public static class SimulationRun
         ImmutableArray<RoundRecord> records;
         await using (federation)
         {
-            var roster = data.Hospitals.Select(hospital => hospital.Hospital).ToImmutableArray();
             records = await await Task.WhenAny(failure.Task, federation.RunAsync(
-                unhurriedPlan, Identify(plan, patients), roster, Watch, cancel, initial));
+                unhurriedPlan, Identify(plan, patients), job.Roster, Watch, cancel, initial));
         }
         records = RoundRecord.ListIterations(records);
         var finishedBefore = committedBefore == records.Length;
@@ -144,7 +144,8 @@ public static class SimulationRun
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.");
         if (plan.Evaluation.Keep == KeptModel.Best)
             remarks.Add($"The job keeps the model of round {model!.Result.KeptRound ?? records.Length:#,0} of "
-                + $"{records.Length:#,0}. The hospitals chose it on their test patients, so its figures are somewhat too good.");
+                + $"{records.Length:#,0}. The hospitals chose it on their test patients, "
+                + "so its figures are somewhat too good.");
         summary = summary with { Warnings = [.. result.Warnings.Select(one => $"{one}"), .. remarks] };
         summary = summary with { TestSha256 = tested, SetupSha256 = setup, PlannedRounds = plan.Training.Rounds };
         foreach (var warning in result.Warnings.Where(one => !told.Contains(one.Text)))

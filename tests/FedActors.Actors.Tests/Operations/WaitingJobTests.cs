@@ -42,7 +42,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     [Test]
     public async Task An_exact_job_waits_for_an_absent_hospital_until_its_deadline_and_names_it()
     {
-        Tell("exact", "secure-aggregation.enabled = off, cohort.patience = 5m");
+        Tell("exact", "secure-aggregation.enabled = off");
         ExpectMsg<JobScheduler.Accepted>();
         await LookAsync();
         // The coordinator reads its journal on another thread, and then reports whom it needs.
@@ -50,7 +50,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         await LookAsync();
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
 
-        Advance(TimeSpan.FromMinutes(5));
+        Advance(TimeSpan.FromMinutes(30));
         await LookAsync();
 
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Failed));

@@ -39,7 +39,7 @@ public sealed class ExactFitTests
         await using var federation = new ProcessFederation(hospitals: Hospitals);
         federation.Write(job: "");
         File.WriteAllText(federation.Office.PathOf("hub", "small.conf"),
-            $"job {{ name = small, dataset = ward, target = y, {SmallFederation.Dictionary} }}");
+            $"job {{ name = small, dataset = ward, target = y, cohort.attempts = 9, {SmallFederation.Dictionary} }}");
         foreach (var hospital in Hospitals[1..])
             federation.Start(hospital);
         await disturb(federation);
