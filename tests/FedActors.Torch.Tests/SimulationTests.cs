@@ -42,13 +42,13 @@ public sealed class SimulationTests
               model { kind = cnn, image-size = 16, colours = off, widths = [16, 16] }
               target = pneumonia
               training { rounds = 1 }
-              privacy { mode = {{privacy}}, delta = 1e-5 }
+              privacy { mode = {{privacy}} }
               data { query = "SELECT * FROM 'patients.csv'" }
             }
             """);
         var options = new SimulationOptions(
             folder.PathOf("job.conf"), _patients.Path, folder.PathOf("out"),
-            privacy == "off" ? [] : [new("job.privacy.epsilon", "4")], Fresh: true)
+            privacy == "off" ? [] : [new("job.privacy.epsilon", "4"), new("job.privacy.delta", "1e-5")], Fresh: true)
         { Compares = false };
 
         var run = await SimulationRun.RunAsync(options, new Silence(), CancellationToken.None);

@@ -71,7 +71,7 @@ public sealed partial class JobScheduler
             EndJob(job, JobStage.Failed,
                 $"{fault} Hospitals joined or left the federation since the job was submitted. The committed rounds "
                     + "are kept. To continue from them, change the job file, give the job another name, and add "
-                    + $"start-from = {job.Name}.");
+                    + $"start-from = {job.Name}. An exact fit needs no start-from.");
         }
         catch (FaultException e)
         {

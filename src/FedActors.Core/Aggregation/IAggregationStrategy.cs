@@ -26,7 +26,6 @@ public interface IAggregationStrategy
     /// round.</param>
     /// <returns>A new vector with the length of <paramref name="parameters"/>. All numbers are finite.</returns>
     /// <exception cref="ArgumentException">A length is wrong.</exception>
-    /// <exception cref="FaultException">FA-4004: the sum or the next model is not finite. FA-4005: the equations have
-    /// no single solution.</exception>
+    /// <exception cref="FaultException">FA-4004: the sum or the next model is not finite.</exception>
     double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum);
 }

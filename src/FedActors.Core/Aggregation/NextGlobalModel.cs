@@ -19,7 +19,7 @@ public static class NextGlobalModel
 
     /// <param name="isOfPrograms">Whether programs of the hospitals train the model.</param>
     /// <exception cref="FaultException">FA-4004: the model is not finite, or is too large for any hospital to train on.
-    /// FA-4005: the equations have no single solution.</exception>
+    /// </exception>
     public static GlobalModel Of(
         IAggregationStrategy strategy, GlobalModel model, DecodedSum sum, bool isOfPrograms = false)
     {

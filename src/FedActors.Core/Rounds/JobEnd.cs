@@ -31,7 +31,8 @@ public static class JobEnd
             return new Fault(FaultNumber.HubBehind,
                 $"{round} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
                     + "this hub's journal is older than what they remember.", "",
-                failed.Id.Round == 1 ? "Submit the job under another name. This hub has no model of it."
+                plan.IsExactFit ? "Submit the job under another name."
+                : failed.Id.Round == 1 ? "Submit the job under another name. This hub has no model of it."
                 : $"Submit the job under another name with start-from = {plan.Name}: it goes on from the newest model "
                     + "that this hub has.");
         if (failed.Number != FaultNumber.JournalFailed && attempts < plan.Cohort.Attempts)

@@ -73,9 +73,12 @@ public sealed record RunSummary(
     public string TestSha256 { get; init; } = "";
 
     /// <summary>The held-out patients in words, and their records if there are more of them.</summary>
-    public string HeldOutText(CaseWords words) => Test.N == Patients.HeldOut
-        ? $"{Test.N:#,0} held-out {words.Case}"
-        : $"{Test.N:#,0} records of {Patients.HeldOut:#,0} held-out {words.Case}";
+    public string HeldOutText(CaseWords words) => Patients.HeldOut switch
+    {
+        0 => $"{Test.N:#,0} training records",
+        var patients when patients == Test.N => $"{Test.N:#,0} held-out {words.Case}",
+        var patients => $"{Test.N:#,0} records of {patients:#,0} held-out {words.Case}",
+    };
 
     /// <summary>Whether the run also trained other models than the federated one.</summary>
     [JsonIgnore]

@@ -53,6 +53,7 @@ public sealed class ReviewedFitsTests
 
     [TestCase("troubles/cases/cox-start-stop-rows", Split, $"{Cox}, {Periods}", "FA-4064")]
     [TestCase("study/cases/federation", Trial, "target = bleed, secure-aggregation.weight-cap = 10000", "weight-cap has no effect")]
+    [TestCase("troubles/cases/cox-tied-days", Split, "target = keyhole, evaluation.held-out = 0.5", "held-out has no effect")]
     public void A_job_that_would_mislead_is_refused_with_its_cause(string folder, string query, string keys, string cause) =>
         Assert.That(() => RunAsync(folder, query, keys), Throws.InstanceOf<FaultException>().With.Message.Contains(cause));
 
@@ -91,6 +92,13 @@ public sealed class ReviewedFitsTests
         var result = await RunAsync("methods/reference", "SELECT hospital, age, aspirin, type, embolism FROM 'stroke.csv'",
             $"minimum-count = 1, target = embolism, {LikeR}");
         Assert.That(result.Warnings.Single(one => one.Code == "FA-4060").Text, Does.Contain("for 'typeOTH', 'typePOCS'."));
+    }
+
+    [Test]
+    public async Task The_job_chooses_the_share_that_is_held_out()
+    {
+        var result = await RunAsync("troubles/cases/hub-rare-outcome-no-warning", Rare, "target = bleed, evaluation.held-out = 0.5");
+        Assert.That(result.Patients!.HeldOut, Is.EqualTo(4500).Within(200));
     }
 
     private static async Task<JobResult> RunAsync(string folder, string query, string keys)

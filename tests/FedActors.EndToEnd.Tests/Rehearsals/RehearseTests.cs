@@ -37,6 +37,7 @@ public sealed class RehearseTests
 
     [Category("Slow")]
     [TestCase("model.kind = cox, target { time = days, event = sick }, training { algorithm = newton, rounds = 8 }")]
+    [TestCase("training { algorithm = newton, rounds = 20, l2 = 0 }, evaluation.held-out = 0")]
     [TestCase("model.kind = mlp, training.batch-size = 8, secure-aggregation.enabled = off")]
     [TestCase("inputs { sex {}, \"*\" { centre = 40, scale = 20 } }")]
     [TestCase("training.batch-size = 8, data.query = \"SELECT hospital, sex, age, sick FROM 'patients.csv'\"")]

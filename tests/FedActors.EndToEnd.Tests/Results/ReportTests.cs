@@ -221,7 +221,7 @@ public sealed partial class ReportTests
     [Test]
     public void The_text_compares_only_with_models_that_could_be_made()
     {
-        var none = ComparedMetrics.Of(null, 369, "FA-4005");
+        var none = ComparedMetrics.Of(null, 369, "FA-4060");
         var summary = MadeUpRun.Summary with
         {
             Ensemble = none,
