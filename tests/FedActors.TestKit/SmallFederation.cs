@@ -65,10 +65,20 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
           dataset = ward
           {{Dictionary}}
           inputs { x { centre = 2, scale = 4 } }
-          training { algorithm = fedavg, rounds = 3, local-steps = 2 }
+          {{ChooseTraining(keys)}}
           {{keys}}
         }
         """;
+
+    // A setting without effect is an error.
+    private static string ChooseTraining(string keys)
+    {
+        if (Has("analysis = describe") || Has("newton"))
+            return "";
+        return Has("kind = external") ? "training.rounds = 3" : "training { algorithm = fedavg, rounds = 3, local-steps = 2 }";
+
+        bool Has(string text) => keys.Contains(text, StringComparison.Ordinal);
+    }
 
     /// <summary>Writes the hub's node file and returns its path.</summary>
     /// <param name="section">The settings in the hub's section.</param>

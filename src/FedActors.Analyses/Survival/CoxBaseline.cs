@@ -4,7 +4,7 @@ using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Survival;
 
-/// <summary>One sum after the fit of a Cox model gives its <see cref="Baseline"/>, so that it can predict risks.</summary>
+/// <summary>One sum after the fit of a Cox model gives its <see cref="Baseline"/>, which predicts risks.</summary>
 /// <param name="planIn">The job with its inputs decided.</param>
 public sealed class CoxBaseline(Func<State, JobPlan> planIn) : IAnalysis
 {
