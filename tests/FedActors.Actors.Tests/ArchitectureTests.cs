@@ -17,7 +17,7 @@ public sealed partial class ArchitectureTests
         var enums = typeof(Fault).Assembly.GetTypes().Concat(typeof(Coordinator).Assembly.GetTypes())
             .Where(type => type.IsEnum).SelectMany(type => Enum.GetNames(type).Select(name => $"{type.Name}.{name}"));
 
-        var compared = Directory.GetFiles(Path.Combine(Root(), "src"), "*.cs", SearchOption.AllDirectories)
+        var compared = Directory.GetFiles(Path.Combine(Checkout.Root, "src"), "*.cs", SearchOption.AllDirectories)
             .SelectMany(file => Compared().Matches(File.ReadAllText(file))).Select(match => match.Groups[1].Value);
 
         Assert.That(compared.Intersect(enums), Is.Empty);
@@ -116,14 +116,6 @@ public sealed partial class ArchitectureTests
 
     private static IEnumerable<string> References(Assembly assembly) =>
         assembly.GetReferencedAssemblies().Select(reference => reference.Name!);
-
-    internal static string Root()
-    {
-        var folder = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(folder.FullName, "FedActors.sln")))
-            folder = folder.Parent ?? throw new InvalidOperationException("There is no FedActors.sln above the tests.");
-        return folder.FullName;
-    }
 
     private static class Good
     {

@@ -3,7 +3,6 @@ using Akka.Event;
 using Akka.TestKit;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;

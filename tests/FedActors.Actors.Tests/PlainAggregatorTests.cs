@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Actors.Site;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;

@@ -1,5 +1,4 @@
 using FedActors.Actors.Site;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;

@@ -7,7 +7,6 @@ using Akka.Configuration;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;

@@ -34,7 +34,7 @@ public sealed class FolderTests
     [TestCase("FedActors.Node", "fedactors-node", "Roles Monitoring Management Hosting .")]
     public void Each_folder_uses_only_the_folders_before_it(string project, string assembly, string order)
     {
-        var source = Path.Combine(ArchitectureTests.Root(), "src", project);
+        var source = Path.Combine(Checkout.Root, "src", project);
         var files = ProjectTests.FindFiles(source, "*.cs")
             .Select(file => Parse(Path.GetRelativePath(source, file), File.ReadAllText(file))).ToList();
 

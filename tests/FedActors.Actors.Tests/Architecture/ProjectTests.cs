@@ -7,7 +7,7 @@ namespace FedActors.Actors.Tests.Architecture;
 /// <summary>Checks what each project references, ships and compiles.</summary>
 public sealed class ProjectTests
 {
-    private static readonly string Root = ArchitectureTests.Root();
+    private static readonly string Root = Checkout.Root;
 
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
@@ -19,7 +19,8 @@ public sealed class ProjectTests
         ["Imaging"] = ["Core"],
         ["Node"] = ["Actors", "Data", "PetabridgeCmd"],
         ["PetabridgeCmd"] = ["Actors", "PetabridgeStub"],
-        ["Simulation"] = ["Actors", "Data"],
+        ["Reports"] = ["Analyses"],
+        ["Simulation"] = ["Actors", "Data", "Reports"],
         ["Cli"] = ["CommandLine", "Node", "Simulation"],
         ["Images"] = ["CommandLine", "Imaging", "Data"],
         ["Torch"] = ["CommandLine", "Imaging"],

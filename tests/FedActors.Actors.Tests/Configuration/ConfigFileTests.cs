@@ -13,10 +13,10 @@ public sealed class ConfigFileTests : IDisposable
     [Test]
     public void The_shipped_node_files_and_job_files_are_valid()
     {
-        var hocon = Path.Combine(ArchitectureTests.Root(), "hocon");
+        var hocon = Path.Combine(Checkout.Root, "hocon");
         foreach (var node in (string[])["coordinator", "member", "hospital", "hospital-member"])
             Assert.That(ConfigFile.Check(Path.Combine(hocon, $"{node}.conf")), Is.EqualTo("node"), node);
-        foreach (var job in Directory.GetFiles(Path.Combine(ArchitectureTests.Root(), "samples"), "job.conf",
+        foreach (var job in Directory.GetFiles(Path.Combine(Checkout.Root, "samples"), "job.conf",
             SearchOption.AllDirectories))
             Assert.That(ConfigFile.Check(job), Is.EqualTo("job"), job);
     }

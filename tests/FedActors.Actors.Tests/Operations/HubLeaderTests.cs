@@ -2,7 +2,6 @@ using Akka.Actor;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Simulation;

@@ -4,7 +4,6 @@ using Akka.TestKit;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 

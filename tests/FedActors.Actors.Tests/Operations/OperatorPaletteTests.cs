@@ -3,7 +3,6 @@ using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;

@@ -3,8 +3,6 @@ using Akka.Actor;
 using Akka.TestKit;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
-using FedActors.Actors.Tests.Simulation;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;

@@ -5,7 +5,6 @@ using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using Npgsql;

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Pattern;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using Microsoft.Data.Sqlite;

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.TestKit;
 using FedActors.Actors.Site;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;

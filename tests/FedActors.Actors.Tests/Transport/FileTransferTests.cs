@@ -3,7 +3,6 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;

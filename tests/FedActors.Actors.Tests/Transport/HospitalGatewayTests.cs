@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;

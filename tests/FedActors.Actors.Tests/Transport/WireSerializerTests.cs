@@ -3,7 +3,6 @@ using System.Runtime.Serialization;
 using Akka.Actor;
 using CsCheck;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Tests.TestKit;
 using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;

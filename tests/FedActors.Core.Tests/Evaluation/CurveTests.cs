@@ -1,6 +1,5 @@
 using CsCheck;
 using FedActors.Core.Evaluation;
-using FedActors.Core.Tests.Reference;
 
 namespace FedActors.Core.Tests.Evaluation;
 

@@ -1,7 +1,6 @@
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Core.Tests.Training;
 
 namespace FedActors.Core.Tests.Jobs;
 

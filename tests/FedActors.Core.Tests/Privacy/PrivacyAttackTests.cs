@@ -4,7 +4,6 @@ using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Core.Tests.Training;
 
 namespace FedActors.Core.Tests.Privacy;
 

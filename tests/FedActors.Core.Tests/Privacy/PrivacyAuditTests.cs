@@ -3,7 +3,6 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Core.Tests.Training;
 
 namespace FedActors.Core.Tests.Privacy;
 

@@ -6,7 +6,6 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
-using FedActors.Core.Tests.Training;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Core.Tests.Rounds;

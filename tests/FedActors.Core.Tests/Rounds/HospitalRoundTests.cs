@@ -4,7 +4,6 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Core.Tests.Training;
 
 namespace FedActors.Core.Tests.Rounds;
 

@@ -7,7 +7,6 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 
-
 namespace FedActors.Core.Tests.Rounds;
 
 public sealed class ParticipationStateTests

@@ -2,7 +2,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Core.Tests.Training;
 using static FedActors.Core.Rounds.TrainingCheck;
 
 namespace FedActors.Core.Tests.Rounds;

@@ -262,7 +262,7 @@ public sealed class RehearseTests
             data.trainer.command = ["{{Needs.Python}}", trainer.py, {{manner}}]
             {{settings}}
             """);
-        File.Copy(Path.Combine(Checkout.Root, "tests", "FedActors.Core.Tests", "Programs", "trainer.py"),
+        File.Copy(Path.Combine(Checkout.Root, "tests", "FedActors.Data.Tests", "Programs", "trainer.py"),
             job.PathOf("trainer.py"));
         using var start = File.Create(job.PathOf("start.safetensors"));
         Safetensors.Write(start, ModelLayout.Of(["weight 3", "bias 1"], OutcomeKind.Binary, 1),

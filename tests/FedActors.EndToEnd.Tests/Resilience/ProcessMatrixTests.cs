@@ -111,7 +111,7 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
             """, hospital: $"trainers.adds {{ {Program}, start = start.safetensors }}");
         foreach (var site in _federation.Nodes)
         {
-            File.Copy(Path.Combine(Fedactors.Root, "tests", "FedActors.Core.Tests", "Programs", "trainer.py"),
+            File.Copy(Path.Combine(Fedactors.Root, "tests", "FedActors.Data.Tests", "Programs", "trainer.py"),
                 _federation.Office.PathOf(site, "trainer.py"));
             using var file = File.Create(_federation.Office.PathOf(site, "start.safetensors"));
             Safetensors.Write(file, ModelLayout.Of(["weight 3", "bias 1"], OutcomeKind.Binary, 1),

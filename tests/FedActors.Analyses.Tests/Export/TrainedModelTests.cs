@@ -1,0 +1,106 @@
+using System.Text.Json.Nodes;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Survival;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Data.Queries;
+
+namespace FedActors.Analyses.Tests.Export;
+
+public class TrainedModelTests
+{
+    private string _folder = "";
+
+    [SetUp]
+    public void MakeFolder() => _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
+
+    [TearDown]
+    public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public void The_file_of_a_model_predicts_what_the_model_predicts(
+        [ValueSource(typeof(MadeUpModel), nameof(MadeUpModel.Names))] string name)
+    {
+        var (model, patients) = (MadeUpModel.Of(name), MadeUpModel.Patients(50));
+        File.WriteAllBytes(Path.Combine(_folder, "model.json"), model.ToJson());
+        var read = TrainedModel.Read(_folder);
+        Assert.That(read.Predict(patients), Is.EqualTo(model.Predict(patients)));
+        Assert.That(read.ToJson(), Is.EqualTo(model.ToJson()));
+    }
+
+    [Test]
+    public void Every_kind_of_model_has_a_formula_of_its_own()
+    {
+        var formulas = Enum.GetValues<ModelKind>().Where(kind => kind != ModelKind.None).Select(kind =>
+        {
+            var outcome = ModelTraits.Of(kind).Outcomes[0];
+            var preparation = new Preparation(
+                [new InputPlan("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10 }],
+                new TargetPlan { Column = "stage", Kind = outcome, Classes = outcome == OutcomeKind.Class ? ["early", "late"] : [] });
+            var plan = preparation.In(new ModelPlan(kind, []));
+            var model = new TrainedModel("small", plan, plan.Layout.Start(1), "");
+            return (string?)JsonNode.Parse(model.ToJson())!["formula"];
+        });
+
+        Assert.That(formulas, Is.Unique);
+    }
+
+    [Test]
+    public void A_probability_is_the_one_of_the_formula()
+    {
+        var model = new TrainedModel("job", Logistic, [0.5, -1], "");
+        var patients = new Table([new Column("AGE", [60, 80, double.NaN])], 3);
+        Assert.That(model.Predict(patients), Is.EqualTo(
+            new[] { -1, 0, -0.75 }.Select(z => 1 / (1 + Math.Exp(-z)))).Within(1e-15));
+    }
+
+    [Test]
+    public void A_survival_model_predicts_the_risk_up_to_the_baselines_horizon()
+    {
+        var target = new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival };
+        var plan = (Preparation.Of(Logistic) with { Target = target }).In(new ModelPlan(ModelKind.Cox, []));
+        var model = new TrainedModel("job", plan, [0.5], "") { Baseline = new Baseline([10, 100], [0.1, 0.3], 55) };
+        Assert.That(model.Predict(new Table([new Column("age", [80])], 1)),
+            Is.EqualTo(new[] { 1 - Math.Exp(-0.2 * Math.Exp(1)) }).Within(1e-15));
+    }
+
+    [Test]
+    public void Words_that_the_training_wrote_in_another_way_are_known()
+    {
+        var preparation = new Preparation([
+            new InputPlan("dose") { Kind = ColumnKind.Category, Values = ["0.5", "1.0", "2.0"] },
+            new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["F", "M", "m"] },
+            new InputPlan("ward") { Kind = ColumnKind.Category, Values = ["icu", "surgery"] }], new TargetPlan { Column = "died" });
+        var model = new TrainedModel("job", preparation.In(new ModelPlan(ModelKind.LogisticRegression, [])), [], "");
+        var table = model.Known(new Table([
+            MadeUpColumns.Words("dose", "1", "2.0"), MadeUpColumns.Words("sex", "m", "f"), MadeUpColumns.Words("ward", "ICU", "other")], 2));
+        Assert.That(table.Columns.SelectMany(column => (string?[])[column.Text(0), column.Text(1)]),
+            Is.EqualTo(new[] { "1.0", "2.0", "m", "F", "icu", "other" }));
+    }
+
+    [Test]
+    public void New_patients_without_a_column_of_the_model_are_refused() => Assert.That(
+        () => new TrainedModel("job", Logistic, [0.5, -1], "").Predict(new Table([new Column("agee", [60])], 1)),
+        Throws.TypeOf<FaultException>().With.Message.Contain("'age'").And.Message.Contain("Did you mean 'agee'?"));
+
+    [TestCase(null)]
+    [TestCase("")]
+    [TestCase("{}")]
+    [TestCase("[1]")]
+    [TestCase("""{ "schema": "fedactors.model/1" }""")]
+    [TestCase("""{ "schema": "fedactors.model/2" }""")]
+    [TestCase("""{ "schema": "fedactors.model/2", "kind": "cox", "columns": [], "target": {}, "tensors": [], "job": 1 }""")]
+    public void A_file_that_is_no_model_is_refused(string? text)
+    {
+        if (text is not null)
+            File.WriteAllText(Path.Combine(_folder, "model.json"), text);
+        var fault = Assert.Throws<FaultException>(() => TrainedModel.Read(_folder))!.Faults.Single();
+        Assert.That(fault.Number, Is.EqualTo(FaultNumber.NoModelToStartFrom));
+    }
+
+    private static ModelPlan Logistic => new Preparation(
+        [new InputPlan("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10, Fill = 65 }],
+        new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary })
+            .In(new ModelPlan(ModelKind.LogisticRegression, []));
+}

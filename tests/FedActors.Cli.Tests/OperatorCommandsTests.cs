@@ -1,0 +1,168 @@
+using System.Diagnostics;
+using System.Net;
+using System.Text.Json.Nodes;
+using Akka.Actor;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations;
+using FedActors.Core.Jobs;
+using FedActors.Simulation.Rehearsals;
+
+namespace FedActors.Cli.Tests;
+
+/// <summary>
+/// Runs provisioning, a hub and operator commands as processes, from the first certificate to a finished job.
+/// </summary>
+public sealed class OperatorCommandsTests
+{
+    [Test]
+    public void An_operator_founds_a_federation_checks_and_starts_its_hub_and_steers_it()
+    {
+        var folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
+        try
+        {
+            var (port, management) = (FreePorts.Reserve(), FreePorts.Reserve());
+            string At(string name) => Path.Combine(folder, name);
+            Done("provision", "init", "--office", At("office"), "--federation", "demo", "--host", "127.0.0.1",
+                "--port", $"{port}");
+            foreach (var site in (string[])["hub", "berlin", "madrid", "paris"])
+            {
+                Done("provision", "csr", "--name", site, "--dir", At(site));
+                Done("provision", "sign", Path.Combine(At(site), site + ".csr"), "--office", At("office"));
+            }
+            Done("provision", "package", "--office", At("office"), "--site", "hub", "--out",
+                Path.Combine(At("hub"), "kit"));
+            var node = Path.Combine(At("hub"), "node.conf");
+            File.WriteAllText(node, $$"""
+                node {
+                  role = hub
+                  identity { kit = "kit", key = "hub.key" }
+                  hub { management { port = {{management}} } }
+                }
+                """);
+            Assert.That(Done("config", "validate", node), Does.Contain("is a valid node file"));
+            Assert.That(Done("doctor", "--config", node), Does.EndWith("Ready.\n"));
+            var at = $"127.0.0.1:{management}";
+            Assert.That(Fedactors.Run("job", "list", "--node", at).ExitCode, Is.EqualTo(5),
+                "The hub is not running yet.");
+
+            using var hub = new Fedactors.RunningProcess(
+                "dotnet", [Path.Combine(AppContext.BaseDirectory, "fedactors-node.dll"), "--config", node]);
+            using var listens = new ManualResetEventSlim();
+            hub.Said += line =>
+            {
+                if (line.Contains("management endpoint listens", StringComparison.Ordinal))
+                    listens.Set();
+            };
+            Assert.That(listens.Wait(TimeSpan.FromSeconds(60))
+                || Fedactors.Run("job", "list", "--node", at).ExitCode == 0, Is.True);
+
+            var job = At("job.conf");
+            File.WriteAllText(job, $$"""
+                job {
+                  name = small, patients = 24
+                  target = y
+                  inputs { x { centre = 2, scale = 4 } }
+                  dataset = ward, {{SmallFederation.Dictionary}}
+                  data.query = "FROM 'secret.csv' WHERE x > 5"
+                }
+                """);
+            Assert.That(Fedactors.Run("job", "submit", job, "--node", at).Error,
+                Does.Contain("job.data.query is not sent").And.Contain("job.where"));
+            Assert.That(JobSubmission.Of(File.ReadAllText(job), job, _ => default).Text, Does.Not.Contain("secret"));
+            Assert.That(
+                JsonNode.Parse(Done("job", "submit", job, "--node", at, "--json"))!["accepted"]!.GetValue<bool>(),
+                Is.True);
+            Assert.That(Done("job", "list", "--node", at), Does.Contain("small").And.Contain("waiting"));
+            Assert.That(Done("hospitals", "list", "--node", at), Does.Contain("berlin").And.Contain("away"));
+            Assert.That(Done("rounds", "explain", "--node", at), Does.Contain("Job small waits for hospitals"));
+            Assert.That(Done("cluster", "show", "--node", at), Does.Contain($"127.0.0.1:{port}"));
+            Assert.That(Done("privacy", "status", "--node", at), Does.Contain("none"));
+            Assert.That(Fedactors.Run("audit", "verify", "--node", at).ExitCode, Is.EqualTo(3),
+                "The job has not begun.");
+            Assert.That(Done("job", "abort", "small", "--reason", "a trial", "--node", at),
+                Does.Contain("will end. If a round is open"));
+            Assert.That(Done("rounds", "watch", "--node", at), Does.Contain("Job small: aborted, a trial"));
+            var (exit, _, error) = Fedactors.Run("job", "show", "other", "--node", at);
+            Assert.That(exit, Is.EqualTo(4));
+            Assert.That(error, Does.StartWith("FA-7093").And.Contain("The jobs are: small."));
+            Assert.That(Fedactors.Run("job", "list", "--node", "here").ExitCode, Is.EqualTo(4));
+            Assert.That(Fedactors.Run("audit", "verify", "--link", "00", "--node", at).ExitCode, Is.EqualTo(4));
+            Environment.SetEnvironmentVariable("FEDACTORS_NODE", at);
+            Assert.That(Done("job", "list"), Does.Contain("small").And.Contain("aborted"));
+        }
+        finally
+        {
+            Environment.SetEnvironmentVariable("FEDACTORS_NODE", null);
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    [Test]
+    public async Task A_job_is_submitted_with_its_dictionary_and_takes_its_inputs_from_it()
+    {
+        await using var federation = new SmallFederation();
+        var (job, port) = (federation.Office.PathOf("hub", "plain.conf"), FreePorts.Reserve());
+        var hub = await federation.StartHub($"management {{ port = {port} }}");
+        File.WriteAllText(job, "job { name = plain, target = y, dataset = ward, dictionary = d.conf }");
+        File.WriteAllText(federation.Office.PathOf("hub", "d.conf"),
+            """dictionary { "größe (m.)" { type = number }, y { type = boolean } }""");
+
+        var (exit, _, error) = Fedactors.RunHere("job", "submit", job, "--node", $"127.0.0.1:{port}");
+
+        Assert.That(exit, Is.Zero, error);
+        var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(30));
+        Assert.That(Preparation.Of(FederationJob.Parse(view.Jobs[0].Job.Text, job).Model).Inputs.Single().Column, Is.EqualTo("größe (m.)"));
+    }
+
+    [Test]
+    public async Task An_operator_asks_the_hospitals_of_a_federation_to_describe_their_patients()
+    {
+        await using var federation = new SmallFederation();
+        var (job, port) = (federation.WriteJob(), FreePorts.Reserve());
+        await federation.StartHub($"management {{ port = {port} }}");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await federation.StartHospital(hospital);
+
+        var (exit, output, error) = Fedactors.RunHere("stats", job, "--node", $"127.0.0.1:{port}", "--json");
+
+        Assert.That(exit, Is.Zero, error);
+        var statistics = JsonNode.Parse(output)!;
+        Assert.That((int)statistics["hospitals"]!, Is.EqualTo(3));
+        Assert.That((int)statistics["patients"]!, Is.EqualTo(24));
+        Assert.That((double)statistics["columns"]![0]!["mean"]!,
+            Is.EqualTo(SmallFederation.Hospitals.SelectMany(SmallFederation.Rows).Average(row => row.X)).Within(1e-12));
+    }
+
+    [Test]
+    public async Task Watching_ends_when_the_reader_stops()
+    {
+        using var hub = new HttpListener();
+        var at = $"127.0.0.1:{FreePorts.Reserve()}";
+        hub.Prefixes.Add($"http://{at}/");
+        hub.Start();
+        using var watch = Process.Start(new ProcessStartInfo(
+            "dotnet", [Path.Combine(AppContext.BaseDirectory, "fedactors.dll"), "rounds", "watch", "--node", at])
+        { RedirectStandardOutput = true })!;
+        var asked = await hub.GetContextAsync();
+        asked.Response.ContentType = "text/event-stream";
+        await using var events = new StreamWriter(asked.Response.OutputStream) { AutoFlush = true };
+        await events.WriteAsync(Round);
+        Assert.That(await watch.StandardOutput.ReadLineAsync(), Is.EqualTo("a round"));
+
+        watch.StandardOutput.Close();
+        await events.WriteAsync(Round);
+
+        Assert.That(watch.WaitForExit(TimeSpan.FromMinutes(1)), Is.True,
+            "The command kept running after its output was closed.");
+        Assert.That(watch.ExitCode, Is.Zero);
+    }
+
+    private const string Round = "data: {\"document\":{},\"text\":\"a round\"}\n\n";
+
+    private static string Done(params string[] arguments)
+    {
+        var (exit, output, error) = Fedactors.Run(arguments);
+        Assert.That(exit, Is.Zero, $"{string.Join(' ', arguments)}\n{output}{error}");
+        return output;
+    }
+}

@@ -1,0 +1,188 @@
+using System.Text.Json.Nodes;
+using FedActors.Cli;
+using FedActors.CommandLine;
+using FedActors.Core.Faults;
+
+namespace FedActors.Cli.Tests;
+
+public sealed class PolicyCommandsTests
+{
+    private StringWriter _output = null!;
+    private StringWriter _progress = null!;
+    private string _folder = null!;
+
+    [SetUp]
+    public void Begin()
+    {
+        (_output, _progress) = (new StringWriter(), new StringWriter());
+        _folder = Directory.CreateTempSubdirectory().FullName;
+    }
+
+    [TearDown]
+    public void Clean() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public void The_allowed_encoders_are_printed_as_the_list_that_the_program_for_images_takes()
+    {
+        var hashes = $"{new string('a', 64)},{new string('b', 64)}";
+        var policy = Path.Combine(_folder, "encoders.conf");
+        File.WriteAllText(policy, $"policy {{ scope = ward, nominal-patients = 100, allowed-encoders = [{hashes}] }}");
+
+        var (exit, output, error) = Fedactors.RunHere("policy", "encoders", "--policy", policy);
+
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(output.TrimEnd(), Is.EqualTo(hashes));
+    }
+
+    [Test]
+    public async Task A_job_that_keeps_every_rule_is_allowed_and_its_hash_is_reported()
+    {
+        Assert.That(await Test("", "mode = patient-local, epsilon = 2, sampling-rate = 0.1", "--json"), Is.Zero,
+            _progress.ToString());
+        var document = JsonNode.Parse(_output.ToString())!;
+        Assert.That((bool)document["allowed"]!, Is.True);
+        Assert.That((string)document["planHash"]!, Has.Length.EqualTo(64));
+        Assert.That(document["rules"]!.AsArray().Select(rule => (string)rule!["rule"]!),
+            Does.Contain("epsilon-lifetime").And.Contain("allowed-jobs"));
+    }
+
+    [Test]
+    public async Task A_job_is_judged_without_the_data_of_the_researcher_who_wrote_it()
+    {
+        const string Data = """
+            patients = 200
+            inputs { x { centre = 0, scale = 1 } }
+            data { query = "SELECT *, ward AS hospital FROM 'not-sent.csv'" }
+            """;
+        Assert.That(
+            await Test("", $"mode = patient-local, epsilon = 2, sampling-rate = 0.1 }}\n{Data}\nevaluation {{ "),
+            Is.Zero, _progress.ToString());
+        Assert.That(_output.ToString(), Does.Contain("would take part in 'small'").And.Not.Contain("The hash changes"));
+    }
+
+    [Test]
+    public async Task Every_broken_rule_is_reported_with_its_number_and_exit_code_2()
+    {
+        Assert.That(
+            await Test("modes = [patient-distributed]\nmaximum-rounds = 10",
+                "mode = patient-local, epsilon = 3, sampling-rate = 0.1"),
+            Is.EqualTo((int)ExitCode.Refused));
+        Assert.That(_output.ToString(),
+            Does.Contain("FA-6011  modes").And.Contain("FA-6020  epsilon-per-job").And.Contain(
+                "FA-6015  maximum-rounds")
+            .And.Contain("holds    delta-per-job").And.Contain("3 of"));
+    }
+
+    [Test]
+    public async Task A_job_without_noise_is_refused_where_noise_is_required_and_allowed_where_it_is_not()
+    {
+        Assert.That(await Test("", "mode = off"), Is.EqualTo((int)ExitCode.Refused));
+        Assert.That(await Test("without-noise = any-hospitals", "mode = off"), Is.Zero);
+    }
+
+    [Test]
+    public async Task A_job_beyond_the_lifetime_is_refused_as_the_ledger_would()
+    {
+        Assert.That(
+            await Test("epsilon-lifetime = 1\nepsilon-per-job = 1",
+                "mode = patient-local, epsilon = 2, sampling-rate = 0.1"),
+            Is.EqualTo((int)ExitCode.Refused));
+        Assert.That(_output.ToString(), Does.Contain("FA-6010  epsilon-lifetime"));
+    }
+
+    [Test]
+    public async Task A_policy_that_is_not_there_allows_nothing()
+    {
+        File.WriteAllText(Path.Combine(_folder, "job.conf"), "job { name = small, target = y }");
+        Assert.That(
+            await Run("policy", "test", "--policy", "no-policy.conf", "--job", Path.Combine(_folder, "job.conf")),
+            Is.EqualTo((int)ExitCode.BadInput));
+        Assert.That(_progress.ToString(), Does.Contain("FA-6034"));
+    }
+
+    [Test]
+    public async Task A_plan_says_noise_epsilon_by_round_and_what_it_means()
+    {
+        File.WriteAllText(Path.Combine(_folder, "job.conf"),
+            "job { name = small, target = y, privacy { mode = patient-local, epsilon = 2, sampling-rate = 0.1 } }");
+        Assert.That(await Run("privacy", "plan", Path.Combine(_folder, "job.conf"), "--json"), Is.Zero,
+            _progress.ToString());
+        var document = JsonNode.Parse(_output.ToString())!;
+        Assert.That((double)document["epsilon"]!, Is.InRange(1.999, 2));
+        Assert.That((double)document["epsilonShown"]!, Is.LessThan((double)document["epsilon"]!));
+        Assert.That((double)document["found"]!, Is.InRange(0.01, 0.05));
+        Assert.That((long)document["releases"]!, Is.EqualTo(66));
+        Assert.That(document["signalToNoise"], Is.Null);
+
+        Assert.That(await Run("privacy", "plan", Path.Combine(_folder, "job.conf"), "--set", "job.privacy.mode=off"),
+            Is.EqualTo((int)ExitCode.BadInput));
+    }
+
+    [TestCase("", "would take part", ExitCode.Done)]
+    [TestCase("minimum-patients = 100", "no number of patients (job.patients)", ExitCode.Refused)]
+    [TestCase("algorithms = [fedavg]", "sum, in small.statistics", ExitCode.Refused)]
+    [TestCase("nominal-patients = 5000", "weight-cap 4096", ExitCode.Refused)]
+    [TestCase("maximum-rounds = 5", "FA-6015", ExitCode.Refused)]
+    public async Task A_job_that_leaves_its_inputs_open_gets_the_answer_of_the_node(
+        string rule, string says, ExitCode expected)
+    {
+        var (policy, job) = (Path.Combine(_folder, "policy.conf"), Path.Combine(_folder, "job.conf"));
+        File.WriteAllText(policy,
+            $"policy {{ scope = ward, nominal-patients = 2000, without-noise = any-hospitals\n{rule} }}");
+        File.WriteAllText(job, "job { name = small, target = y, inputs = [age], training.algorithm = fedavg }");
+
+        var exit = await Run("policy", "test", "--policy", policy, "--job", job);
+
+        Assert.That((ExitCode)exit, Is.EqualTo(expected), $"{_output}{_progress}");
+        Assert.That(_output.ToString(), Does.Contain(says));
+    }
+
+    [Test]
+    public async Task A_data_officer_clears_the_hospitals_of_the_last_sum()
+    {
+        var shipped = File.ReadAllText(Path.Combine(Fedactors.Root, "hocon", "hospital.conf"));
+        var file = Path.Combine(_folder, "hospital.conf");
+        File.WriteAllText(file, shipped.Replace("data = \"/var/lib/fedactors\"", $"data = \"{_folder}\""));
+
+        Assert.That(await Run("policy", "clear-hospitals", "--config", file), Is.Zero, _progress.ToString());
+
+        Assert.That(File.Exists(Path.Combine(_folder, "clear-hospitals")), Is.True);
+        Assert.That(await Run("policy", "clear-hospitals", "--config",
+            Path.Combine(Fedactors.Root, "hocon", "coordinator.conf")), Is.EqualTo((int)ExitCode.BadInput));
+    }
+
+    [Test]
+    public async Task Help_ends_with_an_example([Values("plan", "create", "status", "reconcile")] string command)
+    {
+        Assert.That(await Run("privacy", command, "--help"), Is.Zero);
+        Assert.That(_output.ToString(), Does.Contain($"Example:\n  fedactors privacy {command}"));
+    }
+
+    [TestCase("on", true)]
+    [TestCase("off", false)]
+    public async Task A_policy_that_restricts_jobs_gets_a_note_that_the_completed_plan_needs_approval(
+        string restricts, bool isTold)
+    {
+        await Test($"restrict-jobs = {restricts}", "mode = off");
+        Assert.That($"{_progress}".Contains("needs its own approval", StringComparison.Ordinal), Is.EqualTo(isTold));
+    }
+
+    private Task<int> Test(string rules, string privacy, params string[] more)
+    {
+        var (policy, job) = (Path.Combine(_folder, "policy.conf"), Path.Combine(_folder, "job.conf"));
+        File.WriteAllText(policy, $"policy {{\nscope = ward\nnominal-patients = 2000\n{rules}\n}}");
+        File.WriteAllText(job, $"job {{ name = small, target = y, patients = 2000, privacy {{ {privacy} }} }}");
+        return Run(["policy", "test", "--policy", policy, "--job", job, .. more]);
+    }
+
+    private Task<int> Run(params string[] arguments)
+    {
+        _output.GetStringBuilder().Clear();
+        var terminal = new Terminal(
+            Terminal.ConsoleOn(_output, plain: true, colours: false),
+            Terminal.ConsoleOn(_progress, plain: true, colours: false), IsLive: false,
+            _ => null, TimeProvider.System);
+        return new AllCommands(terminal, (_, _, _) => throw new InvalidOperationException("Nobody trains here."), [])
+            .RunAsync(arguments);
+    }
+}

@@ -1,0 +1,137 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using FedActors.Analyses.Describe;
+
+namespace FedActors.Cli.Tests;
+
+public sealed class StatsCommandTests
+{
+    private const string Job = "samples/breast-tumour/job.conf";
+
+    private string _folder = "";
+
+    [SetUp]
+    public void MakeFolder() => _folder = Directory.CreateTempSubdirectory("fedactors-stats-").FullName;
+
+    [TearDown]
+    public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public void The_command_prints_a_table_and_names_the_page_that_it_wrote()
+    {
+        var (exit, output, error) = Fedactors.RunHere("stats", Job, "--out", _folder);
+        var page = Path.Combine(_folder, "report.html");
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(output, Does.Contain("200 patients of 5 hospitals").And.Contain($"Report: {page}"));
+        Assert.That(File.ReadAllText(page), Does.Contain("200 biopsies").And.Contain("worst concavity"));
+    }
+
+    [Test]
+    public void A_hidden_count_does_not_change_the_percentages_of_the_others()
+    {
+        var job = Path.Combine(_folder, "job.conf");
+        File.WriteAllText(job, """
+            job {
+              name = stages, target = died
+              data.query = "SELECT range % 3 AS hospital, range % 2 = 0 AS died, if(range < 4, 'IV', if(range < 100, 'III', 'I')) AS stage FROM range(400)"
+            }
+            """);
+        Assert.That(Fedactors.RunHere("stats", job, "--out", _folder).Output, Does.Match(@"300 \(75 %\) +150 \(75 %\) +150 \(75 %\)"));
+    }
+
+    [Test]
+    public void A_word_in_30_records_of_one_patient_is_hidden()
+    {
+        var job = Path.Combine(_folder, "job.conf");
+        File.WriteAllText(job, $$"""
+            job {
+              name = drugs, analysis = describe
+              data.query = "SELECT patient % 3 AS hospital, patient, drug FROM (SELECT range, if(range < 30, 0, range) AS patient, if(range < 30, 'X', if(range < 630, 'A', 'B')) AS drug FROM range(900))"
+            }
+            """);
+        var (exit, output, error) = Fedactors.RunHere("stats", job, "--out", _folder);
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(output, Does.Contain("871 patients with 900 records").And.Match(@"A +600 \(68.9 %\)\s+B +–\s+X +–"));
+    }
+
+    [Test]
+    public void The_median_of_a_small_group_can_lie_far_from_all_other_patients()
+    {
+        var shown = Described("target = ill", "range < 30 AS ill, if(ill, 2550 + 30 * range, 5 + range % 20) AS x", 1000);
+        Assert.That((double)shown["columns"]![0]!["mediansByTarget"]![1]!, Is.EqualTo(2985).Within(3).Percent);
+    }
+
+    [TestCase("if(range < 3, 2, 1)")]
+    [TestCase("if(range < 1, 137.5, 0)")]
+    public void A_mean_that_tells_the_values_of_a_few_patients_is_hidden(string x) =>
+        Assert.That(Described("analysis = describe", $"{x} AS x", 200)["columns"]![0]!["mean"], Is.Null);
+
+    [Test]
+    public void The_percentiles_of_a_small_cohort_do_not_show_its_oldest_patient() =>
+        Assert.That(Described("analysis = describe", "40 + range % 9 * 7 AS x", 12)["columns"]![0]!["quantiles"]!
+            .AsArray().Select(quantile => quantile is null), Is.EqualTo((bool[])[true, false, false, false, true]));
+
+    // In each year, 20 patients die and 20 leave.
+    [TestCase("")]
+    [TestCase(", inputs = [years]")]
+    public void Survival_in_whole_years_is_that_of_Kaplan_and_Meier(string inputs)
+    {
+        var curve = Described(Survival + inputs, "1 + range % 5 AS years, range % 2 = 0 AS died", 200)["survival"]!;
+        var after = curve["times"]!.AsArray().Zip(curve["survival"]!.AsArray(), (time, share) => ((double)time!, (double)share!));
+        Assert.That(after.Last(step => step.Item1 <= 2).Item2, Is.EqualTo(180 / 200.0 * 140 / 160).Within(1e-12));
+    }
+
+    [Test]
+    public void Survival_with_times_that_are_tied_at_visits_is_that_of_Kaplan_and_Meier([Values(42, 90, 365)] int days)
+    {
+        var curve = Described(Survival, $"{days} * (1 + range % 5) AS years, range % 2 = 0 AS died", 200)["survival"]!
+            .Deserialize<SurvivalCurve>(JsonSerializerOptions.Web)!;
+        Assert.That(curve.ShareAt(2 * days - 1), Is.EqualTo(180 / 200.0).Within(1e-12));
+        Assert.That(curve.ShareAt(2 * days), Is.EqualTo(180 / 200.0 * 140 / 160).Within(1e-12));
+    }
+
+    [Test]
+    public void Patients_with_the_time_0_count_exactly_and_a_patient_is_observed_until_the_own_time()
+    {
+        var curve = Described(Survival, "range % 5 AS years, range % 2 = 0 AS died", 200)["survival"]!
+            .Deserialize<SurvivalCurve>(JsonSerializerOptions.Web)!;
+        Assert.That(curve.ShareAt(0), Is.EqualTo(0.9).Within(1e-12));
+        Assert.That((curve.AtRiskAt(0), curve.AtRiskAt(2)), Is.EqualTo((200, 120)));
+    }
+
+    [TestCase("1 + range AS years, 1 + range % 2 AS died", "other values than true and false")]
+    [TestCase("1 + range AS years, if(range % 2 = 0, 'dead', 'alive') AS died", "other values than true and false")]
+    [TestCase("0 AS years, range % 2 AS died", "is 0 for all patients")]
+    public void A_survival_curve_needs_an_event_of_yes_or_no_and_a_time(string columns, string why) =>
+        Assert.That(Stats(Survival, columns, 200).Output, Does.Contain(why));
+
+    private const string Survival = "analysis = describe, target { time = years, event = died }";
+
+    private JsonNode Described(string settings, string columns, int patients)
+    {
+        var (exit, output, error) = Stats(settings, columns, patients);
+        Assert.That(exit, Is.Zero, error);
+        return JsonNode.Parse(output)!;
+    }
+
+    private (int Exit, string Output, string Error) Stats(string settings, string columns, int patients)
+    {
+        var job = Path.Combine(_folder, "job.conf");
+        File.WriteAllText(job, $$"""
+            job {
+              name = made-up, {{settings}}
+              data.query = "SELECT range % 3 AS hospital, range AS patient, {{columns}} FROM range({{patients}})"
+            }
+            """);
+        return Fedactors.RunHere("stats", job, "--out", _folder, "--json");
+    }
+
+    [Test]
+    public void With_json_only_the_document_is_printed_and_the_page_is_written_all_the_same()
+    {
+        var (exit, output, error) = Fedactors.RunHere("stats", Job, "--out", _folder, "--json");
+        Assert.That(exit, Is.Zero, error);
+        Assert.That((int)JsonNode.Parse(output)!["patients"]!, Is.EqualTo(200));
+        Assert.That(File.Exists(Path.Combine(_folder, "report.html")));
+    }
+}

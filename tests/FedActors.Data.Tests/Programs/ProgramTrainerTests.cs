@@ -1,0 +1,570 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Reflection;
+using System.Runtime.InteropServices;
+using System.Text;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Data;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
+using FedActors.Data.Tests.Queries;
+using Microsoft.Extensions.Time.Testing;
+
+namespace FedActors.Data.Tests.Programs;
+
+/// <summary>A real program in Python trains: <c>trainer.py</c>.</summary>
+[CancelAfter(60_000)]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category(Needs.Programs)]
+[NonParallelizable]
+public sealed class ProgramTrainerTests
+{
+    private const string Python = Needs.Python;
+
+    private static readonly JobPlan Plan = new(
+        "job", 1, 5, new ModelPlan(ModelKind.LogisticRegression, ["a", "b", "c"]),
+        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
+        new PrivacyPlan(PrivacyMode.Off, Epsilon: 4), new EvaluationPlan(1, Metric.Auto));
+
+    private readonly PatientFiles _disk = new();
+    private readonly List<string> _log = [];
+
+    [SetUp]
+    public void RequirePrograms()
+    {
+        Needs.RequireProgram(Python, "python3-numpy");
+        Needs.RequireProgram("/usr/bin/bwrap", "bubblewrap");
+    }
+
+    [TearDown]
+    public void Delete() => _disk.Dispose();
+
+    [Test]
+    public async Task A_program_trains_round_after_round(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf("trains");
+        Assert.That(await TrainAsync(trainer, 1, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+        Assert.That(await TrainAsync(trainer, 2, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+        Assert.That(Starts(), Is.EqualTo(1), "the program stays between rounds");
+    }
+
+    [Test]
+    public async Task An_idle_trainer_deletes_its_copy_of_the_patients_and_can_train_again(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf("trains");
+        string[] Files() => Directory.GetFiles(Path.Combine(_disk.Folder, "trainer"), "*", SearchOption.AllDirectories);
+        await TrainAsync(trainer, 1, stop);
+        Assert.That(Files(), Has.Some.EndsWith("patients.csv"));
+
+        await trainer.RestAsync();
+
+        Assert.That(Files(), Has.None.EndsWith("patients.csv").And.None.EndsWith(".safetensors"));
+        Assert.That(await TrainAsync(trainer, 2, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+    }
+
+    [TestCase(23, true)]
+    [TestCase(24, false)]
+    public async Task The_copy_of_the_patients_is_deleted_a_day_after_the_last_task(
+        int hours, bool isKept, CancellationToken stop)
+    {
+        var (clock, folder) = (new FakeTimeProvider(), Path.Combine(_disk.Folder, "trainer"));
+        await using (var trainer =
+            new ProgramTrainer(ProgramOf([Python, "trainer.py", "trains"]), Patients(), folder, _ => { }, clock))
+        {
+            await PrepareAsync(trainer);
+            await TrainAsync(trainer, 1, stop);
+            clock.Advance(TimeSpan.FromHours(hours));
+        }
+        Assert.That(Directory.GetFiles(folder, "patients.csv", SearchOption.AllDirectories).Length > 0, Is.EqualTo(isKept));
+    }
+
+    [Test]
+    public async Task A_network_without_a_readable_image_has_failed(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf("reads no image");
+        var job = Plan with { Model = Plan.Model with { Network = $"{new NetworkPlan()}" } };
+        Assert.That(async () => await trainer.TrainAsync(new TrainingTask(job, 1, BytesOf(1, 2, 3, 4), 7), new byte[32], stop),
+            Throws.TypeOf<FaultException>().With.Message.Contain("No training image can be read"));
+    }
+
+    [Test]
+    public async Task A_closed_trainer_starts_no_program(CancellationToken stop)
+    {
+        var trainer = await TrainerOf("trains");
+        await TrainAsync(trainer, 1, stop);
+        await trainer.DisposeAsync();
+        Assert.CatchAsync<OperationCanceledException>(() => TrainAsync(trainer, 2, stop));
+        Assert.That(Starts(), Is.EqualTo(1));
+    }
+
+    // Otherwise a hub could let a hospital answer one plan with its result for another one.
+    [Test]
+    public async Task A_finished_task_counts_only_for_its_own_plan(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf("trains");
+        async Task<string[]> ResultsOf(JobPlan plan)
+        {
+            await trainer.PrepareAsync(plan, stop);
+            await trainer.TrainAsync(new TrainingTask(plan, 1, BytesOf(1, 2, 3, 4), 7), new byte[4 * sizeof(double)], stop);
+            return Directory.GetFileSystemEntries(Path.Combine(_disk.Folder, "trainer", ProgramProcess.Results));
+        }
+
+        var first = await ResultsOf(Plan);
+
+        Assert.That(await ResultsOf(Plan), Is.EquivalentTo(first));
+        Assert.That(await ResultsOf(Plan with { Training = Plan.Training with { LearningRate = 1e-12 } }),
+            Is.Not.SubsetOf(first));
+        Assert.That(await ResultsOf(Plan), Has.None.AnyOf(first), "the first task may have read the other job's patients");
+    }
+
+    [Test]
+    public async Task A_program_predicts_with_the_model_that_it_received(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf("predicts");
+        var (model, update) = (BytesOf(1, 2, 3, 4), new byte[4 * sizeof(double)]);
+        await trainer.TrainAsync(new TrainingTask(Plan, 1, model, 7), update, stop);
+        var predictions = await trainer.PredictAsync(model, stop);
+        Assert.That(predictions.Answers.ToArray(), Is.EqualTo(new double[] { 0.4, 0.5 }));
+        Assert.That(predictions.Truth.Labels.ToArray(), Is.EqualTo(new double[] { 1, 0 }));
+        predictions = await trainer.PredictAsync(BytesOf(1, 2, 3, 6), stop);
+        Assert.That(predictions.Answers.ToArray(), Is.EqualTo(new double[] { 0.6, 0.5 }), "another model needs another run");
+    }
+
+    [Test]
+    public async Task A_program_cannot_count_for_more_patients_than_there_are(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf("claims too much");
+        var update = new byte[4 * sizeof(double)];
+        var result = await trainer.TrainAsync(new TrainingTask(Plan, 1, BytesOf(1, 2, 3, 4), 7), update, stop);
+        Assert.That(result.Patients, Is.EqualTo(3));
+    }
+
+    // A link in place of a message would let a program read and delete files of the node.
+    [Test]
+    public async Task The_node_follows_no_link_of_a_program(CancellationToken stop)
+    {
+        var shared = Directory.CreateDirectory(Path.Combine(_disk.Folder, "shared")).FullName;
+        _disk.Write("kept.json", """{"type":"hello","version":1,"task":null}""");
+        await using var trainer = Trainer([], program => program with { Meets = shared, Patience = TimeSpan.FromSeconds(1) });
+        await PrepareAsync(trainer);
+        var trained = TrainAsync(trainer, 1, stop);
+        var link = Path.Combine(shared, "lines", "0123456789abcdef.to-node.1.json");
+        while (!Directory.Exists(Path.Combine(shared, "lines")))
+            await Task.Delay(10, stop);
+        File.CreateSymbolicLink(link, Path.Combine(_disk.Folder, "kept.json"));
+        while (new FileInfo(link).LinkTarget is not null)
+            await Task.Delay(10, stop);
+        Assert.That(File.Exists(Path.Combine(_disk.Folder, "kept.json")));
+        Assert.That(Directory.GetFiles(Path.Combine(shared, "lines")), Is.Empty,
+            "the node does not answer a linked file");
+        Assert.ThrowsAsync<FaultException>(() => trained);
+    }
+
+    [Test]
+    public async Task A_script_need_not_predict(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf("trains");
+        Assert.That((await trainer.PredictAsync(BytesOf(1, 2, 3, 4), stop)).Truth.Rows, Is.Zero);
+    }
+
+    [Test]
+    public async Task The_python3_of_the_path_works_too(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf(["python3", "trainer.py", "trains"]);
+        Assert.That(await TrainAsync(trainer, 1, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+    }
+
+    [TestCase("crashes once")]
+    [TestCase("prints garbage")]
+    [TestCase("leaves deep folders")]
+    public async Task A_task_survives(string manner, CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf(manner);
+        Assert.That(await TrainAsync(trainer, 1, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+    }
+
+    [TestCase("crashes", FaultNumber.TrainerFailed)]
+    [TestCase("hangs", FaultNumber.TrainerHangs)]
+    [TestCase("returns other shapes", FaultNumber.TrainerResultUnfit)]
+    [TestCase("returns infinite weights", FaultNumber.TrainerResultUnfit)]
+    public async Task A_faulty_program_gets_a_second_chance_and_then_fails(
+        string manner, FaultNumber number, CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf(manner, program => program with
+        {
+            Patience = manner == "hangs" ? TimeSpan.FromSeconds(1) : program.Patience,
+        });
+        var fault = Assert.ThrowsAsync<FaultException>(() => TrainAsync(trainer, 1, stop))!.Faults[0];
+        Assert.That(fault.Number, Is.EqualTo(number), fault.ToString());
+        Assert.That(Starts(), Is.EqualTo(2));
+        Assert.That(_log, Has.Exactly(2).Contains(number.Code()), "the hospital's log gives the reason");
+    }
+
+    [TestCase("trainer.py", Description = "the script itself")]
+    [TestCase("bwrap", Description = "the first of its processes")]
+    public async Task A_killed_program_is_replaced(string killed, CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf("waits once");
+        var waits = new Reached();
+        var trained = TrainAsync(trainer, 1, stop, waits);
+        await waits.Task.WaitAsync(stop);
+        var processes = ProcessesWith("waits once");
+        var (id, _) = killed == "bwrap" ? processes[0] : processes[^1];
+        Assert.That(Signal(id, 9), Is.Zero);
+        Assert.That(await trained, Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+        Assert.That(Starts(), Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_program_goes_on_while_its_node_restarts([Values] bool hasGpu, CancellationToken stop)
+    {
+        ProgramTrainer Open() => Trainer([Python, "trainer.py", "waits once"], program => program with { Gpus = hasGpu ? 1 : 0 });
+        var (crashing, waits) = (Open(), new Reached());
+        await PrepareAsync(crashing);
+        using var crash = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var lost = TrainAsync(crashing, 1, crash.Token, waits);
+        await waits.Task.WaitAsync(stop);
+        if (hasGpu && OperatingSystem.IsLinux())
+            Assert.That(ProcessesWith("waits once").Select(one => FilesOf(one.Id)), Has.Some.Contains("fedactors-gpu0.lock"),
+                "the GPU stays locked without the node");
+        await crash.CancelAsync();
+        Assert.CatchAsync<OperationCanceledException>(() => lost);
+        Crash(crashing);
+        await using var next = Open();
+        await PrepareAsync(next);
+        Assert.That(await TrainAsync(next, 1, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+        Assert.That(Starts(), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_finished_task_is_not_done_again(CancellationToken stop)
+    {
+        await using (var trainer = await TrainerOf("trains"))
+            await TrainAsync(trainer, 1, stop);
+        await using var next = await TrainerOf("trains");
+        Assert.That(await TrainAsync(next, 1, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+        Assert.That(Starts(), Is.EqualTo(1));
+        await TrainAsync(next, 2, stop);
+        Assert.That(Starts(), Is.EqualTo(2));
+        Assert.That(Directory.GetDirectories(Path.Combine(_disk.Folder, "trainer", "tasks")), Has.Length.EqualTo(1),
+            "the old task is gone");
+    }
+
+    [Test]
+    public async Task Child_processes_end_with_their_program(CancellationToken stop)
+    {
+        var unlikely = $"{Random.Shared.Next(1_000_000, 9_000_000)}.5";
+        await using (var trainer = await TrainerOf([Python, "trainer.py", "has children", unlikely]))
+        {
+            await TrainAsync(trainer, 1, stop);
+            Assert.That(ProcessesWith($"sleep {unlikely}"), Is.Not.Empty);
+        }
+        Assert.That(ProcessesWith($"sleep {unlikely}"), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_program_sees_its_patients_and_nothing_else(CancellationToken stop)
+    {
+        _disk.Write("node/key.pem", "secret");
+        using var hub = new TcpListener(IPAddress.Loopback, 0);
+        hub.Start();
+        await using var trainer = await TrainerOf([Python, "trainer.py", "looks around",
+            Path.Combine(_disk.Folder, "node", "key.pem"), $"{((IPEndPoint)hub.LocalEndpoint).Port}"]);
+        var seen = await TrainAsync(trainer, 1, stop);
+        Assert.That(trainer.WhatIsNotEnforced(), Is.Empty);
+        Assert.That(seen, Is.EqualTo(new double[] { 0, 0, 0, 0 }), "key, network, changed patients, home folders");
+    }
+
+    [Test]
+    public async Task Groups_of_patients_learn_nothing_of_each_other(CancellationToken stop)
+    {
+        await using var trainer = await TrainerOf([Python, "trainer.py", "leaves notes", Path.GetRandomFileName()]);
+        var seen = new List<double[]>();
+        for (var group = 0; group < 3; group++)
+            seen.Add(await TrainGroupAsync(trainer, group, stop));
+        Assert.That(Directory.GetFileSystemEntries(Path.Combine(_disk.Folder, "trainer", "groups")), Is.Empty);
+        Assert.That(seen.Select(one => one[1]), Is.EqualTo(new double[] { 3, 0, 2 }), "patients");
+        Assert.That(trainer.WhatIsNotEnforced(), Is.Empty);
+        Assert.That(seen.Select(one => one[0]), Is.All.Zero, "notes of other groups");
+    }
+
+    [TestCase("the group is late")]
+    [TestCase("the node stops")]
+    public async Task A_group_ends_with_its_processes(string why, CancellationToken stop)
+    {
+        var unlikely = Path.GetRandomFileName();
+        await using var trainer = await TrainerOf([Python, "trainer.py", "hangs", unlikely]);
+        using var late = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        var group = TrainGroupAsync(trainer, 0, late.Token);
+        while (ProcessesWith(unlikely).Count == 0)
+            await Task.Delay(10, stop);
+        if (why == "the node stops")
+            await trainer.DisposeAsync();
+        await late.CancelAsync();
+        Assert.CatchAsync<OperationCanceledException>(() => group);
+        Assert.That(ProcessesWith(unlikely), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_program_with_other_files_does_not_run()
+    {
+        await using var trainer = Trainer([Python, "trainer.py", "trains"],
+            program => program with { Sha256 = Digest.Of("other"u8) });
+        var fault = (await trainer.PrepareAsync(Plan, default)).Fault!;
+        Assert.That(fault.Number, Is.EqualTo(FaultNumber.TrainerChanged));
+        Assert.That(fault.What, Does.Contain($"{ProgramFiles.DigestOf(ProgramOf([Python]))}"),
+            "the fault shows the digest to approve");
+    }
+
+    [Test]
+    public async Task A_missing_program_is_named([Values("no-such-program", "trainer.py")] string missing)
+    {
+        await using var trainer = Trainer([missing == "trainer.py" ? Python : missing], program => program with
+        {
+            Folder = missing == "trainer.py" ? _disk.Folder : program.Folder,
+        });
+        var fault = (await trainer.PrepareAsync(Plan, default)).Fault!;
+        Assert.That(fault.Number, Is.EqualTo(FaultNumber.TrainerMissing));
+        Assert.That(fault.What, Does.Contain(missing));
+    }
+
+    // The program is on another machine, which shares a folder with the node.
+    [Test]
+    public async Task A_program_can_join_through_a_shared_folder(CancellationToken stop)
+    {
+        var shared = Path.Combine(_disk.Folder, "shared");
+        await using var trainer = Trainer([], program => program with { Meets = shared });
+        await PrepareAsync(trainer);
+        var trained = TrainAsync(trainer, 1, stop);
+        var (session, task, result) = (Path.Combine("shared", "lines", "0123456789abcdef"), "", "");
+        _disk.Write($"{session}.to-node.1.json", """{"type":"hello","version":1,"task":null}""");
+        while (!File.Exists(Path.Combine(_disk.Folder, $"{session}.to-program.1.json")))
+            await Task.Delay(10, stop);
+        using (var message = System.Text.Json.JsonDocument.Parse(
+            File.ReadAllText(Path.Combine(_disk.Folder, $"{session}.to-program.1.json"))))
+            (task, result) = (
+                message.RootElement.GetProperty("folder").GetString()!, message.RootElement.GetProperty("result").GetString()!);
+        File.Copy(Path.Combine(shared, task, "weights.safetensors"), Path.Combine(shared, $"{result}.safetensors"));
+        _disk.Write(Path.Combine("shared", $"{result}.json"), """{"patients":3,"loss":null}""");
+        Assert.That(await trained, Is.EqualTo(new double[] { 0, 0, 0, 0 }));
+        Assert.That(trainer.WhatIsNotEnforced(), Is.Not.Empty);
+    }
+
+    [Test]
+    public async Task A_program_that_the_hospital_starts_trains_on_one_group_after_another(CancellationToken stop)
+    {
+        var shared = Directory.CreateDirectory(Path.Combine(_disk.Folder, "shared")).FullName;
+        await using var trainer = Trainer([], program => program with { Meets = shared });
+        await PrepareAsync(trainer);
+        var start = new ProcessStartInfo(Python, [Path.Combine(ProgramOf([]).Folder, "trainer.py"), "trains"]);
+        start.Environment["FEDACTORS_TRAINER"] = shared;
+        using var program = Process.Start(start)!;
+        try
+        {
+            foreach (var (group, rows) in new[] { (0, 3), (2, 2) })
+            {
+                Assert.That(await TrainGroupAsync(trainer, group, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+                Assert.That(File.ReadLines(Path.Combine(shared, "data", "patients.csv")).Count(), Is.EqualTo(1 + rows));
+            }
+        }
+        finally
+        {
+            program.Kill();
+        }
+    }
+
+    [Test]
+    public async Task The_hospitals_log_says_if_groups_depend_on_the_program()
+    {
+        var program = ProgramOf([]) with { Meets = Path.Combine(_disk.Folder, "shared") };
+        var job = Plan with
+        {
+            Model = new ModelPlan(ModelKind.External, []) { Trainer = program.Name, Tensors = ["weight 4"] },
+            Privacy = new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 4) { Groups = 2 },
+        };
+        var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
+        var (trainer, _, _) = HospitalTrainers.Open(
+            new TabularTrainer(none, none), new HospitalPrograms([program], _disk.Folder, _log.Add), Patients());
+        await using (trainer)
+            Assert.That((await trainer.PrepareAsync(job, default)).Fault, Is.Null);
+        Assert.That(_log, Has.Some.StartsWith("Trainer trusted"));
+    }
+
+    [Test]
+    public async Task A_hospital_without_the_jobs_trainer_names_it([Values] bool hasOthers)
+    {
+        var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Trainer = "unknown" } };
+        var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
+        var (trainer, _, _) = HospitalTrainers.Open(new TabularTrainer(none, none),
+            new HospitalPrograms(hasOthers ? [ProgramOf([Python, "trainer.py"])] : [], _disk.Folder, _log.Add), Patients());
+        await using (trainer)
+            Assert.That((await trainer.PrepareAsync(job, default)).Fault!.What, Does.Contain("has no trainer 'unknown'"));
+    }
+
+    [TestCase("trainer.py", false)]
+    [TestCase("/opt/torch/fedactors-torch.dll", true)]
+    public async Task A_job_cannot_make_the_node_trust_any_program_to_clip_patients(string file, bool isTrusted)
+    {
+        var program = ProgramOf([Python, file]) with { Name = "torch" };
+        var job = Plan with
+        {
+            Model = new ModelPlan(ModelKind.External, []) { Trainer = "torch", Network = $"{new NetworkPlan()}" },
+            Privacy = new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 4),
+        };
+        var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
+        var (trainer, _, _) = HospitalTrainers.Open(
+            new TabularTrainer(none, none), new HospitalPrograms([program], _disk.Folder, _log.Add), Patients());
+        await using (trainer)
+            Assert.That($"{(await trainer.PrepareAsync(job, default)).Fault}".Contains("is not fedactors-torch"),
+                Is.Not.EqualTo(isTrusted));
+    }
+
+    [Test]
+    public async Task With_noise_a_missing_file_causes_no_refusal_and_without_noise_the_hub_hears_no_count()
+    {
+        _disk.Write("a.png", "A");
+        var records = MadeUpColumns.RecordsOf(2, new Column("file", [0, 1], ["a.png", "b.png"]));
+        await using var trainer = new ProgramTrainer(ProgramOf([Python, "trainer.py"]),
+            new PatientFolder(records, records with { Rows = [], Patients = [] }, _disk.Query("") with { MayQuote = false }),
+            Path.Combine(_disk.Folder, "trainer"), _log.Add);
+        var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 4"] } };
+
+        var withNoise = await trainer.PrepareAsync(
+            job with { Privacy = new PrivacyPlan(PrivacyMode.Hospital, Epsilon: 4) }, default);
+
+        Assert.That((withNoise.Fault, withNoise.Patients), Is.EqualTo(((Fault?)null, 1)));
+        Assert.That(_log, Has.Some.StartsWith("1 of the 2 files"));
+        Assert.That((await trainer.PrepareAsync(job, default)).Fault?.What, Does.StartWith("Some files"));
+    }
+
+    private async Task<ProgramTrainer> TrainerOf(string manner, Func<TrainerProgram, TrainerProgram>? change = null)
+    {
+        var trainer = Trainer([Python, "trainer.py", manner], change);
+        await PrepareAsync(trainer);
+        return trainer;
+    }
+
+    private async Task<ProgramTrainer> TrainerOf(ImmutableArray<string> command)
+    {
+        var trainer = Trainer(command);
+        await PrepareAsync(trainer);
+        return trainer;
+    }
+
+    private static async Task PrepareAsync(ProgramTrainer trainer)
+    {
+        var readiness = await trainer.PrepareAsync(Plan, default);
+        Assert.That(readiness.Fault, Is.Null);
+        Assert.That(readiness.Patients, Is.EqualTo(3));
+    }
+
+    private PatientFolder Patients()
+    {
+        var records = MadeUpColumns.RecordsOf(5, new Column("age", [50, 60, 70, double.NaN, 90]));
+        records = records with
+        {
+            Table = records.Table with { Lots = new Lazy<ulong[]>([0, 0, ulong.MaxValue, 0, ulong.MaxValue]) },
+        };
+        return new PatientFolder(
+            records with { Rows = [0, 1, 2], Patients = [0, 1, 2] }, records with { Rows = [3, 4], Patients = [0, 1] },
+            _disk.Query(""));
+    }
+
+    private ProgramTrainer Trainer(ImmutableArray<string> command, Func<TrainerProgram, TrainerProgram>? change = null)
+    {
+        var program = ProgramOf(command);
+        return new ProgramTrainer(change is null ? program : change(program), Patients(),
+            Path.Combine(_disk.Folder, "trainer"), line =>
+            {
+                lock (_log)
+                    _log.Add(line);
+            })
+        {
+            Gpus = (1, _disk.Folder),
+        };
+    }
+
+    private static TrainerProgram ProgramOf(ImmutableArray<string> command) => new("chest", command, "node.conf")
+    {
+        Folder = Path.Combine(AppContext.BaseDirectory, "Programs"),
+        Files = ["trainer.py"],
+        Patience = TimeSpan.FromSeconds(30),
+    };
+
+    private static async Task<double[]> TrainAsync(
+        ProgramTrainer trainer, int round, CancellationToken stop, IProgress<TrainingProgress>? progress = null)
+    {
+        var update = new byte[4 * sizeof(double)];
+        var task = new TrainingTask(Plan, round, BytesOf(1, 2, 3, round), 7) { Progress = progress };
+        var result = await trainer.TrainAsync(task, update, stop);
+        Assert.That(result.HasFailed, Is.False);
+        return MemoryMarshal.Cast<byte, double>(update).ToArray();
+    }
+
+    private static async Task<double[]> TrainGroupAsync(ProgramTrainer trainer, int group, CancellationToken stop)
+    {
+        var update = new byte[4 * sizeof(double)];
+        var job = Plan with { Privacy = Plan.Privacy with { Groups = 3 } };
+        await trainer.TrainGroupAsync(new TrainingTask(job, 1, BytesOf(1, 2, 3, 4), 7), group, update, stop);
+        return MemoryMarshal.Cast<byte, double>(update).ToArray();
+    }
+
+    private static byte[] BytesOf(params double[] model) => MemoryMarshal.AsBytes(model.AsSpan()).ToArray();
+
+    private int Starts() =>
+        File.ReadAllText(Path.Combine(_disk.Folder, "trainer", "log.txt"), Encoding.Latin1).Split("started\n").Length - 1;
+
+    // The oldest first.
+    private static List<(int Id, string Command)> ProcessesWith(string text) =>
+    [
+        .. Directory.GetDirectories("/proc").Select(Path.GetFileName).Where(name => int.TryParse(name, out _))
+            .Select(name => (Id: int.Parse(name!), Command: CommandOf(name!)))
+            .Where(one => one.Command.Contains(text, StringComparison.Ordinal) && one.Id != Environment.ProcessId)
+            .OrderBy(one => one.Id),
+    ];
+
+    private static string CommandOf(string id)
+    {
+        try
+        {
+            return File.ReadAllText($"/proc/{id}/cmdline");
+        }
+        catch (IOException)
+        {
+            return "";
+        }
+    }
+
+    private static string FilesOf(int id) => string.Join(' ',
+        Directory.GetFiles($"/proc/{id}/fd").Select(file => new FileInfo(file).LinkTarget));
+
+    [DllImport("libc", EntryPoint = "kill")]
+    private static extern int Signal(int process, int signal);
+
+    private sealed class Reached : IProgress<TrainingProgress>
+    {
+        private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task Task => _reached.Task;
+
+        public void Report(TrainingProgress value) => _reached.TrySetResult();
+    }
+
+    // A node that crashes loses its timers and its line, but leaves its program alone.
+    private static void Crash(ProgramTrainer trainer)
+    {
+        foreach (var name in (string[])["_idle", "_unused", "_line"])
+        {
+            var field = typeof(ProgramTrainer).GetField(name, BindingFlags.Instance | BindingFlags.NonPublic)!;
+            ((IDisposable)field.GetValue(trainer)!).Dispose();
+        }
+    }
+}

@@ -1,0 +1,308 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using Akka.Actor;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Provisioning;
+using FedActors.Actors.Transport;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Data;
+using FedActors.Hosting;
+using FedActors.Simulation.Rehearsals;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>A hub of one node on SQLite, whose cluster hospitals and an aggregator join.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Parallelizable(ParallelScope.Children)]
+public sealed class ClusterMembersTests : IAsyncDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+
+    private readonly SmallFederation _federation = new();
+    private readonly string _hub = $"127.0.0.1:{FreePorts.Reserve()}";
+    private readonly List<Node> _nodes = [];
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var node in _nodes)
+            await node.DisposeAsync();
+        await _federation.DisposeAsync();
+    }
+
+    [Test]
+    public async Task Hospitals_among_the_hubs_nodes_and_outside_train_the_model_of_the_simulation()
+    {
+        var job = _federation.WriteJob();
+        var hub = await StartHub("hospitals = [berlin, madrid]");
+        Node[] members =
+        [
+            await _federation.StartHospital("berlin", Member()), await _federation.StartHospital("madrid", Member()),
+        ];
+        await _federation.StartHospital("paris");
+
+        await EndsWithTheModelOf(job, hub);
+        foreach (var member in members)
+            await ClusterMember.IsUp(member);
+        var nodes = await Ask(hub, new OperatorRequest.ShowCluster());
+        Assert.That(nodes["nodes"]!.AsArray().Select(node => $"{node!["roles"]![0]} {node["status"]} {node["leads"]}"),
+            Is.EquivalentTo((string[])["coordinator up true", "hospital up false", "hospital up false"]));
+    }
+
+    [Test]
+    public async Task A_hospital_that_the_hub_does_not_name_gets_no_connection_among_its_nodes()
+    {
+        _federation.WriteJob();
+        await StartHub("hospitals = [berlin]");
+        var self = new HostPort("127.0.0.1", int.Parse(_hub.Split(':')[1]));
+
+        Assert.That(await _federation.Office.IsLetInAsync(self, "berlin"), Is.True);
+        Assert.That(await _federation.Office.IsLetInAsync(self, "paris"), Is.False);
+    }
+
+    [Test]
+    public async Task The_doctor_compares_clocks_for_a_hospital_in_the_hubs_cluster_too()
+    {
+        _federation.WriteJob();
+        await StartHub("hospitals = [berlin]");
+
+        var findings = await new Doctor(TimeProvider.System, HospitalTrainers.Load)
+            .ExamineAsync(_federation.WriteHospital("berlin", section: Member()));
+
+        Assert.That(findings.Where(finding => finding.Check == "clock against the hub's").Select(clock => clock.What),
+            Is.EqualTo((string[])["both clocks agree"]));
+    }
+
+    [Test]
+    public async Task A_hospital_among_the_hubs_nodes_that_is_revoked_leaves_them()
+    {
+        _federation.WriteJob();
+        var attached = LogLine.Of((await StartHub("hospitals = [berlin]")).System, "berlin is attached");
+        var berlin = await _federation.StartHospital("berlin", Member());
+        await attached;
+
+        _federation.Office.Federation.Revoke("berlin");
+        _federation.Office.Federation.Package("hub", _federation.Office.KitOf("hub"));
+
+        await berlin.System.WhenTerminated.WaitAsync(Patience);
+    }
+
+    [Test]
+    public async Task A_revocation_removes_no_other_hospital_from_the_hubs_nodes()
+    {
+        _federation.WriteJob();
+        var hub = await StartHub("hospitals = [berlin, madrid]");
+        var members = new List<Node>();
+        foreach (var hospital in (string[])["berlin", "madrid"])
+        {
+            var attached = LogLine.Of(hub.System, $"{hospital} is attached");
+            members.Add(await _federation.StartHospital(hospital, Member()));
+            await attached;
+            await ClusterMember.IsUp(members[^1]);
+        }
+
+        _federation.Office.Federation.Revoke("berlin");
+        _federation.Office.Federation.Package("hub", _federation.Office.KitOf("hub"));
+
+        await members[0].System.WhenTerminated.WaitAsync(Patience);
+        Assert.That((await Ask(hub, new OperatorRequest.ShowCluster()))["nodes"]!.AsArray()
+            .Count(node => $"{node!["roles"]![0]} {node["status"]}" == "hospital up"), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_hospital_leaves_the_nodes_of_a_hub_whose_key_was_replaced()
+    {
+        _federation.WriteJob();
+        await StartHub("hospitals = [berlin]");
+        var (office, berlin) = (_federation.Office, await _federation.StartHospital("berlin", Member()));
+        await ClusterMember.IsUp(berlin);
+
+        office.Federation.Sign(Actors.Provisioning.CertificateAuthority.Request(office.PathOf("new-hub"), "hub"),
+            isRotation: true, TimeSpan.FromDays(30));
+        office.Federation.Package("berlin", office.KitOf("berlin"));
+
+        await berlin.System.WhenTerminated.WaitAsync(Patience);
+    }
+
+    [Test]
+    public async Task A_member_stops_when_the_last_node_of_its_hub_has_left()
+    {
+        _federation.WriteJob();
+        var hub = await StartHub("hospitals = [berlin]");
+        var berlin = await _federation.StartHospital("berlin", Member());
+        await ClusterMember.IsUp(berlin);
+
+        await hub.DisposeAsync();
+
+        await berlin.System.WhenTerminated.WaitAsync(Patience);
+    }
+
+    [Test]
+    public async Task A_program_that_answers_no_handshake_does_not_stop_the_hub()
+    {
+        _federation.WriteJob();
+        var hub = await StartHub("hospitals = [berlin]");
+        using var stranger = new TcpListener(IPAddress.Loopback, 0);
+        stranger.Start();
+        var address = new HostPort("127.0.0.1", ((IPEndPoint)stranger.LocalEndpoint).Port);
+        var failed = LogLine.Of(hub.System, $"{address}");
+
+        HubCluster.GatewayOf(address, hub.System).Tell(new SessionProtocol.Broken(default));
+        using (var call = await stranger.AcceptSocketAsync().WaitAsync(Patience))
+            await call.ReceiveAsync(new byte[4096]);
+        await failed;
+
+        await ClusterMember.IsUp(await _federation.StartHospital("berlin", Member()));
+        Assert.That(CoordinatedShutdown.Get(hub.System).ShutdownReason, Is.Null);
+    }
+
+    /// <summary>
+    /// A cluster member talks directly to the hub's actor system, which does not use Akka's untrusted mode. So the hub
+    /// must not deserialize messages that the member may not send.
+    /// </summary>
+    [Test]
+    public async Task A_hospital_in_the_cluster_cannot_control_the_hubs_actors_or_impersonate_another_hospital()
+    {
+        var job = _federation.WriteJob();
+        var hub = await StartHub("hospitals = [berlin]");
+        var kit = Kit.Open(_federation.Office.KitOf("berlin"));
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+        var training = hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience);
+        var madrid = new HospitalId("madrid");
+        var round = "/user/hub/scheduler/scheduler/coordinator-small/round-1-1";
+        await using (var attacker = new Attacker(
+            kit, _federation.Office.KeyOf("berlin"), new HostPort("127.0.0.1", int.Parse(_hub.Split(':')[1]))))
+        {
+            do
+            {
+                foreach (var path in (string[])["/user/hub", "/user/turn", "/user/hospitals", round, "/user", "/system"])
+                    foreach (var message in (object[])
+                    [
+                        PoisonPill.Instance, Kill.Instance, new Identify(1), "text", new byte[] { 1 },
+                    new RoundProtocol.Declined(new RoundId("small", 1, 1), madrid, DropReason.Refused, "forged"),
+                    new SupervisionProtocol.GiveUp(new RoundId("small", 1, 1), madrid),
+                ])
+                    {
+                        attacker.At(path).Tell(message);
+                        new ActorSelection(attacker.At("/"), path).Tell(message);
+                    }
+                await attacker.WhenRead(madrid);
+            }
+            while (!training.IsCompleted);
+        }
+
+        await EndsWithTheModelOf(job, hub);
+        var rounds = await Ask(hub, new OperatorRequest.ListRounds());
+        Assert.That(rounds["failedAttempts"]!.AsArray(), Is.Empty);
+        Assert.That(rounds["rounds"]!.AsArray().Select(one => one!["dropped"]!.AsArray().Count), Is.All.Zero);
+    }
+
+    [Test]
+    public async Task An_aggregator_on_another_node_opens_the_same_sums()
+    {
+        var job = _federation.WriteJob();
+        var hub = await StartHub();
+        var aggregator = await StartAggregator(hub);
+        var opened = LogLine.Of(aggregator.System, "Round small#3: its sum is opened here");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+
+        await EndsWithTheModelOf(job, hub);
+        await opened;
+        var nodes = (await Ask(aggregator, new OperatorRequest.ShowCluster()))["nodes"]!.AsArray();
+        Assert.That(nodes.Select(node => $"{node!["roles"]![0]} {node["status"]} {node["leads"]}"),
+            Is.EquivalentTo((string[])["coordinator up true", "aggregator up false"]));
+        Assert.That(() => Ask(aggregator, new OperatorRequest.ListJobs()), Throws.TypeOf<FaultException>()
+            .With.Message.StartsWith($"FA-7102: This node does not lead the hub. The leader is {_hub}."));
+        Assert.That(((Node[])[hub, aggregator]).Select(node =>
+            node.System.Settings.Config.GetString("petabridge.cmd.host")), Is.All.EqualTo("127.0.0.1"));
+    }
+
+    [Test]
+    public async Task An_aggregator_that_dies_in_the_middle_of_a_round_costs_neither_the_round_nor_its_model()
+    {
+        var job = _federation.WriteJob(keys: "training { rounds = 12 }");
+        var hub = await StartHub();
+        var aggregator = await StartAggregator(hub);
+        var opened = LogLine.Of(aggregator.System, "Round small#4: its sum is opened here");
+        var lost = LogLine.Of(hub.System, "is lost, the session goes on here");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+
+        await opened;
+        ((ExtendedActorSystem)aggregator.System).Abort();
+
+        await lost;
+        await EndsWithTheModelOf(job, hub);
+        Assert.That((await Ask(hub, new OperatorRequest.ListRounds()))["failedAttempts"]!.AsArray(), Is.Empty);
+    }
+
+    private Task<Node> StartHub(string cluster = "") => _federation.StartHub(
+        $"job = small.conf, patience = 60s\ncluster {{ nodes = [\"{_hub}\"], self = \"{_hub}\", stable-after = 1s\n"
+            + $"{cluster} }}");
+
+    // Starts an aggregator and waits until the hub's leader knows about it.
+    private async Task<Node> StartAggregator(Node hub)
+    {
+        var file = _federation.Office.PathOf("hub", "aggregator.conf");
+        File.WriteAllText(file, $$"""
+            node {
+              role = hub, data = aggregator, hub.management.port = off
+              identity { kit = "kit", key = "hub.key" }
+              hub.cluster {
+                nodes = ["{{_hub}}"], self = "127.0.0.1:{{FreePorts.Reserve()}}", roles = [aggregator]
+              }
+            }
+            """);
+        var node = await SmallFederation.StartNode(NodeFile.Read(file));
+        _nodes.Add(node);
+        var cluster = Akka.Cluster.Cluster.Get(hub.System);
+        var isUp = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        hub.System.ActorOf(Props.Create<Watcher>(isUp));
+        await isUp.Task.WaitAsync(Patience);
+        Assert.That(cluster.State.Members.Count, Is.EqualTo(2));
+        return node;
+    }
+
+    private string Member() =>
+        $"attachment = member\ncluster {{ nodes = [\"{_hub}\"], self = \"127.0.0.1:{FreePorts.Reserve()}\" }}";
+
+    private async Task EndsWithTheModelOf(string job, Node hub)
+    {
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));
+    }
+
+    private static async Task<JsonNode> Ask(Node hub, OperatorRequest request)
+    {
+        await foreach (var reply in OperatorPalette.RunAsync(hub.Operators!, request, CancellationToken.None))
+            return reply.Document;
+        throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
+    }
+
+    /// <summary>Waits until an aggregator is up.</summary>
+    private sealed class Watcher : ReceiveActor
+    {
+        public Watcher(TaskCompletionSource isUp)
+        {
+            Akka.Cluster.Cluster.Get(Context.System).Subscribe(Self, typeof(Akka.Cluster.ClusterEvent.MemberUp));
+            Receive<Akka.Cluster.ClusterEvent.CurrentClusterState>(state => See(state.Members));
+            Receive<Akka.Cluster.ClusterEvent.MemberUp>(up => See([up.Member]));
+
+            void See(IEnumerable<Akka.Cluster.Member> members)
+            {
+                if (members.Any(member => member.HasRole(ClusterRole.Aggregating)
+                    && member.Status == Akka.Cluster.MemberStatus.Up))
+                    isUp.TrySetResult();
+            }
+        }
+    }
+}

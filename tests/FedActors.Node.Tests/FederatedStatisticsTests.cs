@@ -1,0 +1,294 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Akka.Actor;
+using FedActors.Actors.Operations;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Analyses;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Survival;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+using FedActors.Hosting;
+using FedActors.Simulation;
+using Microsoft.Data.Sqlite;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>Hospitals compute statistics of their patients, to prepare a job's inputs or for people to read.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class FederatedStatisticsTests : IAsyncDisposable
+{
+    // A number, a number with gaps, and a category.
+    private const string Inputs = "x, if(nr < 4, NULL, nr) AS dose, if(nr % 2 = 0, 'f', 'm') AS sex, 30 * nr + 10 AS days";
+
+    private const string Declared = "dictionary { x.maximum = 20, dose { type = number, unit = mg }, "
+        + "sex { type = category, values = [f, m] }, days.type = number }";
+    private const string Open =
+        "patients = 0, inputs { x { centre = auto, scale = auto }, dose {}, sex {} }";
+
+    private readonly SmallFederation _federation = new();
+
+    public ValueTask DisposeAsync() => _federation.DisposeAsync();
+
+    [Test]
+    public async Task A_job_that_leaves_its_inputs_open_trains_the_model_of_the_simulation()
+    {
+        var job = WriteJob(Open);
+        var hub = await _federation.StartHub("job = small.conf");
+        await StartHospitals();
+
+        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
+
+        var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
+        Assert.That(string.Join(", ", simulated.Plan.Model.Features), Is.EqualTo("dose, dose missing, sex=m, x"));
+        Assert.That(_federation.ResultOf("small"),
+            Is.EqualTo(await SmallFederation.Simulated(simulated.Plan, simulated.Trainers)));
+
+        var further = _federation.WriteJob("further", $"{Open}, {Declared}, start-from = small, training.rounds = 2");
+        Assert.That((await Submit(hub, further)).WasNew, Is.True);
+        var ended = await EndOf(hub);
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        var whole = simulated.Plan with { Training = simulated.Plan.Training with { Rounds = 5 } };
+        Assert.That(_federation.ResultOf("further"),
+            Is.EqualTo(await SmallFederation.Simulated(whole, simulated.Trainers)), "as if both jobs were one");
+    }
+
+    [TestCase("Round 3 is committed")]
+    [TestCase("Job small is done")]
+    public async Task A_survival_model_gets_the_baseline_of_the_simulation_also_if_the_hub_stops(string moment)
+    {
+        var job = WriteSurvivalJob();
+        var hub = await _federation.StartHub("job = small.conf");
+        var said = LogLine.Of(hub.System, moment);
+        await StartHospitals();
+        await said;
+        await _federation.StopAsync("hub");
+        hub = await _federation.StartHub("job = small.conf");
+        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
+
+        var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
+        var hospitals = simulated.Cohort.Hospitals.ToDictionary(one => one.Hospital,
+            IHospitalData (one) => new JobPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test)));
+        var finished = await InProcessFederation.AnalyseAsync(simulated.Submitted, AnalysisCatalog.Create, hospitals);
+        var expected = finished.State.Find<Baseline>()!;
+        Assert.That(expected.CumulativeHazard[^1], Is.Positive);
+        Assert.That($"{ExportOf(hub).Baseline?.ToJson()}", Is.EqualTo($"{expected.ToJson()}"));
+    }
+
+    private string WriteSurvivalJob()
+    {
+        var job = WriteJob("model.kind = cox");
+        File.WriteAllText(job, File.ReadAllText(job)
+            .Replace("target = y", "target { time = days, event = y }", StringComparison.Ordinal));
+        return job;
+    }
+
+    private static TrainedModel ExportOf(Node hub)
+    {
+        var answer = OperatorPalette.RunAsync(hub.Operators!, new OperatorRequest.ExportJob("small"), default)
+            .ToBlockingEnumerable().Single().Document;
+        return TrainedModel.Read(
+            answer.Deserialize<JobResult>(ResultJson.Indented)!, answer["parameters"].Deserialize<double[]>()!);
+    }
+
+    [TestCase("Round 1 is committed")]
+    [TestCase("Round 2 is committed")]
+    [TestCase("Job small begins")]
+    public async Task A_restarted_hub_ends_with_the_same_model_and_decides_its_inputs_once(string moment)
+    {
+        var job = WriteJob(Open);
+        var hub = await _federation.StartHub("job = small.conf");
+        var said = LogLine.Of(hub.System, moment);
+        await StartHospitals();
+        await said;
+        await _federation.StopAsync("hub");
+
+        var ended = await EndOf(await _federation.StartHub("job = small.conf"));
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
+        Assert.That(_federation.ResultOf("small"),
+            Is.EqualTo(await SmallFederation.Simulated(simulated.Plan, simulated.Trainers)));
+        Assert.That(Count("scheduler", "job-prepared/1"), Is.EqualTo(1));
+    }
+
+    [TestCase("paris", "if(nr < 4, NULL, nr) AS dose", "if(nr < 4, 'none', 'some') AS dose",
+        "FA-2073", "cannot take a snapshot")]
+    [TestCase("paris", "unit = mg", "unit = g", "FA-2072", "declare 'dose' differently: unit")]
+    [TestCase("berlin madrid paris", "y = 'a' AS y", "true AS y", "FA-2007", "has the same value for all patients")]
+    public async Task A_job_whose_statistics_fail_ends_with_their_cause(
+        string hospitals, string said, string other, string number, string told)
+    {
+        WriteJob($"{Open}, cohort {{ minimum = 3, attempts = 1 }}");
+        var hub = await _federation.StartHub("job = small.conf");
+        await StartHospitals((hospital, text) => hospitals.Contains(hospital, StringComparison.Ordinal)
+            ? text.Replace(said, other, StringComparison.Ordinal)
+            : text);
+
+        var ended = await EndOf(hub);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
+        Assert.That(ended.Reason, Does.StartWith(number).And.Contain(told));
+    }
+
+    [Test]
+    public async Task A_federation_describes_its_patients_as_a_simulation_does()
+    {
+        var job = WriteJob($"analysis = describe, {Open}");
+        var hub = await _federation.StartHub("job = small.conf");
+        await StartHospitals();
+
+        var ended = await EndOf(hub);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        var simulated = SimulatedJob.Describe(OptionsOf(job), CancellationToken.None).Shown;
+        Assert.That(simulated.Patients, Is.EqualTo(24));
+        Assert.That(JsonSerializer.Serialize(Described("small"), ResultJson.Indented),
+            Is.EqualTo(JsonSerializer.Serialize(simulated, ResultJson.Indented)));
+    }
+
+    [Test]
+    public async Task Hub_and_hospital_say_how_many_patients_are_left_out()
+    {
+        WriteJob(Open);
+        var hub = await _federation.StartHub("job = small.conf");
+        var said = new List<Task>
+        {
+            LogLine.Of(hub.System, "FA-4034"),
+        };
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            var file = _federation.WriteHospital(hospital, $"hospital.datasets.ward.{Declared}");
+            File.WriteAllText(file, File.ReadAllText(file).Replace("SELECT x, y = 'a'",
+                $"SELECT {Inputs}, if(nr = 5, NULL, (y = 'a')::text)", StringComparison.Ordinal));
+            var node = await _federation.StartAsync(file);
+            // The job begins when the last hospital is there.
+            if (said.Count == 1)
+                said.Add(LogLine.Of(node.System, "Patients who are left out: 1. The reason: no value in the target 'y'."));
+        }
+
+        var ended = await EndOf(hub);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        await Task.WhenAll(said);
+        Assert.That(_federation.ReadResult("small")!.Warnings.Select(warning => warning.Text),
+            Does.Contain("Some patients are left out, because they have no usable value in 'y'."));
+    }
+
+    [Test]
+    public async Task Hospitals_count_with_noise_until_their_budget_is_spent()
+    {
+        const int Patients = 600;
+        const string Noisy = """
+            analysis = describe, patients = 0
+            inputs { sex {} }
+            privacy { mode = patient-distributed, epsilon = 4, delta = 1e-6 }
+            """;
+        WriteJob(Noisy);
+        var hub = await _federation.StartHub("job = small.conf");
+        foreach (var hospital in SmallFederation.Hospitals)
+            _federation.WritePolicy(hospital, $"""
+                nominal-patients = {Patients}, modes = [patient-distributed], epsilon-per-job = 4, epsilon-lifetime = 4
+                """);
+        await StartHospitals((hospital, text) =>
+        {
+            File.WriteAllLines(_federation.Office.PathOf(hospital, "p.csv"),
+                [.. Enumerable.Range(0, Patients).Select(nr => $"{nr},{nr % 10},{(nr % 3 == 0 ? "a" : "b")}")
+                    .Prepend("nr,x,y")]);
+            return text;
+        }, SmallFederation.PrivacySection);
+
+        var ended = await EndOf(hub);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        var statistics = Described("small");
+        // The noise of a count has a deviation of about 4. A total adds the noise of 6 to 70 counts.
+        Assert.That(statistics.Records, Is.EqualTo(3 * Patients).Within(300));
+        // The numbers 0 to 9 count as the middles of their groups: 0.5 to 9.5.
+        Assert.That(statistics.Columns.Single(column => column.Column == "x").Mean, Is.EqualTo(5).Within(1.2));
+        var sex = statistics.Columns.Single(column => column.Column == "sex").Words;
+        Assert.That(sex.Select(word => word.Word), Is.EqualTo(new[] { "f", "m" }));
+        Assert.That(sex.Select(word => word.Patients), Is.EqualTo(new[] { 900, 900 }).Within(60));
+        Assert.That(sex[0].ByTarget, Is.EqualTo(new[] { 600, 300 }).Within(60));
+        foreach (var hospital in SmallFederation.Hospitals)
+            Assert.That(_federation.LedgerOf(hospital).Spent.Epsilon, Is.InRange(3.8, 4));
+
+        Assert.That((await Submit(hub, WriteJob(Noisy, "again"))).WasNew, Is.True);
+        ended = await EndOf(hub);
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
+        Assert.That(ended.Reason, Does.StartWith(FaultNumber.BudgetExhausted.Code()));
+    }
+
+    [Test]
+    public async Task A_hospital_whose_policy_does_not_allow_statistics_declines()
+    {
+        WriteJob(Open);
+        var hub = await _federation.StartHub("job = small.conf");
+        foreach (var hospital in SmallFederation.Hospitals)
+            _federation.WritePolicy(hospital,
+                $"without-noise = any-hospitals, algorithms = [{(hospital == "paris" ? "fedavg" : "fedavg, sum")}]");
+        await StartHospitals(section: SmallFederation.PrivacySection);
+
+        var ended = await EndOf(hub);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
+        Assert.That(ended.Reason,
+            Does.StartWith(FaultNumber.UpdateAgainstPolicy.Code()).And.Contain("paris").And.Contain("sum"));
+    }
+
+    private static SimulationOptions OptionsOf(string job) => new(job, null, null, [], Fresh: false);
+
+    private static Task<JobScheduler.Ended> EndOf(Node hub) =>
+        hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+
+    private static Task<JobScheduler.Accepted> Submit(Node hub, string job) => hub.Scheduler.Ask<JobScheduler.Accepted>(
+        new JobScheduler.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
+
+    // The same file is a job of the federation and of a simulation. A simulation also tests its model, here on two
+    // patients of no hospital.
+    private string WriteJob(string keys, string name = "small")
+    {
+        File.WriteAllLines(_federation.Office.PathOf("hub", "all.csv"),
+            [.. SmallFederation.Hospitals.SelectMany(hospital => SmallFederation.Rows(hospital)
+                .Select((row, nr) => $"{hospital},{nr},{row.X},{row.Y}")).Prepend("hospital,nr,x,y"),
+                ",0,1,a", ",1,2,b"]);
+        return _federation.WriteJob(name, $$"""
+            {{keys}}
+            {{Declared}}
+            data { query = "SELECT hospital, {{Inputs}}, y = 'a' AS y, false AS held_out FROM 'all.csv'" }
+            """);
+    }
+
+    /// <param name="change">Changes the text of a hospital's node file.</param>
+    private async Task StartHospitals(Func<string, string, string>? change = null, string section = "")
+    {
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            var file = _federation.WriteHospital(hospital, $"hospital.datasets.ward.{Declared}", section);
+            var text = File.ReadAllText(file).Replace("SELECT x,", $"SELECT {Inputs},", StringComparison.Ordinal);
+            File.WriteAllText(file, change?.Invoke(hospital, text) ?? text);
+            await _federation.StartAsync(file);
+        }
+    }
+
+    private PatientStatistics Described(string job) =>
+        PublishedStatistics.Read(_federation.ReadResult(job)!);
+
+    // Events in the hub's journal.
+    private long Count(string actor, string manifest)
+    {
+        using var connection =
+            new SqliteConnection($"Data Source={_federation.Office.PathOf("hub", "state", "state.db")};Mode=ReadOnly");
+        connection.Open();
+        using var command = connection.CreateCommand();
+        command.CommandText = "SELECT count(*) FROM journal WHERE persistence_id = $actor AND manifest = $manifest";
+        command.Parameters.AddWithValue("$actor", actor);
+        command.Parameters.AddWithValue("$manifest", manifest);
+        return (long)command.ExecuteScalar()!;
+    }
+}

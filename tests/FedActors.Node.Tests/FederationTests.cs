@@ -1,0 +1,382 @@
+using System.Runtime.Versioning;
+using Akka.Actor;
+using Akka.Event;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations;
+using FedActors.Actors.Provisioning;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Rounds;
+using FedActors.Hosting;
+using Microsoft.Data.Sqlite;
+using Microsoft.Extensions.Time.Testing;
+
+namespace FedActors.Hosting.Tests;
+
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class FederationTests : IAsyncDisposable
+{
+    private readonly SmallFederation _federation = new();
+
+    public ValueTask DisposeAsync() => _federation.DisposeAsync();
+
+    [Test]
+    public async Task Nodes_train_the_model_of_the_simulation()
+    {
+        var job = _federation.WriteJob();
+        var hub = await _federation.StartHub("job = small.conf");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+
+        await EndsWithTheModelOf(job, hub);
+    }
+
+    /// <summary>SCAFFOLD keeps a state from which the hospital's update can be computed.</summary>
+    [Test]
+    [UnsupportedOSPlatform("windows")]
+    public async Task Nodes_leave_no_file_that_other_users_can_read()
+    {
+        _federation.WriteJob(keys: "training.algorithm = scaffold, secure-aggregation.enabled = on");
+        // Create the folder with default permissions, as an operator may do.
+        Directory.CreateDirectory(_federation.Office.PathOf("berlin", "state"));
+        var hub = await _federation.StartHub("job = small.conf");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+
+        var states = SmallFederation.Hospitals.Append("hub").Select(site => _federation.Office.PathOf(site, "state"));
+        string[] left = [.. states.SelectMany(state =>
+            Directory.GetFileSystemEntries(state, "*", SearchOption.AllDirectories).Prepend(state))];
+        string[] some =
+            ["state", "state.db", "state.db-wal", "own", "holdout-key", "patients.json"];
+        Assert.That(left.Select(Path.GetFileName), Is.SupersetOf(some));
+        const UnixFileMode owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        // A running node still deletes files of the last round.
+        Assert.That(left.Where(path => Path.Exists(path) && (File.GetUnixFileMode(path) & ~owner) != 0), Is.Empty);
+    }
+
+    [TestCase("SELECT x,", "SELECT x AS age,", "The job needs a column 'x', which the query does not return.")]
+    [TestCase("SELECT x,", "SELECT 'x' || x AS x,", "'x' is a number in the job and a word here.")]
+    public async Task A_hospital_with_other_columns_declines_and_the_hub_hears_the_first_difference(
+        string said, string other, string told)
+    {
+        _federation.WriteJob(keys: "cohort { minimum = 3, attempts = 1 }");
+        var hub = await _federation.StartHub("job = small.conf");
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            var file = _federation.WriteHospital(hospital);
+            if (hospital == "paris")
+                File.WriteAllText(file, File.ReadAllText(file).Replace(said, other, StringComparison.Ordinal));
+            await _federation.StartAsync(file);
+        }
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+        Assert.That(ended.Reason, Does.Contain("paris").And.Contain("FA-4010").And.Contain(told));
+    }
+
+    [Test]
+    public async Task A_second_hub_does_not_start_at_the_port_of_the_first()
+    {
+        await _federation.StartHub("");
+        var second = NodeFile.Read(_federation.WriteHub("")) with { Data = _federation.Office.PathOf("other") };
+
+        var refused = Assert.ThrowsAsync<FaultException>(() => SmallFederation.StartNode(second))!;
+
+        Assert.That(refused.Faults.Single().Number, Is.EqualTo(FaultNumber.PortInUse));
+    }
+
+    [Test]
+    public async Task A_second_job_waits_for_the_hospitals_of_the_first_and_names_the_absent_one_when_it_is_submitted()
+    {
+        const string Rule = "without-noise = same-hospitals";
+        await using var federation = new SmallFederation("berlin", "madrid", "paris", "rome");
+        var first = federation.WriteJob("first");
+        var second = federation.WriteJob("second");
+        var hub = await federation.StartHub("");
+        foreach (var hospital in (string[])["berlin", "madrid", "paris", "rome"])
+            await federation.StartHospital(hospital, Rule);
+        Assert.That((await Submit(first)).Notice, Is.Null.Or.Contain("(away)"));
+        await Ended();
+
+        await federation.StopAsync("rome");
+        while ((await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(10)))
+            .Hospitals.Any(one => $"{one.Hospital}" == "rome" && one.IsAttached))
+            await Task.Yield();
+        Assert.That((await Submit(second)).Notice,
+            Does.Contain("Not there: rome (away)").And.Contain("clear-hospitals"));
+
+        await federation.StartHospital("rome", Rule);
+        await Ended();
+
+        Task<JobScheduler.Accepted> Submit(string job) => hub.Scheduler.Ask<JobScheduler.Accepted>(
+            new JobScheduler.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
+
+        async Task Ended()
+        {
+            var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+            Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        }
+    }
+
+    [Test]
+    public async Task A_hub_starts_although_its_job_needs_a_hospital_that_was_revoked()
+    {
+        _federation.WriteJob(keys: "cohort.require = [paris]");
+        _federation.Office.Federation.Revoke("paris");
+        _federation.Office.Federation.Package("hub", _federation.Office.KitOf("hub"));
+
+        var hub = await _federation.StartHub("job = small.conf");
+
+        var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(10));
+        Assert.That(view.Jobs, Is.Empty);
+    }
+
+    [Test]
+    public async Task A_connection_that_breaks_during_a_large_upload_does_not_change_the_model()
+    {
+        // 800,000 parameters: a model of 6.4 MB, a vector of half as much.
+        var job = _federation.WriteJob("large", """
+            secure-aggregation.enabled = on, cohort.minimum = 3
+            training { rounds = 1, local-steps = 1 }
+            model { kind = mlp, hidden = [1000, 800] }
+            target { column = y, centre = 0, scale = 1 }
+            """);
+        // Each hospital gets the model, sends its vector and gets the open sum. The break comes in the middle of a vector.
+        const int Vector = 4 * 800_000, Models = 3 * 2 * Vector;
+        using var link = new Link { Port = _federation.Office.Port, CutAt = Models + Vector / 2 };
+        link.Listen();
+        var hub = await _federation.StartHub($"listen = \"{Link.Behind}\", job = large.conf");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+
+        await EndsWithTheModelOf(job, hub);
+
+        Assert.That(link.Carried, Is.InRange(Models + 6 * Vector, 1.1 * (Models + 6 * Vector)));
+    }
+
+    [Test]
+    public async Task A_job_does_not_overtake_the_job_that_it_starts_from()
+    {
+        await using var federation = new SmallFederation([.. SmallFederation.Hospitals, "rome"]);
+        federation.WriteJob("small", "cohort.require = [rome]");
+        var further = federation.WriteJob("further", "start-from = small");
+        var hub = await federation.StartHub("job = small.conf, patience = 5s");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await federation.StartHospital(hospital);
+
+        var submit = new JobScheduler.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false);
+        await hub.Scheduler.Ask<JobScheduler.Accepted>(submit, TimeSpan.FromSeconds(60));
+
+        async Task<string> Jobs() => string.Concat(
+            (await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(60))).Jobs);
+        Assert.That(Jobs, Does.Contain("job small, which has not ended yet").After(60_000, 200));
+    }
+
+    [Test]
+    public async Task A_job_that_starts_from_an_earlier_ones_model_ends_as_if_both_were_one()
+    {
+        _federation.WriteJob();
+        var further = _federation.WriteJob("further", "start-from = small, training.rounds = 2");
+        var hub = await _federation.StartHub("job = small.conf");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+
+        var submit = new JobScheduler.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false);
+        await hub.Scheduler.Ask<JobScheduler.Accepted>(submit, TimeSpan.FromSeconds(10));
+        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+
+        var whole = _federation.WriteJob("whole", "training.rounds = 5");
+        Assert.That(_federation.ResultOf("further"), Is.EqualTo(await SmallFederation.Simulated(whole)));
+    }
+
+    [Test]
+    public async Task A_hub_put_back_from_a_copy_says_that_hospitals_are_ahead_and_goes_on_under_another_name()
+    {
+        _federation.WriteJob();
+        var lost = _federation.WriteJob("lost", "secure-aggregation.enabled = on, cohort.minimum = 3");
+        var further = _federation.WriteJob("further", "start-from = small");
+        var hub = await _federation.StartHub("job = small.conf");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+        await _federation.StopAsync("hub");
+        SqliteConnection.ClearAllPools();
+        var (database, copy) =
+            (_federation.Office.PathOf("hub", "state", "state.db"), _federation.Office.PathOf("hub", "copy.db"));
+        File.Copy(database, copy);
+        hub = await _federation.StartHub("job = small.conf");
+        await Train(lost, JobStage.Done);
+        await _federation.StopAsync("hub");
+        SqliteConnection.ClearAllPools();
+        File.Copy(copy, database, overwrite: true);
+        hub = await _federation.StartHub("job = small.conf");
+
+        var ended = await Train(lost, JobStage.Failed);
+        Assert.That(ended, Does.StartWith(FaultNumber.HubBehind.Code()));
+        await Train(further, JobStage.Done);
+
+        async Task<string> Train(string job, JobStage stage)
+        {
+            await hub.Scheduler.Ask<JobScheduler.Accepted>(
+                new JobScheduler.Submit(await File.ReadAllTextAsync(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
+            var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+            Assert.That(ended.Stage, Is.EqualTo(stage), ended.Reason);
+            return ended.Reason;
+        }
+    }
+
+    [TestCase("start-from = nobody", TestName = "A_job_that_starts_from_one_the_hub_does_not_have_is_refused")]
+    [TestCase("start-from = small, model { kind = mlp }",
+        TestName = "A_job_that_starts_from_one_with_other_layers_is_refused")]
+    public async Task A_job_is_refused_that_starts_from(string keys)
+    {
+        _federation.WriteJob();
+        var further = _federation.WriteJob("further", keys);
+        var hub = await _federation.StartHub("job = small.conf");
+
+        var refused = await hub.Scheduler.Ask<JobScheduler.Refused>(
+            new JobScheduler.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false),
+            TimeSpan.FromSeconds(10));
+
+        Assert.That(refused.Faults.Select(fault => fault.Number), Is.EqualTo(new[] { FaultNumber.NoModelToStartFrom }));
+    }
+
+    [Test]
+    public async Task Hospitals_evaluate_on_the_patients_they_keep_back_and_the_hub_sees_the_sum()
+    {
+        _federation.WriteJob(keys: """
+            secure-aggregation.enabled = on
+            cohort.minimum = 3
+            evaluation { every = 1, minimum-patients = 1 }
+            """);
+        var hub = await _federation.StartHub("job = small.conf");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital, heldOut: "nr % 2 = 0");
+        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+
+        var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(
+            new JobScheduler.Ask("small", new JobProtocol.RecordsWanted()), TimeSpan.FromSeconds(10));
+
+        var kept = SmallFederation.Hospitals
+            .SelectMany(hospital => SmallFederation.Rows(hospital).Where((_, row) => row % 2 == 0)).ToArray();
+        var initial = records.Committed[0].ByHospitals!;
+        Assert.That((initial.Hospitals, initial.N, initial.Positives),
+            Is.EqualTo((3, (long)kept.Length, (long)kept.Count(row => row.Y == "a"))));
+        Assert.That(initial.LogLoss, Is.EqualTo(Math.Log(2)).Within(1e-3), "the initial model predicts 0.5");
+        Assert.That(records.Committed.Select(record => record.TotalWeight), Is.All.EqualTo(12),
+            "the other patients are used for training");
+    }
+
+    [Test]
+    [Platform(Include = "Linux")]
+    [SupportedOSPlatform("linux")]
+    [Category(Needs.Programs)]
+    public async Task A_hub_on_PostgreSQL_trains_the_same_model_and_leaves_no_file_of_its_own()
+    {
+        using var server = Postgres.Start();
+        server.CreateDatabase("hub");
+        var job = _federation.WriteJob();
+        var hub = await _federation.StartHub("job = small.conf", server.Section("hub"));
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+
+        await EndsWithTheModelOf(job, hub);
+        Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
+            Is.EqualTo(3L));
+        Assert.That(File.Exists(_federation.Office.PathOf("hub", "state", "state.db")), Is.False);
+    }
+
+    [Test]
+    [Platform(Include = "Linux")]
+    [SupportedOSPlatform("linux")]
+    [Category(Needs.Programs)]
+    public async Task A_database_that_dies_and_comes_back_costs_the_job_nothing()
+    {
+        using var server = Postgres.Start();
+        server.CreateDatabase("hub");
+        var job = _federation.WriteJob();
+        var hub = await _federation.StartHub("job = small.conf", server.Section("hub"));
+        foreach (var hospital in SmallFederation.Hospitals[..2])
+            await _federation.StartHospital(hospital);
+        server.Kill();
+        await _federation.StartHospital(SmallFederation.Hospitals[2]);
+        Assert.That(() => StorageTrouble.Of(hub.System).Now, Is.Not.Null.After(60_000, 50));
+        server.Restart();
+
+        // The job scheduler stops while its database is away, and a question in that time gets no answer.
+        Assert.That(() => _federation.ReadResult("small") is not null, Is.True.After(120_000, 100));
+        await EndsWithTheModelOf(job, hub);
+    }
+
+    [Test]
+    public async Task A_node_says_each_day_that_its_certificate_ends()
+    {
+        var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow().AddDays(70));
+        await using var berlin = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHospital("berlin")),
+            clock);
+
+        var told = LogLine.Of(berlin.System, FaultNumber.CertificateExpiresSoon.Code());
+        clock.Advance(TimeSpan.FromDays(1));
+
+        await told;
+    }
+
+    [Test]
+    public async Task A_hospital_notices_at_once_that_its_hub_went_and_calls_until_it_is_back()
+    {
+        var berlin = (await _federation.StartHospital("berlin")).System;
+        var attached = LogLine.Of(berlin, "is attached to its hub");
+        await _federation.StartHub("");
+        await attached;
+
+        var noticed = LogLine.Of(berlin, "berlin cannot reach its hub");
+        attached = LogLine.Of(berlin, "is attached to its hub");
+        await _federation.StopAsync("hub");
+        await noticed;
+        await _federation.StartHub("");
+        await attached;
+    }
+
+    // The old hub keeps running, and plays an attacker who stole the hub's key.
+    [Test]
+    public async Task A_hospital_leaves_a_hub_whose_key_was_replaced_and_does_not_return_to_it()
+    {
+        var (office, berlin) = (_federation.Office, (await _federation.StartHospital("berlin")).System);
+        var attached = LogLine.Of(berlin, "is attached to its hub");
+        await _federation.StartHub("");
+        await attached;
+
+        var refused = LogLine.Of(berlin, "The hub's certificate does not fit this kit");
+        office.Federation.Sign(
+            CertificateAuthority.Request(office.PathOf("new-hub"), "hub"), isRotation: true, TimeSpan.FromDays(30));
+        office.Federation.Package("berlin", office.KitOf("berlin"));
+        await refused;
+    }
+
+    [Test]
+    public async Task A_slowly_copied_kit_takes_effect_when_its_last_file_arrives()
+    {
+        var (office, berlin) = (_federation.Office, (await _federation.StartHospital("berlin")).System);
+        office.Federation.Sign(office.PathOf("berlin", "berlin.csr"), isRotation: true, TimeSpan.FromDays(30));
+        office.Federation.Revoke("paris");
+        office.Federation.Package("berlin", office.PathOf("new-kit"));
+
+        foreach (var (files, expected) in new[] { ("manifest.*", "FA-7031"), ("*", "Left: paris") })
+        {
+            var said = LogLine.Of(berlin, expected);
+            foreach (var file in Directory.GetFiles(office.PathOf("new-kit"), files))
+                File.Copy(file, Path.Combine(office.KitOf("berlin"), Path.GetFileName(file)), overwrite: true);
+            await said;
+        }
+    }
+
+    private async Task EndsWithTheModelOf(string job, Node hub)
+    {
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        Assert.That(_federation.ResultOf(Path.GetFileNameWithoutExtension(job)),
+            Is.EqualTo(await SmallFederation.Simulated(job)));
+    }
+}

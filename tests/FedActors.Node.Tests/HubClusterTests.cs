@@ -1,0 +1,254 @@
+using System.Collections.Concurrent;
+using System.Runtime.Versioning;
+using Akka.Actor;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations;
+using FedActors.Core.Rounds;
+using FedActors.Hosting;
+using NUnit.Framework.Interfaces;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>A hub of three nodes on one database. The test runs all nodes in one process.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Platform(Include = "Linux")]
+[SupportedOSPlatform("linux")]
+[Parallelizable(ParallelScope.Children)]
+[Category(Needs.Programs)]
+public sealed class HubClusterTests : IAsyncDisposable
+{
+    // Over a slow link, these rounds take longer than the cluster needs to remove an unresponsive node.
+    private const int Rounds = 30;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+
+    private readonly SmallFederation _federation = new();
+    private readonly ConcurrentQueue<string> _said = new();
+
+    public async ValueTask DisposeAsync()
+    {
+        await _federation.DisposeAsync();
+        if (TestContext.CurrentContext.Result.Outcome.Status == TestStatus.Failed)
+            TestContext.Out.WriteLine(string.Join('\n', _said));
+    }
+
+    [Test]
+    public async Task A_leader_that_leaves_hands_over_and_the_model_is_the_same()
+    {
+        // Enough rounds that the job cannot finish during the handover.
+        const int Many = 100;
+        using var server = Postgres.Start();
+        server.CreateDatabase("hub");
+        var job = _federation.WriteJob(keys: $"training {{ rounds = {Many} }}");
+        var (files, hubs) = _federation.WriteHubNodes(3, "job = small.conf", "stable-after = 1s",
+            server.Section("hub"));
+        var nodes = new List<Node>();
+        foreach (var file in files)
+            nodes.Add(await StartNode(file));
+        try
+        {
+            foreach (var hospital in SmallFederation.Hospitals)
+                await StartHospital(hospital, hubs);
+
+            // Only the leader answers. The other nodes hold the request.
+            var leader = await (await Task.WhenAny(nodes.Select(Leading)));
+            var epoch = EpochOf(server);
+            await leader.DisposeAsync();
+            nodes.Remove(leader);
+            var ended = await await Task.WhenAny(
+                nodes.Select(node => node.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience)));
+
+            Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+            Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(job)));
+            Assert.That(EpochOf(server), Is.GreaterThan(epoch));
+            Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
+                Is.EqualTo((long)Many));
+            foreach (var node in nodes)
+                Assert.That(await node.Health.CheckAsync(default), Is.Empty, "A node that could take over is ready too.");
+        }
+        finally
+        {
+            foreach (var node in nodes)
+                await node.DisposeAsync();
+        }
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task A_leader_that_stops_at_once_is_replaced_and_the_model_is_the_same()
+    {
+        using var server = Postgres.Start();
+        await using var hub = await Begin(server, "stable-after = 1s");
+
+        var committed = CommittedByAnother(hub);
+        hub.Links[0].Refuse();
+        ((ExtendedActorSystem)hub.Nodes[0].System).Abort();
+        hub.Links[0].Cut();
+
+        await committed;
+        await EndsWithoutTheFirst(hub, server);
+    }
+
+    /// <summary>
+    /// A leader that is cut off keeps acting as leader for a while. Each of its writes must reach the journal before
+    /// another node takes over, or not at all.
+    /// </summary>
+    [Test]
+    [Category("Slow")]
+    public async Task A_leader_that_is_cut_off_stops_itself_and_the_model_is_the_same()
+    {
+        using var server = Postgres.Start();
+        // The leader must find both other nodes unreachable within stable-after. Otherwise it would remove them one at
+        // a time.
+        await using var hub = await Begin(server, "stable-after = 3s");
+
+        var committed = CommittedByAnother(hub);
+        foreach (var link in hub.Links)
+            link.Refuse();
+        hub.Links[0].Cut();
+
+        // The old leader keeps committing rounds. Stop one of the three hospitals so that it cannot finish the job.
+        await LogLine.Of(hub.Nodes[0].System, "is committed");
+        await _federation.StopAsync("paris");
+        // In production, the process exits when this task completes.
+        await hub.Nodes[0].System.WhenTerminated.WaitAsync(Patience);
+        await hub.Nodes[0].DisposeAsync();
+        await StartHospital("paris", hub.HubSetting);
+        await committed;
+        await EndsWithoutTheFirst(hub, server);
+    }
+
+    /// <summary>
+    /// The link to each node is slow. Heartbeats share that link with the messages of remote aggregation.
+    /// </summary>
+    [Test]
+    [Category("Slow")]
+    public async Task A_slow_link_removes_no_node_from_the_cluster()
+    {
+        using var server = Postgres.Start();
+        await using var hub = await Begin(server, "stable-after = 1s, roles = [coordinator, aggregator]");
+        var opened = hub.Nodes[1..].Select(node => LogLine.Of(node.System, "its sum is opened here")).ToArray();
+        foreach (var link in hub.Links)
+            link.BytesPerSecond = 128_000;
+
+        var ended = await hub.Nodes[0].Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
+        await await Task.WhenAny(opened);
+        Assert.That(EpochOf(server), Is.EqualTo(hub.Epoch), "the leader never changed");
+        // What 'cluster show' says, at a node that does not lead.
+        Assert.That(
+            hub.Nodes[1].Operators!.Nodes()
+                .Select(node => $"{node.Address} {node.Status} {node.IsLeader}"),
+            Is.EquivalentTo(hub.Links.Select((link, index) => $"{link.Address} up {index == 0}")));
+    }
+
+    // Starts three nodes with links that can be cut, and waits for two committed rounds. The first node leads. The
+    // other nodes connect to it, never the reverse, so all its traffic with them uses its own link.
+    private async Task<LinkedHub> Begin(Postgres server, string cluster)
+    {
+        server.CreateDatabase("hub");
+        var job = _federation.WriteJob(keys: $"training {{ rounds = {Rounds} }}");
+        Link[] links = [.. Enumerable.Range(0, 3).Select(_ => new Link()).OrderBy(link => link.Port)];
+        var (files, hubs) = _federation.WriteHubNodes(3, "job = small.conf, patience = 60s",
+            $"listen = \"{Link.Behind}\"\n{cluster}", server.Section("hub"), [.. links.Select(link => link.Address)]);
+        var hub = new LinkedHub(job, hubs, links, []);
+        foreach (var file in files)
+        {
+            var node = await StartNode(file);
+            links[hub.Nodes.Count].Listen();
+            hub.Nodes.Add(node);
+            if (hub.Nodes.Count == 1)
+                await LogLine.Of(node.System, "is JOINING itself");
+            else
+                await Leading(hub.Nodes[0]);
+        }
+        // Only nodes that are up count towards a majority. With just two up, the first would survive the split.
+        foreach (var node in hub.Nodes)
+            await ClusterMember.IsUp(node);
+        var begun = LogLine.Of(hub.Nodes[0].System, "Round 2 is committed");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await StartHospital(hospital, hubs);
+        await begun;
+        return hub with { Epoch = EpochOf(server) };
+    }
+
+    private static long EpochOf(Postgres server) => (long)server.Scalar("hub", "SELECT epoch FROM leader")!;
+
+    private async Task<Node> StartNode(string file)
+    {
+        var node = await SmallFederation.StartNode(NodeFile.Read(file));
+        LogLine.Keep(node, Path.GetFileNameWithoutExtension(file), _said);
+        return node;
+    }
+
+    private async Task StartHospital(string hospital, string section) =>
+        LogLine.Keep(await _federation.StartHospital(hospital, section), hospital, _said);
+
+    private static Task CommittedByAnother(LinkedHub hub) =>
+        Task.WhenAny(hub.Nodes[1..].Select(node => LogLine.Of(node.System, "is committed"))).Unwrap();
+
+    private static async Task EndsWithoutTheFirst(LinkedHub hub, Postgres server)
+    {
+        var ended = await await Task.WhenAny(
+            hub.Nodes[1..].Select(node => node.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience)));
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
+        Assert.That(EpochOf(server), Is.GreaterThan(hub.Epoch));
+        Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
+            Is.EqualTo((long)Rounds));
+    }
+
+    /// <param name="HubSetting">The setting that gives a hospital the hub's addresses.</param>
+    private sealed record LinkedHub(string Job, string HubSetting, Link[] Links, List<Node> Nodes) : IAsyncDisposable
+    {
+        /// <summary>The first leader's epoch.</summary>
+        public long Epoch { get; init; }
+
+        public async ValueTask DisposeAsync()
+        {
+            foreach (var node in Nodes)
+                await node.DisposeAsync();
+            foreach (var link in Links)
+                link.Dispose();
+        }
+    }
+
+    [Test]
+    public async Task A_hospital_with_a_good_certificate_gets_no_connection_among_the_hubs_nodes()
+    {
+        using var server = Postgres.Start();
+        server.CreateDatabase("hub");
+        _federation.WriteJob();
+        var (files, _) = _federation.WriteHubNodes(3, "job = small.conf", "", server.Section("hub"));
+        var plan = NodeFile.Read(files[0]);
+        await using var node = await SmallFederation.StartNode(plan);
+        var self = plan.Hub!.Cluster!.Self;
+
+        Assert.That(await _federation.Office.IsLetInAsync(self, "hub"), Is.True);
+        Assert.That(await _federation.Office.IsLetInAsync(self, "berlin"), Is.False);
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task Two_of_three_nodes_start_the_hub_although_the_first_one_is_missing()
+    {
+        using var server = Postgres.Start();
+        server.CreateDatabase("hub");
+        var (files, _) = _federation.WriteHubNodes(3, "", "", server.Section("hub"));
+        await using var second = await SmallFederation.StartNode(NodeFile.Read(files[1]));
+        await using var third = await SmallFederation.StartNode(NodeFile.Read(files[2]));
+
+        var leader = await await Task.WhenAny(Leading(second), Leading(third));
+
+        Assert.That(leader.Operators!.Nodes(), Has.Length.EqualTo(2));
+    }
+
+    private static async Task<Node> Leading(Node node)
+    {
+        await node.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), Patience);
+        return node;
+    }
+}

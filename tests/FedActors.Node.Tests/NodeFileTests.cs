@@ -1,0 +1,367 @@
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Provisioning;
+using FedActors.Actors.Site;
+using FedActors.Core.Faults;
+using FedActors.Core.SecureAggregation;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>Each configuration error is reported with a number, a key path and a hint before anything starts.</summary>
+public sealed class NodeFileTests
+{
+    private const string Query = "query = \"SELECT x, y = 'a' AS y, false AS held_out FROM 'p.csv'\"";
+    private const string Good = $"hospital {{ datasets.ward {{ {Query}\n{SmallFederation.Dictionary} }} }}";
+
+    private static readonly Office Federation = new("berlin", "paris", "madrid");
+
+    [OneTimeTearDown]
+    public static void Leave() => Federation.Dispose();
+
+    private static IEnumerable<TestCaseData> WrongFiles()
+    {
+        yield return Case("{", FaultNumber.NodeFileUnreadable, "line 1");
+        yield return Case("node { role = [", FaultNumber.NodeFileUnreadable, "line 1");
+        yield return Case("job { }", FaultNumber.UnknownKey, "job");
+        yield return Case("akka { remote { untrusted-mode = off } }", FaultNumber.UnknownKey, "akka");
+        yield return Case("", FaultNumber.MissingKey, "node.role");
+        yield return Case("node { role = hospitl }", FaultNumber.UnknownName, "node.role");
+        yield return Case("node { role = hub, hubb { } }", FaultNumber.UnknownKey, "node.hubb");
+        yield return Case("node { role = hub, tls = off }", FaultNumber.UnknownKey, "node.tls");
+        yield return Case("node { role = hub, data = [1] }", FaultNumber.WrongType, "node.data");
+        yield return Case("node { role = hub, data = \"\" }", FaultNumber.MissingKey, "node.data");
+        yield return Case("node { role = hub, identity = 3 }", FaultNumber.WrongType, "node.identity");
+        yield return Case("node { role = hub, identity { kit = \"\" } }", FaultNumber.MissingKey, "node.identity.kit");
+        yield return Case("node { role = hub, identity { key = \"\" } }", FaultNumber.MissingKey, "node.identity.key");
+        yield return Case("node { role = hub, identity { password = x } }", FaultNumber.UnknownKey,
+            "node.identity.password");
+        yield return Case("node { role = hub, storage { provider = postgres } }", FaultNumber.UnknownName,
+            "node.storage.provider");
+        yield return Case("node { role = hub, storage { provider = SQLite.MS } }", FaultNumber.UnknownName,
+            "node.storage.provider");
+        yield return Case("node { role = hub, storage { postgresql { password = x } } }", FaultNumber.UnknownKey,
+            "node.storage.postgresql.password");
+        yield return Case("node { role = hub, storage { postgresql { host = \"u:secret@db\" } } }",
+            FaultNumber.AddressMalformed, "node.storage.postgresql.host");
+        yield return Case("node { role = hub, storage { postgresql { host = \"\" } } }", FaultNumber.MissingKey,
+            "node.storage.postgresql.host");
+        yield return Case("node { role = hub, storage { postgresql { port = 0 } } }", FaultNumber.ValueOutOfRange,
+            "node.storage.postgresql.port");
+        yield return Case("node { role = hub, storage { postgresql { tls = maybe } } }", FaultNumber.WrongType,
+            "node.storage.postgresql.tls");
+        yield return Case("node { role = hub, storage { postgresql { host = db.example.org, tls = off } } }",
+            FaultNumber.DatabaseUnencrypted, "node.storage.postgresql.tls");
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\"], self = \"a:1\""), FaultNumber.HubOfTwoNodes,
+            "node.hub.cluster.nodes");
+        yield return Case(Hub("self = \"a:1\""), FaultNumber.HubOfTwoNodes, "node.hub.cluster.nodes");
+        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = []"), FaultNumber.MissingKey,
+            "node.hub.cluster.roles");
+        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = [coordinator, observer]"),
+            FaultNumber.UnknownName, "node.hub.cluster.roles");
+        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = coordinator"), FaultNumber.WrongType,
+            "node.hub.cluster.roles");
+        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = [aggregator]"), FaultNumber.NodeOfItsOwn,
+            "node.hub.cluster.self");
+        yield return Case(Hub("nodes = [\"a:1\"], roles = [aggregator]"), FaultNumber.NodeOfItsOwn,
+            "node.hub.cluster.self");
+        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", hospitals = [\"a b\"]"),
+            FaultNumber.ValueOutOfRange, "node.hub.cluster.hospitals");
+        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", hospitals = [rome, rome]"),
+            FaultNumber.DuplicateName, "node.hub.cluster.hospitals");
+        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", listen = \"0.0.0.0:1\""),
+            FaultNumber.AddressMalformed, "node.hub.cluster.listen");
+        yield return Case(Hospital("", "attachment = inside"), FaultNumber.UnknownName, "node.hospital.attachment");
+        yield return Case(Hospital("", "attachment = member"), FaultNumber.MissingKey, "node.hospital.cluster.nodes");
+        yield return Case(Member("nodes = [\"a:1\"]"), FaultNumber.NodeOfItsOwn, "node.hospital.cluster.self");
+        yield return Case(Member("nodes = [\"a:1\"], self = \"a:1\""), FaultNumber.NodeOfItsOwn,
+            "node.hospital.cluster.self");
+        yield return Case(Member("self = \"b:1\""), FaultNumber.HubOfTwoNodes, "node.hospital.cluster.nodes");
+        yield return Case(Member("nodes = [\"a:1\", \"c:1\"], self = \"b:1\""), FaultNumber.HubOfTwoNodes,
+            "node.hospital.cluster.nodes");
+        yield return Case(Member("nodes = [\"a\"], self = \"b:1\""), FaultNumber.AddressMalformed,
+            "node.hospital.cluster.nodes");
+        yield return Case(Member("nodes = [\"a:1\"], self = \"b:1\", stable-after = 2m"),
+            FaultNumber.ValueOutOfRange, "node.hospital.cluster.stable-after");
+        yield return Case(Member("nodes = [\"a:1\"], self = \"b:1\", roles = [coordinator]"),
+            FaultNumber.UnknownKey, "node.hospital.cluster.roles");
+        yield return Case(Hospital("", "cluster { nodes = [\"a:1\"], self = \"b:1\" }"),
+            FaultNumber.SettingOfAnotherRole, "node.hospital.cluster");
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"a:1\"], self = \"a:1\""), FaultNumber.HubOfTwoNodes,
+            "node.hub.cluster.nodes");
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"d:1\""), FaultNumber.NodeNotOfHub,
+            "node.hub.cluster.self");
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"]"), FaultNumber.NodeNotOfHub,
+            "node.hub.cluster.self");
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c\"], self = \"a:1\""), FaultNumber.AddressMalformed,
+            "node.hub.cluster.nodes");
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:0\"], self = \"a:1\""), FaultNumber.AddressMalformed,
+            "node.hub.cluster.nodes");
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"a:1\""), FaultNumber.HubNeedsServer,
+            "node.storage.provider");
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"a:1\", stable-after = 0s"),
+            FaultNumber.ValueOutOfRange, "node.hub.cluster.stable-after");
+        yield return Case(Hub("strategy = static-quorum"), FaultNumber.UnknownKey, "node.hub.cluster.strategy");
+        yield return Case("node { role = hub, hub { address = \"hub.example.org\" } }", FaultNumber.AddressMalformed,
+            "node.hub.address");
+        yield return Case(Hospital("", "without-noise = \"\""), FaultNumber.UnknownName, "node.hospital.without-noise");
+        yield return Case(Hospital("", "hub = [\"a b:1\"]"), FaultNumber.AddressMalformed, "node.hospital.hub");
+        yield return Case("node { role = hub, hub { listen = \"1.2.3.4:7071\" } }", FaultNumber.AddressMalformed,
+            "node.hub.listen");
+        yield return Case("node { role = hub, hub { listen = \"a b\" } }", FaultNumber.AddressMalformed,
+            "node.hub.listen");
+        yield return Case("node { role = hub, hub { listen = [1, 2] } }", FaultNumber.WrongType, "node.hub.listen");
+        yield return Case("node { role = hub, hub { patience = 30 } }", FaultNumber.WrongType, "node.hub.patience");
+        yield return Case("node { role = hub, hub { patience = 1s } }", FaultNumber.ValueOutOfRange,
+            "node.hub.patience");
+        yield return Case("node { role = hub, hub { patienc = 30s } }", FaultNumber.UnknownKey, "node.hub.patienc");
+        foreach (var listen in (string[])["0.0.0.0", "10.0.0.7", "hub.example.org", ""])
+            yield return Case($"node {{ role = hub, hub {{ management {{ listen = \"{listen}\" }} }} }}",
+                FaultNumber.EndpointNotProtected, "node.hub.management.listen");
+        yield return Case("node { role = hub, hub { management { listen = [1] } } }", FaultNumber.WrongType,
+            "node.hub.management.listen");
+        yield return Case("node { role = hub, hub { management { port = 0 } } }", FaultNumber.ValueOutOfRange,
+            "node.hub.management.port");
+        yield return Case("node { role = hub, hub { management { port = some } } }", FaultNumber.WrongType,
+            "node.hub.management.port");
+        yield return Case("node { role = hub, hub { management { password = x } } }", FaultNumber.UnknownKey,
+            "node.hub.management.password");
+        yield return Case("node { role = hub, hub { petabridge-port = off } }", FaultNumber.WrongType,
+            "node.hub.petabridge-port");
+        // 7072 is the default port for operators.
+        foreach (var port in (int[])[7071, 7072])
+            yield return Case($"node {{ role = hub, hub {{ address = \"a:7071\", cluster {{ nodes = [\"a:{port}\"], "
+                + $"self = \"a:{port}\" }} }} }}", FaultNumber.PortTakenTwice, "node.hub.cluster.self");
+        yield return Case("node { role = hub, hub { address = \"a:7071\", management.port = 7071 } }",
+            FaultNumber.PortTakenTwice, "node.hub.management.port");
+        yield return Case("node { role = hub, hub { job = [a] } }", FaultNumber.WrongType, "node.hub.job");
+        yield return Case("node { role = hub, hospital { hub = [] } }", FaultNumber.SettingOfAnotherRole,
+            "node.hospital");
+        yield return Case($"node {{ role = hospital\n{Good}\nhub {{ }} }}", FaultNumber.SettingOfAnotherRole, "node.hub");
+        yield return Case("node { role = hospital }", FaultNumber.MissingKey, "node.hospital.datasets");
+        yield return Case(Hospital("", "proxy.address = \"proxy:3128\""), FaultNumber.AddressMalformed, "node.hospital.proxy.address");
+        yield return Case(Hospital("", "proxy.address = \"http://user:secret@proxy:3128\""), FaultNumber.AddressMalformed,
+            "node.hospital.proxy.address");
+        yield return Case("node { role = hub, log = xml }", FaultNumber.UnknownName, "node.log");
+        yield return Case(Hospital("", "management { listen = 0.0.0.0, port = 7075 }"), FaultNumber.EndpointNotProtected,
+            "node.hospital.management.listen");
+        yield return Case(Hospital("", "management { port = auto }"), FaultNumber.WrongType,
+            "node.hospital.management.port");
+        yield return Case(Hospital("", "secure-sums-only = maybe"), FaultNumber.WrongType,
+            "node.hospital.secure-sums-only");
+        yield return Case(Hospital("", "secure-sum-only = on"), FaultNumber.UnknownKey,
+            "node.hospital.secure-sum-only");
+        yield return Case(Hospital(Query), FaultNumber.MissingKey, "node.hospital.datasets.ward.query");
+        yield return Case(Patients("query-file = q.sql"), FaultNumber.NotAllowedTogether,
+            "node.hospital.datasets.ward.query");
+        yield return Case(Hospital(Query, "datasets.ward.query-file = nowhere.sql"), FaultNumber.DataFileMissing,
+            "node.hospital.datasets.ward.query-file");
+        yield return Case(Patients("files = [p.csv]"), FaultNumber.UnknownKey, "node.hospital.datasets.ward.files");
+        yield return Case(Patients("source = postgresql"), FaultNumber.MissingKey,
+            "node.hospital.datasets.ward.connection-file");
+        yield return Case(Patients("source = postgresql, connection-file = nowhere"), FaultNumber.DataFileMissing,
+            "node.hospital.datasets.ward.connection-file");
+        yield return Case(Patients("sha256 { \"p.csv\" = abc }"), FaultNumber.WrongType,
+            "node.hospital.datasets.ward.sha256");
+        yield return Case(Patients("memory = 1"), FaultNumber.ValueOutOfRange, "node.hospital.datasets.ward.memory");
+        yield return Case(Patients("time-limit = 0s"), FaultNumber.ValueOutOfRange,
+            "node.hospital.datasets.ward.time-limit");
+        yield return Case(Hospital("", "privacy { policy = p.conf }"), FaultNumber.PolicyWithoutLedger,
+            "node.hospital.privacy.ledger");
+        yield return Case(Hospital("", "privacy { ledger = p.ledger }"), FaultNumber.PolicyWithoutLedger,
+            "node.hospital.privacy.policy");
+        yield return Case(Hospital("", "privacy { epsilon = 1 }"), FaultNumber.UnknownKey,
+            "node.hospital.privacy.epsilon");
+    }
+
+    [TestCaseSource(nameof(WrongFiles))]
+    public void A_wrong_node_file_is_refused_with_number_place_and_hint(string text, FaultNumber number, string place)
+    {
+        var file = Federation.PathOf("wrong.conf");
+        File.WriteAllText(file, text);
+
+        var refused = Assert.Throws<FaultException>(() => NodeFile.Read(file));
+
+        var fault = refused!.Faults.FirstOrDefault(
+            fault => fault.Number == number && fault.Where.Contains(place, StringComparison.Ordinal));
+        Assert.That(fault, Is.Not.Null, refused.Message);
+        Assert.That(fault!.Fix, Is.Not.Empty);
+        Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.BadInput));
+    }
+
+    [Test]
+    public void A_file_with_a_misspelt_role_is_judged_by_its_own_section()
+    {
+        var file = Federation.PathOf("role.conf");
+        File.WriteAllText(file, "node { role = hubb, hub { patience = soon } }");
+
+        var refused = Assert.Throws<FaultException>(() => NodeFile.Read(file))!;
+
+        Assert.That(refused.Faults.Select(fault => fault.Where),
+            Is.EquivalentTo(new[] { $"{file}: node.role", $"{file}: node.hub.patience" }), refused.Message);
+    }
+
+    [Test]
+    public void A_valid_node_file_is_read_with_absolute_paths()
+    {
+        var plan = NodeFile.Read(Federation.NodeFile("berlin", Good));
+
+        Assert.That(plan.Kit, Is.EqualTo(Federation.KitOf("berlin")));
+        Assert.That(plan.Key, Is.EqualTo(Federation.KeyOf("berlin")));
+        Assert.That(plan.Hospital!.SecureSumsOnly, Is.True);
+        Assert.That(plan.Hospital.WithoutNoise, Is.EqualTo(WithoutNoise.Refuse), "a hospital without a policy");
+    }
+
+    [Test]
+    public void A_node_file_may_allow_jobs_without_noise_and_no_other_word_does()
+    {
+        WithoutNoise Read(string rule) => NodeFile.Read(
+            Federation.NodeFile("berlin", $"{Good}\nhospital.without-noise = {rule}")).Hospital!.WithoutNoise;
+
+        Assert.That(Read("same-hospitals"), Is.EqualTo(WithoutNoise.SameHospitals));
+        Assert.That(Read("any-hospitals"), Is.EqualTo(WithoutNoise.AnyHospitals));
+        Assert.That(() => Read("off"), Throws.TypeOf<FaultException>().With.Message.Contain("FA-1007"));
+    }
+
+    [TestCase("coordinator", NodeRole.Hub)]
+    [TestCase("member", NodeRole.Hub)]
+    [TestCase("hospital", NodeRole.Hospital)]
+    [TestCase("hospital-member", NodeRole.Hospital)]
+    public void The_example_node_files_are_valid(string name, NodeRole role) =>
+        Assert.That(NodeFile.Read(Path.Combine(SampleData.Repository, "hocon", $"{name}.conf")).Role, Is.EqualTo(role));
+
+    [Test]
+    public void The_example_hub_has_separate_ports_for_hospitals_operators_and_the_cluster()
+    {
+        var hub = NodeFile.Read(Path.Combine(SampleData.Repository, "hocon", "member.conf")).Hub!;
+        var (hospitals, operators) = (hub.Address!.Port, hub.Address.Port + 1);
+
+        Assert.That(hub.Management!.Port, Is.Null, "The default is the hospitals' port plus one.");
+        Assert.That((int[])[hospitals, operators, hub.Cluster!.Self.Port], Is.Unique);
+    }
+
+    [Test]
+    public void A_missing_node_file_is_refused() =>
+        Assert.That(() => NodeFile.Read(Federation.PathOf("nowhere.conf")), Refused(FaultNumber.NodeFileMissing));
+
+    [Test]
+    public void A_node_with_the_kit_of_another_role_does_not_start()
+    {
+        var file = Federation.PathOf("hub", "as-hospital.conf");
+        File.WriteAllText(file, $"node {{ role = hospital, identity {{ key = \"hub.key\" }}\n{Good} }}");
+
+        Assert.That(() => NodeIdentity.Open(NodeFile.Read(file), TimeProvider.System),
+            Refused(FaultNumber.KitOfAnotherSite));
+    }
+
+    [TestCase(-1, ExitCode.NotReady)]
+    [TestCase(4000, ExitCode.BadInput)]
+    public void A_service_may_start_a_node_again_only_if_its_certificate_will_become_valid(int days, ExitCode exit)
+    {
+        var file = Federation.PathOf("berlin", $"clock{days}.conf");
+        File.WriteAllText(file, $"node {{ role = hospital, identity {{ key = berlin.key }}\n{Good} }}");
+        var clock = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(days));
+
+        Assert.That(Assert.Throws<FaultException>(() => NodeIdentity.Open(NodeFile.Read(file), clock))!.ExitCode,
+            Is.EqualTo(exit));
+    }
+
+    [Test]
+    public void A_node_with_the_key_of_another_does_not_start()
+    {
+        var file = Federation.PathOf("berlin", "wrong-key.conf");
+        File.WriteAllText(file, $"node {{ role = hospital, identity {{ key = \"../paris/paris.key\" }}\n{Good} }}");
+
+        Assert.That(() => NodeIdentity.Open(NodeFile.Read(file), TimeProvider.System),
+            Refused(FaultNumber.KeyOfAnother));
+    }
+
+    [TestCase(32, null)]
+    [TestCase(33, FaultNumber.NominalPatientsFarOff)]
+    public async Task A_node_whose_public_number_of_patients_is_far_from_the_true_one_does_not_start(
+        int nominal, FaultNumber? number)
+    {
+        using var office = new Office("berlin");
+        var file = office.NodeFile(
+            "berlin", $"{Good}\nhospital {{ privacy {{ policy = policy.conf, ledger = none }} }}");
+        File.WriteAllText(office.PathOf("berlin", "p.csv"), "x,y\n1,a\n2,b\n");
+        HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(office.PathOf("berlin", "none")), HoldoutKeyFile.Draw());
+        File.WriteAllText(office.PathOf("berlin", "policy.conf"),
+            $"policy {{ scope = ward, nominal-patients = {nominal} }}");
+
+        if (number is { } refusal)
+            Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)), Refused(refusal));
+        else
+            await (await SmallFederation.StartNode(NodeFile.Read(file))).DisposeAsync();
+    }
+
+    [Test]
+    public void A_node_without_the_policy_it_names_does_not_start()
+    {
+        using var office = new Office("berlin");
+        var file =
+            office.NodeFile("berlin", $"{Good}\nhospital {{ privacy {{ policy = policy.conf, ledger = none }} }}");
+        File.WriteAllText(office.PathOf("berlin", "p.csv"), "x,y\n1,a\n2,b\n");
+        HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(office.PathOf("berlin", "none")), HoldoutKeyFile.Draw());
+
+        Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)),
+            Refused(FaultNumber.PolicyMissing));
+    }
+
+    [TestCase("patients = 0", FaultNumber.JobNotForFederation)]
+    [TestCase("patients = 9, cohort { minimum = 4 }", FaultNumber.ValueOutOfRange)]
+    [TestCase("patients = 9, cohort { require = [rome] }", FaultNumber.UnknownHospital)]
+    public void A_hub_with_a_job_that_no_hospital_can_carry_out_does_not_start(string keys, FaultNumber number)
+    {
+        File.WriteAllText(Federation.PathOf("hub", "job.conf"),
+            $"job {{ name = j, dataset = ward, {SmallFederation.Dictionary}, target = y\ninputs {{ x {{ centre = 0, scale = 1 }} }}\n{keys} }}");
+        var file = Federation.NodeFile("hub", "hub { job = \"job.conf\" }");
+
+        Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)), Refused(number));
+    }
+
+    [Test]
+    public void A_hub_whose_cluster_lists_an_unknown_hospital_does_not_start()
+    {
+        var file = Federation.NodeFile("hub",
+            "hub { cluster { nodes = [\"127.0.0.1:1\"], self = \"127.0.0.1:1\", hospitals = [berlin, rome] } }");
+
+        Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)),
+            Refused(FaultNumber.UnknownHospital));
+    }
+
+    [Test]
+    public void A_hub_that_uses_the_hospitals_port_for_its_cluster_does_not_start()
+    {
+        var address = $"127.0.0.1:{Federation.Port}";
+        var file = Federation.NodeFile(
+            "hub", $"hub {{ cluster {{ nodes = [\"{address}\"], self = \"{address}\" }} }}");
+
+        Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)),
+            Refused(FaultNumber.PortTakenTwice));
+    }
+
+    [Test]
+    public void A_node_file_is_refused_as_a_job_file()
+    {
+        var file = Federation.NodeFile("berlin", Good);
+
+        Assert.That(() => JobFile.Open(file, []), Refused(FaultNumber.UnknownKey));
+    }
+
+    private static string Hub(string cluster) => $"node {{ role = hub, hub {{ cluster {{ {cluster} }} }} }}";
+
+    private static string Patients(string keys) => Hospital("", $"datasets.ward {{ {keys} }}");
+
+    private static string Member(string cluster) => Hospital("", $"attachment = member, cluster {{ {cluster} }}");
+
+    // The good file without one part, or with one more key.
+    private static string Hospital(string without, string with = "") =>
+        $"node {{ role = hospital\n{(without.Length == 0 ? Good : Good.Replace(without, ""))}\nhospital "
+            + $"{{ {with} }} }}";
+
+    private static TestCaseData Case(string text, FaultNumber number, string place) =>
+        new TestCaseData(text, number, place).SetArgDisplayNames($"{number} at {place}");
+
+    private static NUnit.Framework.Constraints.Constraint Refused(FaultNumber number) =>
+        Throws.InstanceOf<FaultException>().With.Matches<FaultException>(refused =>
+            refused.Faults.Any(fault => fault.Number == number));
+}

@@ -1,0 +1,181 @@
+using System.Net;
+using System.Runtime.Versioning;
+using System.Text.RegularExpressions;
+using Akka.Actor;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations;
+using FedActors.Actors.Storage;
+using FedActors.Actors.Transport;
+using FedActors.Core.Faults;
+using FedActors.Core.Rounds;
+using FedActors.Roles;
+using FedActors.Simulation.Rehearsals;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>What a node's management endpoint tells an operator and Prometheus.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed partial class NodeHealthTests : IAsyncDisposable
+{
+    // All nodes of a test process share its meters. No other test has hospitals with these names.
+    private static readonly string[] Hospitals = ["bonn", "oslo", "riga"];
+
+    // If you add a metric, make sure that neither its value nor its labels come from patient data.
+    private static readonly string[] Reviewed =
+    [
+        "fedactors_build_info", "fedactors_certificate_expiry_timestamp_seconds", "fedactors_disk_free_bytes", "fedactors_hospital_connected",
+        "fedactors_hub_contact_timestamp_seconds", "fedactors_privacy_epsilon_limit", "fedactors_privacy_epsilon_spent",
+        "fedactors_ready", "fedactors_round_phase", "fedactors_round_phase_duration_seconds",
+        "fedactors_round_traffic_bytes_total", "fedactors_rounds_total",
+    ];
+
+    private readonly SmallFederation _federation = new(Hospitals);
+    private readonly HttpClient _http = new();
+
+    public async ValueTask DisposeAsync()
+    {
+        _http.Dispose();
+        await _federation.DisposeAsync();
+    }
+
+    [Test]
+    public async Task Nodes_that_trained_a_job_are_ready_and_measure_nothing_of_their_patients()
+    {
+        _federation.WriteJob("small", "training.local-steps = 1\nprivacy { mode = patient-distributed, epsilon = 2 }");
+        var node = await _federation.StartHub($"job = small.conf\n{Management(out var port)}");
+        var hub = Locate(port);
+        var hospitals = new List<string>();
+        foreach (var hospital in Hospitals)
+        {
+            _federation.WritePolicy(hospital, "modes = [patient-distributed]");
+            var section = $"{SmallFederation.PrivacySection}\n{Management(out port)}";
+            await _federation.StartHospital(hospital, section);
+            hospitals.Add(Locate(port));
+        }
+        var ended = await node.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(120));
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+
+        foreach (var at in hospitals.Append(hub))
+        {
+            Assert.That(await Get(at, "livez"), Is.EqualTo((HttpStatusCode.OK, "ok\n")));
+            Assert.That(await Get(at, "readyz"), Is.EqualTo((HttpStatusCode.OK, "ok\n")));
+        }
+        var metrics = (await Get(hub, "metrics")).Text;
+        Assert.That(Metric().Matches(metrics).Select(match => match.Groups[1].Value), Is.EquivalentTo(Reviewed));
+        foreach (var hospital in Hospitals)
+            Assert.That(metrics, Does.Contain($"fedactors_hospital_connected{{hospital=\"{hospital}\"}} 1\n"));
+        foreach (var phase in (string[])
+            ["training", "advertise-keys", "share-keys", "masked-input", "consistency", "unmask", "commit"])
+            Assert.That(metrics, Does.Match($"phase_duration_seconds_count{{phase=\"{phase}\"}} [1-9]"));
+        Assert.That(metrics, Does.Match("fedactors_rounds_total{result=\"committed\"} ([3-9]|[1-9][0-9])")
+            .And.Match("fedactors_privacy_epsilon_spent{scope=\"ward\"} 2\n"));
+
+        using var fromPage = new HttpRequestMessage(HttpMethod.Get, $"{hub}metrics");
+        fromPage.Headers.Add("Origin", "http://127.0.0.1");
+        using var refused = await _http.SendAsync(fromPage);
+        Assert.That(refused.StatusCode, Is.EqualTo(HttpStatusCode.BadRequest), "a page in a browser may not read them");
+        Assert.That((await Get(hospitals[0], "fed/job/list")).Text, Does.Contain("Only a hub has commands."));
+    }
+
+    [Test]
+    public async Task A_node_whose_certificate_has_expired_is_not_ready()
+    {
+        var clock = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(DateTimeOffset.UtcNow);
+        await using var node = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHospital("bonn")), clock);
+        Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
+            Has.None.EqualTo(FaultNumber.CertificateOutOfDate));
+        clock.AdjustTime(DateTimeOffset.UtcNow.AddYears(11));
+        Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
+            Has.One.EqualTo(FaultNumber.CertificateOutOfDate));
+    }
+
+    [Test]
+    public async Task A_hospital_without_its_hub_and_its_ledger_is_not_ready_and_says_why()
+    {
+        _federation.WritePolicy("bonn", hasLedger: false);
+        await _federation.StartHospital("bonn", $"{SmallFederation.PrivacySection}\n{Management(out var port)}");
+        var at = Locate(port);
+        var heard = _federation.Office.PathOf("bonn", "state", HubConnection.HeardMark);
+
+        var (status, reasons) = await Get(at, "readyz");
+        Assert.That(status, Is.EqualTo(HttpStatusCode.ServiceUnavailable));
+        Assert.That(reasons, Does.Match("^FA-7101: The node has not reached the hub yet[^\n]+\nFA-6026: [^\n]+\n$"));
+        File.WriteAllText(heard, "");
+        Assert.That((await Get(at, "readyz")).Text, Does.StartWith("FA-6026: "));
+        File.SetLastWriteTimeUtc(heard, DateTime.UtcNow.AddMinutes(-5.5));
+        Assert.That((await Get(at, "readyz")).Text, Does.StartWith("FA-7101: The last contact with the hub was 5 min ago."));
+        Assert.That(await Get(at, "livez"), Is.EqualTo((HttpStatusCode.OK, "ok\n")), "a restart would not help");
+    }
+
+    [Test]
+    public async Task A_hospital_with_an_old_kit_is_not_ready_and_its_doctor_and_its_hub_say_why()
+    {
+        var office = _federation.Office;
+        office.Federation.Revoke("riga");
+        office.Federation.Package("hub", office.KitOf("hub"));
+        var hub = await _federation.StartHub("");
+        const string Advice = "Replace the kit of bonn";
+        var hubKnows = LogLine.Of(hub.System, Advice);
+        var bonn = await _federation.StartHospital("bonn");
+        async Task<string> Reasons() => string.Concat(await bonn.Health.CheckAsync(default));
+
+        Assert.That(Reasons, Does.Contain(Advice).After(60_000, 100));
+        await hubKnows;
+        var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromMinutes(1));
+        Assert.That(view.Hospitals.Single(one => $"{one.Hospital}" == "bonn").OtherKit, Does.Contain(Advice));
+        var findings = await new Doctor(TimeProvider.System, FedActors.Data.HospitalTrainers.Load)
+            .ExamineAsync(office.PathOf("bonn", "node.conf"));
+        Assert.That(findings.Single(one => one.Code == "FA-7040").Fix, Does.Contain(Advice));
+
+        office.Federation.Package("bonn", office.KitOf("bonn"));
+        Assert.That(Reasons, Is.Empty.After(60_000, 100));
+    }
+
+    [Test]
+    public async Task A_hub_whose_disk_is_full_or_whose_port_is_closed_is_not_ready()
+    {
+        var node = await _federation.StartHub("");
+        Assert.That(await node.Health.CheckAsync(default), Is.Empty);
+
+        await node.Services.GetRequiredService<HubRole>().DisposeAsync();
+        Assert.That((await node.Health.CheckAsync(default)).Single().What,
+            Is.EqualTo($"Hospitals cannot connect: port {_federation.Office.Port} is closed."));
+
+        StorageTrouble.Of(node.System).Begin(new IOException("database or disk is full"));
+        Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
+            Is.EqualTo((FaultNumber[])[FaultNumber.HubNotReady, FaultNumber.DiskLow]));
+    }
+
+    [Test]
+    [Platform(Include = "Linux")]
+    [SupportedOSPlatform("linux")]
+    [Category(Needs.Programs)]
+    public async Task An_idle_hub_whose_database_went_away_is_not_ready_until_it_is_back()
+    {
+        using var server = Postgres.Start();
+        server.CreateDatabase("hub");
+        var node = await _federation.StartHub("", server.Section("hub"));
+        Assert.That(await node.Health.CheckAsync(default), Is.Empty);
+
+        server.Kill();
+        Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
+            Is.EqualTo((FaultNumber[])[FaultNumber.DatabaseUnreachable]));
+        StorageTrouble.Of(node.System).Begin(new TimeoutException("An operator's command failed meanwhile."));
+        server.Restart();
+        Assert.That(await node.Health.CheckAsync(default), Is.Empty);
+    }
+
+    private static string Management(out int port) => $"management {{ port = {port = FreePorts.Reserve()} }}";
+
+    private static string Locate(int port) => $"http://127.0.0.1:{port}/";
+
+    private async Task<(HttpStatusCode Status, string Text)> Get(string at, string path)
+    {
+        using var answer = await _http.GetAsync(new Uri(at + path));
+        return (answer.StatusCode, await answer.Content.ReadAsStringAsync());
+    }
+
+    [GeneratedRegex("^# TYPE ([^ ]+)", RegexOptions.Multiline)]
+    private static partial Regex Metric();
+}

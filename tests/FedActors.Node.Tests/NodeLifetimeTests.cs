@@ -1,0 +1,88 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using FedActors.Actors.Configuration;
+using FedActors.Data;
+using FedActors.Hosting;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>How the host starts and stops a node.</summary>
+public sealed class NodeLifetimeTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    [Test]
+    public async Task A_hospital_that_is_stopped_during_its_query_does_not_wait_and_writes_nothing()
+    {
+        await using var federation = new SmallFederation();
+        var plan = NodeFile.Read(federation.WriteHospital("berlin"));
+        using var stop = new CancellationTokenSource();
+        var query = new TaskCompletionSource();
+        var trainers = HospitalTrainers.Kind with
+        {
+            Open = (_, _, _, _) =>
+            {
+                stop.Cancel();
+                query.Task.Wait();
+                return null!;
+            },
+        };
+
+        await Task.Run(() => Node.RunAsync(plan, TimeProvider.System, trainers, stop.Token)).WaitAsync(Patience);
+
+        query.SetResult();
+        Assert.That(plan.Data, Does.Not.Exist);
+    }
+
+    [TestCase(true)]
+    [TestCase(false)]
+    public async Task A_node_ignores_the_settings_of_ASP_NET_and_ends_when_its_input_closes(bool waitsForStart)
+    {
+        await using var federation = new SmallFederation();
+        // The node would fail if it tried to open this port.
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        var program = Path.Combine(AppContext.BaseDirectory, "fedactors-node.dll");
+        var start = new ProcessStartInfo("dotnet", [program, "--config", federation.WriteHub(""), "--stop-with-input"])
+        {
+            WorkingDirectory = federation.Office.PathOf("hub"),
+            RedirectStandardInput = true,
+            RedirectStandardError = true,
+        };
+        File.WriteAllText(Path.Combine(start.WorkingDirectory, "appsettings.json"), "not JSON");
+        foreach (var prefix in (string[])["", "ASPNETCORE_", "DOTNET_"])
+        {
+            start.Environment[$"{prefix}URLS"] = $"http://{taken.LocalEndpoint}";
+            start.Environment[$"{prefix}PREFERHOSTINGURLS"] = "true";
+            start.Environment[$"{prefix}Kestrel__Endpoints__More__Url"] = $"http://{taken.LocalEndpoint}";
+        }
+        using var node = Process.Start(start)!;
+        try
+        {
+            if (waitsForStart)
+                await ReadUntilListening(node).WaitAsync(Patience);
+
+            node.StandardInput.Close();
+
+            var log = await node.StandardError.ReadToEndAsync().WaitAsync(Patience);
+            await node.WaitForExitAsync();
+            Assert.That(node.ExitCode, Is.Zero, log);
+        }
+        finally
+        {
+            node.Kill();
+        }
+    }
+
+    private static async Task ReadUntilListening(Process node)
+    {
+        while (await node.StandardError.ReadLineAsync() is { } line)
+        {
+            Assert.That(line, Does.Match(@"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} (info|warning) "));
+            if (line.Contains("The management endpoint listens", StringComparison.Ordinal))
+                return;
+        }
+        Assert.Fail("The node ended before it listened.");
+    }
+}

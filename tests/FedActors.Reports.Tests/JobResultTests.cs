@@ -1,0 +1,175 @@
+using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Analyses.Validation;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Reports.Tests;
+
+/// <summary>What <c>result.json</c> says about patients, and what it must not say.</summary>
+public sealed class JobResultTests
+{
+    private const string Noise = "privacy { mode = patient-local, epsilon = 8 }, training.rounds = 10";
+
+    // The first hospital is larger than the weight cap. The sick are one in five, and one in two of the treated.
+    private const string Large = "SELECT if(i < 4800, 'a', if(i < 5400, 'b', 'c')) AS hospital, i % 2 = 0 AS treated, "
+        + "i % 20 IN (0, 2, 4, 6, 8, 1, 3) AS sick, i % 100 < 20 AS held_out FROM range(6000) t(i)";
+
+    [Test]
+    public void Without_held_out_patients_the_counts_are_uncapped_and_the_metrics_say_where_they_come_from()
+    {
+        using var job = Write(Large, "training.l2 = 0, evaluation.held-out = 0");
+
+        var result = Simulate(job);
+
+        Assert.That(ReadCounts(job), Is.EqualTo("""{"total":6000,"used":6000,"heldOut":0,"events":2100,"leftOut":[]}"""));
+        Assert.That(result.Evaluation, Is.EqualTo(new TestedPatients(HeldOut: false, 6000)));
+        Assert.That(result.Metrics!.Auroc, Is.EqualTo((5 / 7.0 + 8 / 13.0) / 2).Within(1e-12));
+        Assert.That(result.Warnings.Select(warning => warning.Code), Is.EqualTo(["FA-4081"]));
+        // The odds ratio of a table of four counts, with Woolf's interval.
+        Assert.That(ReadReport(job), Does.Contain("4.003.57 to 4.49").And.Contain("6,000 training patients"));
+        Assert.That(File.ReadAllLines(job.PathOf("out", "patients.csv")), Does.Contain("treated,yes,,3000,0.5,,"));
+    }
+
+    [Test]
+    public void Counts_are_of_persons_and_say_who_was_left_out()
+    {
+        using var job = Write("SELECT 'h' || i % 3 AS hospital, i AS patient, 20 + i // 5 AS age, i >= 250 AS held_out, "
+            + "if(i BETWEEN 50 AND 59, NULL, i % 2 = 0) AS sick FROM range(300) t(i), range(2)", "where = \"age >= 30\"");
+
+        var result = Simulate(job);
+
+        Assert.That(result.Patients! with { LeftOut = [] }, Is.EqualTo(new PatientCounts(300, 190, 50, 95, []) { Rows = 380 }));
+        Assert.That(result.Patients!.LeftOut.Select(one => $"{one.Reason}: {one.Patients}"),
+            Is.EqualTo(["where: 50", "no value in the target 'sick': 10"]));
+        Assert.That((result.Evaluation!.Patients, result.Metrics!.N), Is.EqualTo((50, 100)));
+    }
+
+    [Test]
+    public void A_hospital_without_held_out_patients_adds_no_training_patient_to_the_test()
+    {
+        using var job = Write($"SELECT * REPLACE (held_out AND hospital = 'b' AS held_out) FROM ({Large})");
+
+        Assert.That(Simulate(job).Evaluation, Is.EqualTo(new TestedPatients(HeldOut: true, 120)));
+    }
+
+    [Test]
+    public void A_small_count_is_null_and_so_is_the_total_that_would_reveal_it(
+        [Values("train", "describe")] string analysis, [Values(3, 5)] int minimum)
+    {
+        using var job = Write("SELECT 'h' || i % 3 AS hospital, 20 + i % 50 AS age, "
+            + "if(i < 3, NULL, i % 2 = 0) AS sick FROM range(300) t(i)", $"analysis = {analysis}, minimum-count = {minimum}");
+
+        var result = Simulate(job);
+
+        Assert.That(ReadCounts(job), Does.Match(minimum == 3 ? "total\":300.*patients\":3}" : "total\":null.*patients\":null"));
+        if (minimum > 3)
+            Assert.That(string.Concat(result.Warnings), Does.Not.Contain("3 of").And.Not.Contain("300"));
+    }
+
+    [TestCase(new[] { 50.0, 3, 20, 0 }, new[] { 50, double.NaN, double.NaN, 0 })]
+    [TestCase(new[] { 50.0, 3, 4 }, new[] { 50, double.NaN, double.NaN })]
+    public void A_total_does_not_reveal_its_hidden_parts(double[] parts, double[] shown) =>
+        Assert.That(new SmallCounts(5).HideParts(parts), Is.EqualTo(shown));
+
+    [Test]
+    public void A_description_has_no_open_sum_and_counts_those_that_the_filter_excludes()
+    {
+        using var job = Write("SELECT 'h' || i % 3 AS hospital, i % 2 = 0 AS sick, i >= 1000 AS late, "
+            + "i < 3 AS rare FROM range(1200) t(i)", "analysis = describe, inputs = [rare], where = \"!late\"");
+
+        var result = Simulate(job);
+
+        Assert.That(result.Patients!.LeftOut.Single(), Is.EqualTo(new LeftOutPatients("where", 200)));
+        Assert.That(File.ReadAllText(job.PathOf("out", "result.json")), Does.Not.Match(@"\b(997|498|499|0\.003)\b"));
+    }
+
+    [Test]
+    public void An_unfinished_training_warns_of_its_wrong_risks()
+    {
+        using var job = Write(Large, "training { algorithm = fedavg, rounds = 1, learning-rate = 0.001 }");
+
+        Assert.That(string.Concat(Simulate(job).Warnings), Does.Match("FA-4083.*observed risk is 35.0 %"));
+        Assert.That(ReadReport(job), Does.Contain("FA-4083"));
+    }
+
+    [Test]
+    public void With_noise_the_result_has_no_figure_that_the_budget_did_not_pay_for()
+    {
+        using var job = Write(Large, Noise);
+
+        var result = Simulate(job);
+
+        Assert.That(new object?[] { result.Patients, result.Metrics, result.Model!["threshold"] }, Is.All.Null);
+        Assert.That(result.Curves, Is.Empty);
+        Assert.That(result.Steps.Select(step => step.Name), Is.EqualTo(["train"]));
+    }
+
+    [TestCase("patient-local")]
+    [TestCase("patient-distributed, training.local-steps = 1")]
+    public void A_share_of_the_budget_pays_for_the_evaluation_and_the_ledgers_hold_the_whole_epsilon(string mode)
+    {
+        using var job = Write(Large, $"{Noise}, privacy.evaluation-share = 0.5, privacy.mode = {mode}");
+
+        var result = Simulate(job);
+
+        // These limits are about six deviations of the noise.
+        Assert.That(result.Patients!.Used, Is.EqualTo(4800).Within(120));
+        Assert.That(result.Evaluation!.Patients, Is.EqualTo(1200).Within(120));
+        Assert.That(result.Metrics!.Auroc, Is.EqualTo(0.665).Within(0.1));
+        var spent = Directory.GetFiles(job.PathOf("out.ledgers"), "*.ledger")
+            .Select(file => LedgerReading.Of(file).Ledger!.Spent).ToList();
+        Assert.That(spent.Select(one => one.Epsilon).Append(result.Privacy.Epsilon!.Value), Has.Exactly(4).InRange(7.99, 8));
+        Assert.That(spent.Select(one => one.Delta), Is.All.EqualTo(result.Privacy.Delta).Within(1e-15));
+    }
+
+    [Test]
+    public void A_job_cannot_pass_the_limit_of_a_policy_by_dividing_its_budget()
+    {
+        using var job = Write(Large, $"{Noise}, privacy {{ epsilon = 9, evaluation-share = 0.5 }}");
+
+        Assert.That(Fedactors.RunHere("simulate", job.JobFile, "--out", job.Out).Error, Does.Contain("FA-6020"));
+    }
+
+    [TestCase(4, "minimum-count")]
+    [TestCase(5, null)]
+    public void A_hospital_refuses_a_smaller_minimum_count_than_its_own(int minimum, string? rule)
+    {
+        var verdicts = PolicyRules.Check(PolicyFile.DefaultUpdates, MadeUpRun.Plan.ForSum(1) with { MinimumCount = minimum });
+
+        Assert.That(verdicts.SingleOrDefault(verdict => verdict.Refusal is not null)?.Rule, Is.EqualTo(rule));
+    }
+
+    [Test]
+    public void A_table_of_the_result_does_not_replace_the_users_file_of_patients()
+    {
+        using var job = new MadeUpJob();
+        var before = File.ReadAllText(job.PathOf("patients.csv"));
+
+        Assert.That(Fedactors.RunHere("stats", job.JobFile, "--out", job.PathOf()).Error, Does.Contain("FA-3003"));
+        Assert.That(File.ReadAllText(job.PathOf("patients.csv")), Is.EqualTo(before));
+    }
+
+    private static MadeUpJob Write(string query, string settings = "")
+    {
+        var job = new MadeUpJob();
+        File.WriteAllText(job.JobFile, $"job {{ name = trial, target = sick, data.query = \"{query}\"\n{settings}\n}}");
+        return job;
+    }
+
+    private static JobResult Simulate(MadeUpJob job)
+    {
+        var run = Fedactors.RunHere("simulate", job.JobFile, "--no-comparison", "--out", job.Out);
+        Assert.That(run.ExitCode, Is.Zero, run.Error);
+        var bytes = File.ReadAllBytes(job.PathOf("out", "result.json"));
+        var result = JobResult.Parse(bytes);
+        Assert.That(result.ToBytes(), Is.EqualTo(bytes), "an export reads the result and writes it again");
+        return result;
+    }
+
+    private static string ReadCounts(MadeUpJob job) =>
+        JsonNode.Parse(File.ReadAllText(job.PathOf("out", "result.json")))!["patients"]!.ToJsonString();
+
+    private static string ReadReport(MadeUpJob job) => ReportTests.Text(File.ReadAllText(job.PathOf("out", "report.html")));
+}

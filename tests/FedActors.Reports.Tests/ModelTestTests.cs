@@ -1,0 +1,87 @@
+using FedActors.Analyses.Validation;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Studies;
+
+namespace FedActors.Reports.Tests;
+
+/// <summary>The test from sums agrees with <see cref="RatioEstimate"/> on the rows, which agrees with R.</summary>
+public sealed class ModelTestTests
+{
+    private const int Rows = 900;
+
+    [Test]
+    public void The_AUROC_and_its_interval_are_those_of_the_rows([Values(1, 3)] int each, [Values(0.1, 6)] double spread)
+    {
+        var scores = Draw(1, Rows / each).SelectMany(score => Enumerable.Repeat(score - 0.5, each)).ToArray();
+        var risks = Array.ConvertAll(scores, score => 1 / (1 + Math.Exp(1 - spread * score)));
+        double[] labels = [.. Draw(2).Select((lot, row) => lot < risks[row] ? 1 : 0)];
+        int[] patients = [.. Enumerable.Range(0, Rows).Select(row => row / each)];
+
+        var result = Test(new Predictions(risks, Outcomes.Binary(labels)) { Patients = patients });
+
+        var metrics = result.Metrics!;
+        AssertAgree(metrics.Auroc, metrics.AurocInterval, RatioEstimate.Auroc(risks, labels, patients), 5e-4);
+        double[] found = [.. labels.Select((label, row) => risks[row] >= 0.27 ? label : 0)];
+        AssertAgree(metrics.Sensitivity, metrics.SensitivityInterval, RatioEstimate.Share(found, labels, patients));
+        Assert.That(result.FindTable("thresholds")!.Rows[2].Values[2], Is.InRange(0.9, 0.94));
+        Assert.That(result.FindCurve("calibration")!.Points.Select(point => point[1] - point[0]),
+            Has.Exactly(10).InRange(-0.15, 0.15));
+    }
+
+    [Test]
+    public void The_macro_AUROC_and_its_interval_are_those_of_the_rows()
+    {
+        double[] shares = [.. Draw(1, 3 * Rows).Chunk(3).SelectMany(own => own.Select(one => one / own.Sum()))];
+        double[] labels = [.. Draw(2).Select((lot, row) => lot < shares[3 * row] ? 0 : 1 + row % 2)];
+
+        var result = Test(new Predictions(shares, Outcomes.Class(labels, 3)));
+
+        AssertAgree(result.Metrics!.MacroAuroc, result.Metrics.MacroAurocInterval,
+            RatioEstimate.MacroAuroc(shares, labels, 3, []), 2e-4);
+        Assert.That(result.FindTable("confusion")!.Rows[0].Values.Sum(), Is.EqualTo(labels.Count(label => label == 0)));
+    }
+
+    [Test]
+    public void The_error_of_a_number_is_that_of_the_rows()
+    {
+        var rows = new Predictions(Draw(1), Outcomes.Real([.. Draw(1).Zip(Draw(2), (a, b) => a + b / 3)]));
+
+        Assert.That(Test(rows).Metrics!.Rmse, Is.EqualTo(ModelEvaluation.Of(rows).Rmse).Within(1e-12));
+        Assert.That(Test(rows).Metrics!.RSquared, Is.EqualTo(ModelEvaluation.Of(rows).RSquared).Within(1e-12));
+    }
+
+    [Test]
+    public void The_C_index_with_ties_is_that_of_all_pairs([Values] bool entersLate)
+    {
+        var hazards = Array.ConvertAll(Draw(1), lot => Math.Round(lot, 1));
+        double[] times = [.. Draw(2).Select((lot, row) => Math.Ceiling(20 * lot / (1 + hazards[row])))];
+        double[]? entries = entersLate ? [.. Draw(3).Select((lot, row) => Math.Floor(lot * times[row]))] : null;
+        var truth = Outcomes.Survival(times, Array.ConvertAll(Draw(4), Math.Round), entries: entries);
+
+        var metrics = Test(new Predictions(hazards, truth)).Metrics!;
+
+        AssertAgree(metrics.CIndex, metrics.CIndexInterval, RatioEstimate.CIndex(hazards, truth, []));
+    }
+
+    [Test]
+    public void A_patient_who_is_censored_at_the_time_of_an_event_is_still_at_risk()
+    {
+        var curve = Test(new Predictions(new double[4], Outcomes.Survival([3, 1, 2, 2], [1, 0, 1, 0]))).Curves.Single();
+
+        Assert.That(curve.Points.Where(point => double.IsInteger(point[0])),
+            Is.EqualTo((double[][])[[1, 1, 4], [2, 1 - 1 / 3.0, 3], [3, 0, 1]]));
+    }
+
+    private static double[] Draw(int seed, int count = Rows) =>
+        [.. Enumerable.Range(0, count).Select(i => Math.Abs(1e5 * Math.Sin(seed * 1e4 + i)) % 1)];
+
+    private static JobResult Test(Predictions rows)
+    {
+        var model = MadeUpRun.Plan.Model with { Outcome = rows.Truth.Kind, Classes = ["a", "b", "c"] };
+        return ModelTest.Run(MadeUpRun.Plan with { Model = model }, rows, threshold: 0.27);
+    }
+
+    private static void AssertAgree(double? value, Interval? ends, Estimate exact, double tolerance = 1e-9) =>
+        Assert.That(new[] { value!.Value, ends!.Value.Low, ends.Value.High },
+            Is.EqualTo(new[] { exact.Value, exact.Interval.Low, exact.Interval.High }).Within(tolerance));
+}

@@ -1,0 +1,123 @@
+using System.Text.RegularExpressions;
+using FedActors.Actors.Configuration;
+using FedActors.Analyses.Describe;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+using FedActors.Reports;
+
+namespace FedActors.Reports.Tests;
+
+public sealed class PatientsPageTests
+{
+    private static readonly PatientStatistics Statistics = new(5, 200, 200, [new("no", 110), new("yes", 90)],
+        [
+            new ColumnDescription("age", "years", 180, 20, 53.2, 9.6, [40, 46.1, 54.3, 59.8, 70], [50.2, 57.1], [])
+            {
+                KnownByTarget = [100, 80],
+            },
+            new ColumnDescription("smoker", "", 200, 0, 0.25, 0.43, [], [0.2, 0.31], [])
+            {
+                IsBinary = true,
+                KnownByTarget = [110, 90],
+            },
+            new ColumnDescription("pregnant", "", 200, 0, 0.02, 0.14, [], [0.01, 0.03], [])
+            {
+                IsBinary = true,
+                KnownByTarget = [110, 90],
+            },
+            new ColumnDescription("stage", "", 200, 0, double.NaN, double.NaN, [], [],
+                [new WordCount("I", 150, [90, 60]), new WordCount("II", 46, [18, 28]), new WordCount("III", 4, [2, 2])])
+            {
+                KnownByTarget = [110, 90],
+            },
+        ], null)
+    {
+        Target = "malignant",
+    };
+
+    private static readonly JobResult Empty = new("job", "describe", MadeUpRun.Hospitals)
+    {
+        MinimumCount = 5,
+        SecureAggregation = MadeUpRun.Summary.SecureAggregation,
+    };
+
+    private static readonly string Page = Render(Statistics);
+
+    [Test]
+    public void The_first_sentence_says_who_the_patients_are() => Assert.That(ReportTests.Text(Page),
+        Does.Contain("200 biopsies of 5 hospitals: 90 tumours (45.0 %) and 110 others."));
+
+    [Test]
+    public void Each_column_has_a_line_and_small_counts_are_dashes() =>
+        Assert.That(ReportTests.Table(Page, "", "All"), Is.EqualTo((string[][])
+        [
+            ["", "All", "Tumours", "Others", "Not known"],
+            ["age (years)", "5446 to 60mean 53 ± 10", "57", "50", "10.0 %"],
+            ["smoker", "25.0 %50", "31.0 %", "20.0 %", ""],
+            ["pregnant", "–", "–", "–", ""],
+            ["stage", "", "", "", ""],
+            ["I", "75.0 %150", "66.7 %", "81.8 %", ""],
+            ["II", "–", "–", "–", ""],
+            ["III", "–", "–", "–", ""],
+        ]));
+
+    [Test]
+    public void Each_class_of_the_target_has_a_column_with_its_size()
+    {
+        var age = Statistics.Columns[0] with { MediansByTarget = [50, 54, 57], KnownByTarget = [90, 50, 40] };
+        var page = Render(Statistics with { Target = "arm", Groups = [new("A", 100), new("B", 60), new("C", 40)], Columns = [age] });
+        Assert.That(ReportTests.Table(page, "", "All"), Is.EqualTo((string[][])
+        [
+            ["", "All", "arm: A", "arm: B", "arm: C", "Not known"],
+            ["biopsies", "200", "100", "60", "40", ""],
+            ["age (years)", "5446 to 60mean 53 ± 10", "50", "54", "57", "10.0 %"],
+        ]));
+    }
+
+    [TestCase(110, false)]
+    [TestCase(170, true)]
+    public void The_page_warns_if_a_patient_is_in_several_groups(int others, bool warns)
+    {
+        var visits = Statistics with { Records = 500, Groups = [new("no", others), new("yes", 90)] };
+        var page = Render(visits);
+        Assert.That(ReportTests.Text(page), Does.Contain("a patient counts once for each value"));
+        Assert.That(page.Contains("several groups", StringComparison.Ordinal), Is.EqualTo(warns));
+        Assert.That(ReportTests.Table(page, "", "All")[1][0], Is.EqualTo(warns ? "biopsies" : "age (years)"));
+    }
+
+    [Test]
+    public void A_survival_curve_is_drawn_and_described_in_words()
+    {
+        var curve = new SurvivalCurve([10, 20, 30], [0.9, 0.7, 0.5], [100, 60, 4]) { Time = "months" };
+        var page = Render(Statistics with { Groups = [], Survival = curve });
+        Assert.That(ReportTests.Text(page), Does.Contain("95 of 100 biopsies at time 5, 90 at time 10"));
+        Assert.That(Regex.Matches(page, "role=\"img\""), Has.Count.EqualTo(1));
+    }
+
+    [Test]
+    public void The_page_says_whether_the_numbers_contain_noise()
+    {
+        Assert.That(ReportTests.Text(Page), Does.Contain("No random noise").And.Contain("secure sum"));
+        var noisy = Empty with { Privacy = new ResultPrivacy("patient-distributed") { Epsilon = 1 } };
+        Assert.That(ReportTests.Text(Render(Statistics, noisy)),
+            Does.Contain("Random noise was added").And.Contain("ε ≤ 1"));
+    }
+
+    [Test]
+    public void No_name_from_outside_becomes_markup_and_nothing_is_loaded()
+    {
+        const string evil = "<b onload=\"x()\">&'";
+        var page = Render(
+            Statistics with { Columns = [Statistics.Columns[0] with { Column = evil, Unit = evil }], Target = evil },
+            story: new DataStory(evil, evil, evil, evil, evil, evil));
+        Assert.That(page, Does.Not.Contain("<b on"));
+        Assert.That(ReportTests.Text(page), Does.Contain(evil));
+        Assert.That(Regex.Matches(page, """\bsrc\s*=|href=|url\(|https?:|<script"""), Is.Empty);
+    }
+
+    private static string Render(PatientStatistics statistics, JobResult? result = null, DataStory? story = null)
+    {
+        story ??= new DataStory("Breast tumours", "tumour", "tumours", "biopsies", "CC BY 4.0", "");
+        return Pages.Render(new DescribedPatients(PublishedStatistics.Add(statistics, result ?? Empty), story, false));
+    }
+}

@@ -1,0 +1,93 @@
+using System.Numerics.Tensors;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
+using FedActors.Simulation;
+
+namespace FedActors.Simulation.Tests.Samples;
+
+/// <summary>A federation without actors or encoding. It aggregates in doubles, to test only the learning.</summary>
+internal static class BareFederation
+{
+    public static TrainingPlan FedAvg(int rounds, int localSteps = 5) =>
+        new(Algorithm.FedAvg, rounds, localSteps, 0.5, null, 1.0);
+
+    /// <summary>The parameters of the federation's exact fit.</summary>
+    /// <param name="job">Null for a logistic regression.</param>
+    public static double[] FitExactly(FederatedData data, JobPlan? job = null)
+    {
+        job ??= Job(data);
+        job = job with { Training = job.Training with { Algorithm = Algorithm.Newton, Rounds = 12 } };
+        var hospitals = data.Hospitals.Select(one =>
+            new JobPatients(one.TrainRecords!, one.TestRecords!, new TabularTrainer(one.Train)));
+        var (state, _) = DirectFederation.RunAsync(job, new ExactFit(job, _ => job), [.. hospitals]).GetAwaiter().GetResult();
+        return [.. state.Weights.Parameters];
+    }
+
+    /// <summary>The model after each round.</summary>
+    /// <param name="start">The initial model; null for a job's default.</param>
+    /// <param name="server">The strategy of a round; null for the plan's.</param>
+    public static IEnumerable<double[]> Rounds(
+        FederatedData data, TrainingPlan plan, IModel? other = null, long seed = 1, double[]? start = null,
+        Func<int, IAggregationStrategy>? server = null)
+    {
+        var model = other ?? new LogisticRegression(data.Test.Features);
+        long patients = data.Hospitals.Sum(hospital => hospital.Train.Rows);
+        var planned = AggregationStrategies.Create(plan, model.Layout, patients);
+        server ??= _ => planned;
+        var parameters = new double[model.Layout.Length];
+        model.Layout.Start(seed).CopyTo(parameters);
+        parameters = start ?? parameters;
+        var state = server(1).FirstState(parameters.Length);
+        var own = data.Hospitals.ToDictionary(
+            hospital => hospital.Hospital, _ => LocalRound.FirstOwn(plan, model, parameters));
+        var update = new double[plan.UpdateLength(model.Layout)];
+        for (var round = 1; round <= plan.Rounds; round++)
+        {
+            var mean = new double[update.Length];
+            foreach (var hospital in data.Hospitals)
+            {
+                var outcome = LocalRound.Train(plan, patients, model, parameters, state, own[hospital.Hospital],
+                    hospital.Train, RoundSeed.Of(seed, hospital.Hospital, round), update);
+                // A constraint would take longer than a small round.
+                if (outcome.HasFailed)
+                    Assert.Fail($"The training of {hospital.Hospital} failed in round {round}.");
+                TensorPrimitives.MultiplyAdd(update, (double)hospital.Train.Rows / patients, mean, mean);
+            }
+            parameters = server(round).Next(
+                parameters, state, new AggregatedUpdate(mean, patients, data.Hospitals.Length));
+            yield return parameters;
+        }
+    }
+
+    public static Metrics Judge(double[] parameters, PatientTable patients) =>
+        ModelEvaluation.Of(new LogisticRegression(patients.Features).Predict(parameters, patients));
+
+    /// <summary>The logistic regression metrics that the reference summaries list, under the same names.</summary>
+    public static Dictionary<string, Metrics> Figures(FederatedData data)
+    {
+        var baselines = Baselines.Of(data, Job(data));
+        var figures = baselines.Alone.ToDictionary(
+            one => $"LR alone {one.Hospital}", Metrics (one) => one.Metrics!, StringComparer.OrdinalIgnoreCase);
+        figures["LR pooled"] = baselines.Pooled!;
+        figures["LR ensemble-of-alone"] = baselines.Ensemble!;
+        figures["LR FedAvg R30E5"] = After(FedAvg(30));
+        figures["LR FedAvg R200E5"] = After(FedAvg(200));
+        figures["LR FedSGD R1000E1"] = After(FedAvg(1000, localSteps: 1));
+        return figures;
+
+        Metrics After(TrainingPlan plan) => Judge(Rounds(data, plan).Last(), data.Test);
+    }
+
+    /// <summary>A job on these patients; the baselines read its model and its l2.</summary>
+    public static JobPlan Job(FederatedData data) => Plans.Small() with
+    {
+        Patients = data.Hospitals.Sum(hospital => hospital.Train.Rows),
+        Model = new ModelPlan(ModelKind.LogisticRegression, data.Test.FeatureNames),
+        Training = FedAvg(1),
+    };
+}

@@ -1,0 +1,90 @@
+using Akka.Actor;
+using FedActors.Actors.Storage;
+using FedActors.Actors.Transport;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
+
+namespace FedActors.TestKit;
+
+/// <summary>
+/// A hospital's connection to a hub in the same process. It can lose 3 % of the requests, repeat 3 %, and lose the
+/// replies to 3 %.
+/// </summary>
+internal sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId hospital) : IHubClient
+{
+    private static readonly Fault Lost = new(FaultNumber.HubUnreachable, "The question or its answer is lost.", "", "");
+
+    private SplitMix64? _random;
+    private int[] _disturbed = [];
+    private int _busy;
+
+    /// <summary>Whether a request or a transfer is in flight. A long poll for mail does not count.</summary>
+    public bool IsBusy => Volatile.Read(ref _busy) > 0;
+
+    /// <param name="disturbed">Counts lost requests, repeated requests and lost replies.</param>
+    public LocalHub Disturb(ulong seed, int[] disturbed)
+    {
+        (_random, _disturbed) = (new SplitMix64(seed), disturbed);
+        return this;
+    }
+
+    public async Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+    {
+        if (question is SessionProtocol.MailWanted)
+            return await DisturbedAsync(question, stop);
+        return await CountAsync(() => DisturbedAsync(question, stop));
+    }
+
+    public Task FetchAsync(Download file, CancellationToken stop) => CountAsync(async () =>
+    {
+        if (files.Find(hospital, file.Name) is not { } bytes)
+            throw new HubException(new Fault(FaultNumber.FileNotOffered, "The hub does not offer this file.", "", ""), true);
+        await file.ReadAsync(new MemoryStream([.. bytes[file.Received..]]), bytes.Length, () => { }, stop);
+        return true;
+    });
+
+    public Task SendAsync(
+        Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
+        CancellationToken stop) => CountAsync(async () =>
+    {
+        while (true)
+        {
+            using var body = new MemoryStream();
+            for (var next = from; next < total; next = from + body.Length)
+                body.Write((await pieceAt(next, stop)).Span);
+            body.Position = 0;
+            if (await files.TakeAsync(hospital, name, from, body, stop) is not { } next2 || next2 < 0)
+                return true;
+            from = next2;
+        }
+    });
+
+    public void Dispose() { }
+
+    private async Task<T> CountAsync<T>(Func<Task<T>> work)
+    {
+        Interlocked.Increment(ref _busy);
+        try
+        {
+            return await work();
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _busy);
+        }
+    }
+
+    private async Task<IWireMessage> DisturbedAsync(SessionProtocol.IQuestion question, CancellationToken stop)
+    {
+        var fate = _random is null ? 100 : (int)(_random.NextUniform() * 100) / 3;
+        if (fate < _disturbed.Length)
+            Interlocked.Increment(ref _disturbed[fate]);
+        if (fate == 0)
+            throw new HubException(Lost);
+        if (fate == 1)
+            gateway.Tell(question, ActorRefs.Nobody);
+        var answer = await gateway.Ask<IWireMessage>(question, Timeout.InfiniteTimeSpan, stop);
+        return fate == 2 ? throw new HubException(Lost) : answer;
+    }
+}

@@ -1,0 +1,30 @@
+using Akka.Actor;
+using FedActors.Actors;
+using FedActors.Actors.Site;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.TestKit;
+
+/// <summary>Asks a hospital's training worker as its agent does.</summary>
+internal static class Training
+{
+    public static TrainingWorker.Result Run(
+        ActorSystem system, HospitalSite site, RoundProtocol.RoundOffered offer, GlobalModel model)
+    {
+        var worker = system.ActorOf(TrainingWorker.Props(site));
+        return worker.Ask<TrainingWorker.Result>(TaskFor(offer, model), Patience).Result;
+    }
+
+    public static TrainingWorker.Train TaskFor(RoundProtocol.RoundOffered offer, GlobalModel model)
+    {
+        var run = new AnalysisRun(offer.Plan, TrainingRounds.Alone(offer.Plan));
+        var step = new TrainingStep(offer.Plan, offer.Id.Round);
+        return new(offer, new RoundTask(run, State.Empty, step, offer.Cohort) { Model = model }, default);
+    }
+
+    public static ITrainer FindTrainer(this HospitalSite site) => ((TrainerData)site.Data).Trainer;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+}

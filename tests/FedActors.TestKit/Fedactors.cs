@@ -1,0 +1,174 @@
+using System.Diagnostics;
+using System.Text;
+using FedActors.Cli;
+using FedActors.CommandLine;
+using FedActors.Simulation;
+
+namespace FedActors.TestKit;
+
+/// <summary>The command line as a person runs it: a process of its own.</summary>
+public static class Fedactors
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    /// <summary>The folder that holds <c>FedActors.sln</c>.</summary>
+    public static string Root { get; } = FindRoot();
+
+    /// <summary>
+    /// Stops the runtime from recompiling hot code. Short-lived programs spend most of their time compiling, so this
+    /// saves a quarter of their CPU time. It adds a quarter for programs that really train.
+    /// </summary>
+    public static (string Name, string Value) CompileOnce { get; } = ("DOTNET_TC_CallCounting", "0");
+
+    /// <summary>Environment variables of every process that a test starts.</summary>
+    public static IReadOnlyDictionary<string, string> QuickStart { get; } = new Dictionary<string, string>
+    {
+        // Profile-guided optimisation costs more than it saves in a run of a few seconds.
+        ["DOTNET_TieredPGO"] = "0",
+        // This protection of compiled code costs a quarter of each start, and the tests start hundreds of programs.
+        ["DOTNET_EnableWriteXorExecute"] = "0",
+    };
+
+    /// <summary>Runs a command and waits for it to exit.</summary>
+    public static (int ExitCode, string Output, string Error) Run(params string[] arguments)
+    {
+        using var run = Start(arguments);
+        return run.Wait();
+    }
+
+    /// <summary>
+    /// Runs a command in this process, which saves seconds of startup. Use it to check only results and messages. Do
+    /// not use it to rerun with --fresh in the same folder: this process keeps databases open.
+    /// </summary>
+    public static (int ExitCode, string Output, string Error) RunHere(params string[] arguments)
+    {
+        // Child processes use the same working directory.
+        Environment.CurrentDirectory = Root;
+        var (output, error) = (new StringWriter(), new StringWriter());
+        var terminal = new Terminal(
+            Terminal.ConsoleOn(output, plain: true, colours: false),
+            Terminal.ConsoleOn(TextWriter.Synchronized(error), plain: true, colours: false), IsLive: false,
+            Environment.GetEnvironmentVariable, TimeProvider.System);
+        var exit = new AllCommands(terminal, SimulationRun.RunAsync, Benchmarks.All).RunAsync(arguments);
+        return (exit.GetAwaiter().GetResult(), output.ToString(), error.ToString());
+    }
+
+    public static RunningProcess Start(params string[] arguments) => Start([], arguments);
+
+    public static RunningProcess Start((string Name, string Value)[] environment, params string[] arguments) =>
+        new("dotnet", [Path.Combine(AppContext.BaseDirectory, "fedactors.dll"), .. arguments], environment);
+
+    public sealed class RunningProcess : IDisposable
+    {
+        private readonly Process _process;
+        private readonly StringBuilder _output = new();
+        private readonly StringBuilder _error = new();
+        private readonly TaskCompletionSource<int> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public RunningProcess(
+            string file, IEnumerable<string> arguments, params (string Name, string Value)[] environment)
+        {
+            var start = new ProcessStartInfo(file, arguments)
+            {
+                WorkingDirectory = Root,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            };
+            foreach (var (name, value) in QuickStart)
+                start.Environment[name] = value;
+            foreach (var (name, value) in environment)
+                start.Environment[name] = value;
+            _process = new Process { StartInfo = start, EnableRaisingEvents = true };
+            _process.Exited += (_, _) => _ended.TrySetResult(_process.ExitCode);
+            _process.OutputDataReceived += (_, line) =>
+            {
+                if (line.Data is not null)
+                    _output.AppendLine(line.Data);
+            };
+            _process.ErrorDataReceived += (_, line) =>
+            {
+                if (line.Data is null)
+                    return;
+                lock (_error)
+                    _error.AppendLine(line.Data);
+                Said?.Invoke(line.Data);
+            };
+            _process.Start();
+            _process.BeginOutputReadLine();
+            _process.BeginErrorReadLine();
+        }
+
+        /// <summary>Raised for each line of standard error.</summary>
+        public event Action<string>? Said;
+
+        /// <summary>Sends SIGKILL, so the process cannot clean up or flush.</summary>
+        public void Kill() => _process.Kill();
+
+        /// <param name="patience">The timeout; null for three minutes.</param>
+        public (int ExitCode, string Output, string Error) Wait(TimeSpan? patience = null)
+        {
+            if (!_process.WaitForExit(patience ?? Patience))
+            {
+                var threads = Threads();
+                _process.Kill();
+                Assert.Fail(
+                    $"The process did not end within {patience ?? Patience}. It said:\n{Heard}\nIts threads:\n{threads}");
+            }
+            _process.WaitForExit();
+            return (_process.ExitCode, _output.ToString(), _error.ToString());
+        }
+
+        // Returns the stacks of all threads. They are the only way to diagnose a rare hang.
+        private string Threads()
+        {
+            var start = new ProcessStartInfo("dotnet", ["dotnet-stack", "report", "--process-id", $"{Id}"])
+            {
+                WorkingDirectory = Root,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            };
+            using var tool = Process.Start(start)!;
+            var (output, error) = (tool.StandardOutput.ReadToEndAsync(), tool.StandardError.ReadToEndAsync());
+            if (tool.WaitForExit(TimeSpan.FromSeconds(30)))
+                return output.Result + error.Result;
+            tool.Kill(entireProcessTree: true);
+            return "Its runtime does not answer.";
+        }
+
+        public int Id => _process.Id;
+
+        /// <summary>Standard error until now.</summary>
+        public string Heard
+        {
+            get
+            {
+                lock (_error)
+                    return _error.ToString();
+            }
+        }
+
+        /// <summary>Returns the exit code, or null if the process did not exit in time.</summary>
+        public int? WaitQuietly(TimeSpan patience) => Ended.Wait(patience) ? Ended.Result : null;
+
+        /// <summary>The exit code, once the process has ended.</summary>
+        public Task<int> Ended => _ended.Task;
+
+        public void Dispose()
+        {
+            if (!_process.HasExited)
+                _process.Kill();
+            _process.WaitForExit(Patience);
+            // A disposed process raises no events, so complete Ended here.
+            _ended.TrySetResult(_process.ExitCode);
+            _process.Dispose();
+        }
+    }
+
+    private static string FindRoot()
+    {
+        var folder = new DirectoryInfo(AppContext.BaseDirectory);
+        while (folder is not null && !File.Exists(Path.Combine(folder.FullName, "FedActors.sln")))
+            folder = folder.Parent;
+        return folder?.FullName ?? throw new InvalidOperationException("FedActors.sln is not above the tests.");
+    }
+}

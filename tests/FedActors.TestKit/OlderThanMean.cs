@@ -1,0 +1,51 @@
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+
+namespace FedActors.TestKit;
+
+/// <summary>The share of patients who are at least as old as the mean. It needs two sums.</summary>
+public sealed class OlderThanMean(JobPlan job) : IAnalysis
+{
+    public Disclosure Limits { get; } = new(MostRounds: 2) { Columns = ["age"], IsExact = true };
+
+    public Step? NextStep(State state) => state.Sums switch
+    {
+        0 => new SumStep("mean", job, new AgesFrom(0)),
+        1 => new SumStep("count", job, new AgesFrom(state.Find<Everybody>()!.MeanAge)),
+        _ => null,
+    };
+
+    public State Fold(State state, OpenSum sum)
+    {
+        var patients = sum.Totals[0];
+        if (state.Sums == 0)
+            return state.With(new Everybody(patients, MeanAge: sum.Totals[1] / patients));
+        return state.With(new Older(patients));
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var share = state.Find<Older>()!.Patients / state.Find<Everybody>()!.Patients;
+        return result with { Terms = [new("older", share, null, null, null, null)] };
+    }
+
+    private sealed record Everybody(double Patients, double MeanAge);
+
+    private sealed record Older(double Patients);
+
+    // The hospital's half: how many patients have at least this age, and the sum of their whole years.
+    private sealed record AgesFrom(double Least) : ITableQuestion
+    {
+        public int Length => 2;
+
+        public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
+        {
+            var column = patients.Train.Table.Find("age")!;
+            var ages = patients.Train.FirstRows.Select(column.Number).Where(age => age >= Least).ToList();
+            answer.Span[0] = ages.Count;
+            answer.Span[1] = ages.Sum(Math.Floor);
+            return ValueTask.CompletedTask;
+        }
+    }
+}
