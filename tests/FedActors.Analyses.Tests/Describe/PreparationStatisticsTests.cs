@@ -8,7 +8,6 @@ using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
-using FedActors.Data.Tests.Queries;
 using MathNet.Numerics.Distributions;
 
 namespace FedActors.Analyses.Tests.Describe;
