@@ -68,7 +68,8 @@ public sealed class RehearseTests
     {
         using var job = new MadeUpJob();
 
-        AssertSameResult($"samples/{sample}/job.conf", job, "--data", SharedFolder.Path($"data/{data}"));
+        AssertSameResult($"samples/{sample}/job.conf", job, "--data", SharedFolder.Path($"data/{data}"),
+            "--set", "job.training.rounds=10");
     }
 
     [Test]
