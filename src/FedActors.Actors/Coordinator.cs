@@ -209,7 +209,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
 
     private void Open(Step step)
     {
-        if (step.Iteration > 0 && !_isModelAnnounced)
+        if (step.Iteration > 0 && !_isModelAnnounced && PlanHash.Of(step.Plan) != _planHash)
             _submitter.Tell(new JobProtocol.ModelDecided(step.Plan));
         _isModelAnnounced |= step.Iteration > 0;
         var (next, members) = (_state.Next, _hub.Hospitals.Members);
@@ -392,6 +392,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
     private void Finish()
     {
         var result = _run!.Finish(_analysis, _state.Rounds);
+        result = RoundSummary.WarnOfUninvited(result, _state.Rounds, _state.Roster);
         var bytes = result.ToBytes();
         var name = Digest.Of(bytes);
         Store($"result-{PersistenceId}", name, [.. bytes], committed: default, () =>

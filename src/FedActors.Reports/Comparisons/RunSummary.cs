@@ -69,13 +69,22 @@ public sealed record RunSummary(
     /// <summary>What a reader must know before using these numbers, one sentence each.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
 
+    /// <summary>A hash of the hospitals' patients and of all settings except the number of rounds.</summary>
+    public string SetupSha256 { get; init; } = "";
+
+    /// <summary>The most rounds that the job allowed.</summary>
+    public int PlannedRounds { get; init; }
+
     /// <summary>A hash of the test patients and of the settings that only the evaluation uses.</summary>
     public string TestSha256 { get; init; } = "";
 
     /// <summary>The held-out patients in words, and their records if there are more of them.</summary>
-    public string HeldOutText(CaseWords words) => Test.N == Patients.HeldOut
-        ? $"{Test.N:#,0} held-out {words.Case}"
-        : $"{Test.N:#,0} records of {Patients.HeldOut:#,0} held-out {words.Case}";
+    public string HeldOutText(CaseWords words) => Patients.HeldOut switch
+    {
+        0 => $"{Test.N:#,0} training records",
+        var patients when patients == Test.N => $"{Test.N:#,0} held-out {words.Case}",
+        var patients => $"{Test.N:#,0} records of {patients:#,0} held-out {words.Case}",
+    };
 
     /// <summary>Whether the run also trained other models than the federated one.</summary>
     [JsonIgnore]

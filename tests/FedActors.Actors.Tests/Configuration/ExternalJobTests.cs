@@ -73,7 +73,8 @@ public sealed class ExternalJobTests : IDisposable
     [Test]
     public void Simulating_a_submitted_job_asks_for_the_file_with_the_start_weights()
     {
-        File.WriteAllText(PathOf("hub.conf"), JobSubmission.Of(JobText(), PathOf("job.conf"), ProgramFiles.DigestOf).Text);
+        var submitted = JobSubmission.Of(JobText(), PathOf("job.conf"), ProgramFiles.DigestOf).Text;
+        File.WriteAllText(PathOf("hub.conf"), $"{JobText()}\n{submitted}");
         var options = new SimulationOptions(PathOf("hub.conf"), null, PathOf("out"), [], Fresh: false);
 
         Assert.That(() => SimulatedJob.Load(options, CancellationToken.None),

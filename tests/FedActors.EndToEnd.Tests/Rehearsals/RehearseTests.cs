@@ -7,7 +7,6 @@ using System.Text.Json.Nodes;
 using FedActors.Actors.Site;
 using FedActors.Core.Jobs;
 using FedActors.Simulation.Rehearsals;
-using FedActors.TestKit;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;
 
@@ -37,6 +36,7 @@ public sealed class RehearseTests
 
     [Category("Slow")]
     [TestCase("model.kind = cox, target { time = days, event = sick }, training { algorithm = newton, rounds = 8 }")]
+    [TestCase("training { algorithm = newton, rounds = 20, l2 = 0 }, evaluation.held-out = 0")]
     [TestCase("model.kind = mlp, training.batch-size = 8, secure-aggregation.enabled = off")]
     [TestCase("inputs { sex {}, \"*\" { centre = 40, scale = 20 } }")]
     [TestCase("training.batch-size = 8, data.query = \"SELECT hospital, sex, age, sick FROM 'patients.csv'\"")]
@@ -120,7 +120,7 @@ public sealed class RehearseTests
     [Category(Needs.Programs)]
     public void A_crashing_program_ends_the_rehearsal_although_noise_hides_the_crash_from_the_hub()
     {
-        using var job = WithProgram("crashes", $"{Noise}, privacy.declared = on");
+        using var job = WithProgram("crashes", "privacy { mode = patient-local, noise-multiplier = 5, declared = on }");
 
         Assert.That(Rehearse(job, exitCode: 1), Does.Match("FA-8001  Node (berlin|milan|paris) .*ended with code 3"));
         Assert.That(job.PathOf("out", "model.json"), Does.Not.Exist);
@@ -140,6 +140,26 @@ public sealed class RehearseTests
         var (exitCode, _, error) = rehearsal.Wait();
         Assert.That(error, Does.Contain($"FA-8001  Node {node} was killed"));
         Assert.That(exitCode, Is.EqualTo(1));
+        Assert.That(ListProcesses(job), Is.Empty);
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task An_exact_fit_gives_the_simulated_result_although_a_node_is_killed(
+        [Values("hub", "milan")] string node)
+    {
+        using var job = new MadeUpJob("training { algorithm = newton, rounds = 50 }");
+        using var rehearsal = await StartAsync(job, until: "All hospitals are connected");
+
+        using var victim = FindNode(job, node);
+        victim.Kill();
+
+        var (exitCode, _, error) = rehearsal.Wait();
+        Assert.That(exitCode, Is.Zero, error);
+        Assert.That(error, Does.Contain($"Node {node} was killed").And.Contain("started again"));
+        Fedactors.RunHere("simulate", job.JobFile, "--no-comparison", "--out", job.PathOf("simulated"));
+        Assert.That(File.ReadAllText(job.PathOf("out", "result.json")),
+            Is.EqualTo(File.ReadAllText(job.PathOf("simulated", "result.json"))));
         Assert.That(ListProcesses(job), Is.Empty);
     }
 

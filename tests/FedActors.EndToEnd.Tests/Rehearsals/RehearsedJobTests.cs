@@ -38,7 +38,7 @@ public sealed class RehearsedJobTests
 
     [TestCase("mean radius")]
     [TestCase("a.b")]
-    [TestCase("null")]
+    [TestCase("nullipara")]
     [TestCase("include")]
     [TestCase("007")]
     [TestCase("say \"${x}\" # now, {}, \\")]
