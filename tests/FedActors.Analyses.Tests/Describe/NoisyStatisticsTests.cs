@@ -154,7 +154,7 @@ public class NoisyStatisticsTests
         var input = new InputPlan(columns[0].Name) { Kind = ColumnKind.Number, Minimum = 0, Maximum = target == Survival ? 5 : 1 };
         var open = new Preparation([input], target).In(Plan.Model);
         var plan = NoisyStatistics.Plan(Plan with { Model = open });
-        var records = Tables.MadeUpColumns.RecordsOf(
+        var records = MadeUpColumns.RecordsOf(
             columns[0].Values.Length, [.. columns.Select(column => new Column(column.Name, column.Values))]);
         var sums = new double[plan.Length];
         NoisyStatistics.ClippedSum([.. plan.Questions.Cast<GroupsQuestion>()], records, records.Rows, 2, sums);

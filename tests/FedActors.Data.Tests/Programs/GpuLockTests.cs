@@ -1,5 +1,4 @@
 using FedActors.Data.Programs;
-using FedActors.Data.Tests.Queries;
 
 namespace FedActors.Data.Tests.Programs;
 

@@ -5,7 +5,6 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
-using FedActors.Data.Tests.Queries;
 
 namespace FedActors.Data.Tests.Programs;
 

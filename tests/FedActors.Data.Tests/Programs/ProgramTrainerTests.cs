@@ -14,7 +14,6 @@ using FedActors.Core.Rounds;
 using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
-using FedActors.Data.Tests.Queries;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Data.Tests.Programs;

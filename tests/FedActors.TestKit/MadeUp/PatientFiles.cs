@@ -3,7 +3,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Data.Queries;
 
-namespace FedActors.Data.Tests.Queries;
+namespace FedActors.TestKit;
 
 /// <summary>A folder with the files of a test, and queries on them.</summary>
 internal sealed class PatientFiles : IDisposable
