@@ -85,9 +85,7 @@ internal static class StatsCommand
                     "Correct the cause, then run the command again."));
             if (stage == "done")
                 break;
-            // After the count, the reason is only the hash of the sums.
-            if ((int?)shown["committed"] is null or 0 && (string?)shown["reason"] is { Length: > 0 } reason
-                && reason != last)
+            if ((string?)shown["reason"] is { Length: > 0 } reason && reason != last)
                 terminal.ProgressText.WriteLine(last = reason);
             await Task.Delay(TimeSpan.FromSeconds(1), terminal.Clock, cancel);
         }

@@ -56,10 +56,9 @@ public sealed class FederationTests : IAsyncDisposable
         Assert.That(left.Where(path => Path.Exists(path) && (File.GetUnixFileMode(path) & ~owner) != 0), Is.Empty);
     }
 
-    [TestCase("SELECT x,", "SELECT x AS age,", "The job needs a column 'x', which the query does not return.")]
-    [TestCase("SELECT x,", "SELECT 'x' || x AS x,", "'x' is a number in the job and a word here.")]
-    public async Task A_hospital_with_other_columns_declines_and_the_hub_hears_the_first_difference(
-        string said, string other, string told)
+    [TestCase("SELECT x,", "SELECT x AS age,")]
+    [TestCase("SELECT x,", "SELECT 'x' || x AS x,")]
+    public async Task A_hospital_whose_rows_break_the_dictionary_declines_and_the_hub_names_it(string said, string other)
     {
         _federation.WriteJob(keys: "cohort { minimum = 3, attempts = 1 }");
         var hub = await _federation.StartHub("job = small.conf");
@@ -71,7 +70,7 @@ public sealed class FederationTests : IAsyncDisposable
             await _federation.StartAsync(file);
         }
         var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
-        Assert.That(ended.Reason, Does.Contain("paris").And.Contain("FA-4010").And.Contain(told));
+        Assert.That(ended.Reason, Does.Contain("paris").And.Contain("FA-2073").And.Contain("data check"));
     }
 
     [Test]
@@ -151,7 +150,8 @@ public sealed class FederationTests : IAsyncDisposable
 
         await EndsWithTheModelOf(job, hub);
 
-        Assert.That(link.Carried, Is.InRange(Models + 6 * Vector, 1.1 * (Models + 6 * Vector)));
+        // Each hospital also gets the final model, to evaluate it.
+        Assert.That(link.Carried, Is.InRange(2 * Models + 6 * Vector, 2 * Models + 7 * Vector));
     }
 
     [Test]
@@ -264,8 +264,8 @@ public sealed class FederationTests : IAsyncDisposable
         Assert.That((initial.Hospitals, initial.N, initial.Positives),
             Is.EqualTo((3, (long)kept.Length, (long)kept.Count(row => row.Y == "a"))));
         Assert.That(initial.LogLoss, Is.EqualTo(Math.Log(2)).Within(1e-3), "the initial model predicts 0.5");
-        Assert.That(records.Committed.Select(record => record.TotalWeight), Is.All.EqualTo(12),
-            "the other patients are used for training");
+        Assert.That(RoundRecord.ListIterations(records.Committed).Select(record => record.TotalWeight),
+            Is.All.EqualTo(12), "the other patients are used for training");
     }
 
     [Test]

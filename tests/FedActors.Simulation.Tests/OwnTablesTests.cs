@@ -140,15 +140,16 @@ public sealed class OwnTablesTests
 
     [TestCase(40, "job.training.l2", "1")]
     [TestCase(10, "job.training.l2", "1000")]
-    [TestCase(10, "job.training.algorithm", "fedprox")]
-    public async Task Inputs_of_0_and_1_that_repeat_each_other_do_not_make_training_diverge(int count, string key, string value)
+    [TestCase(10, "job.training.proximal-mu", "0.5", "fedprox")]
+    public async Task Inputs_of_0_and_1_that_repeat_each_other_do_not_make_training_diverge(
+        int count, string key, string value, string algorithm = "fedavg")
     {
         var columns = Enumerable.Range(0, count).Select(k => $"(range % 2 = 0) != (hash(range, {k}) % 20 = 0) AS x{k}");
         var options = MadeUp($"hash(range) % 10 < if(range % 2 = 0, 3, 7) AS died, {string.Join(", ", columns)}");
         var run = await SimulationRun.RunAsync(options with
         {
             Compares = false,
-            Overrides = [new(key, value), new("job.training.proximal-mu", "0.5"), new("job.training.rounds", "20")],
+            Overrides = [new(key, value), new("job.training.algorithm", algorithm), new("job.training.rounds", "20")],
         }, new Silence(), default);
         Assert.That(run.Warning, Is.Null);
         Assert.That(run.Rounds[^1].Loss, Is.LessThan(Math.Log(2) - 0.02), "The model is no better than a coin.");
@@ -217,8 +218,8 @@ public sealed class OwnTablesTests
         await SimulationRun.RunAsync(options with { Overrides = [new("job.training.rounds", "5")] }, new Silence(), default);
         var report = Regex.Replace(File.ReadAllText(Path.Combine(_folder, "out", "report.html")), @"(<[^>]*>|\s)+", " ");
         var summary = JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "out", "summary.json")))!["patients"]!;
-        int[] patients = [300, (int)summary["trained"]!, (int)summary["heldOut"]!];
-        Assert.That(Regex.Matches(report, @"(\d+) (?:other |held-out )?patients").Select(count => count.Groups[1].Value).Distinct(),
+        int[] patients = [(int)summary["trained"]!, (int)summary["heldOut"]!];
+        Assert.That(Regex.Matches(report, @"(\d{2,}) (?:other |held-out )?patients").Select(count => count.Groups[1].Value).Distinct(),
             Is.EquivalentTo(patients.Select(count => $"{count}")));
     }
 

@@ -85,9 +85,14 @@ public sealed partial class JobScheduler
     /// <param name="PerRound">Average time for a round. Newer rounds count more. Zero before the first round.</param>
     public sealed record JobProgress(int Committed, DateTimeOffset Since, TimeSpan PerRound)
     {
-        public JobProgress After(RoundRecord record, DateTimeOffset now) => new(
-            record.Id.Round, now,
-            PerRound == TimeSpan.Zero ? record.Duration : 0.8 * PerRound + 0.2 * record.Duration);
+        /// <summary>Counts only rounds that improve the model, as <c>training.rounds</c> does.</summary>
+        public JobProgress After(RoundRecord record, DateTimeOffset now)
+        {
+            if (record.Iteration == 0)
+                return this with { Since = now };
+            var perRound = PerRound == TimeSpan.Zero ? record.Duration : 0.8 * PerRound + 0.2 * record.Duration;
+            return new JobProgress(record.Iteration, now, perRound);
+        }
     }
 
     /// <param name="LastHeard">Null if the hospital has sent nothing since the hub's start.</param>

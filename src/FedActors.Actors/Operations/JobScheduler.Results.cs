@@ -56,17 +56,19 @@ public sealed partial class JobScheduler
 
     private void EndJob(ScheduledJob job, JobStage stage, string reason, Digest? result = null)
     {
+        var rounds = _progress.GetValueOrDefault(job.Name)?.Committed ?? 0;
         var decision = (Decision<SchedulerEvent>.Accepted)_state.DecideEnd(
-            job.Name, stage, reason, _hub.Clock.GetUtcNow(), _progress.GetValueOrDefault(job.Name)?.Committed ?? 0,
-            result);
+            job.Name, stage, reason, _hub.Clock.GetUtcNow(), rounds, result);
         Record(decision.Events, () =>
         {
             _waits.Remove(job.Name);
             _rests.Remove(job.Name);
             if (_plan?.Name == job.Name)
                 (_plan, _isRunning, _isBeginning, _pause, _remembered) = (null, false, false, FirstPause, None);
-            if (stage == JobStage.Done)
-                _log.Info("Job {Job} is done after {Rounds} rounds: {Reason}", job.Name, _rounds.Count, reason);
+            if (stage == JobStage.Done && rounds > 0)
+                _log.Info("Job {Job} is done after {Rounds} rounds: {Reason}", job.Name, rounds, reason);
+            else if (stage == JobStage.Done)
+                _log.Info("Job {Job} is done: {Reason}", job.Name, reason);
             else if (stage == JobStage.Aborted)
                 _log.Warning("Job {Job} is aborted: {Reason}", job.Name, reason);
             else

@@ -78,7 +78,6 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private Digest? _start;                                                     // hash of the first model
     private bool _isRunning;
     private bool _isBeginning;                                                  // waits for answers before it trains
-    private List<RoundRecord> _rounds = [];
     private TimeSpan _pause = FirstPause;
     private Ended? _ended;
 
@@ -161,7 +160,6 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
             TryAgain($"The model to start from could not be read: {failed.Reason}"));
         Command<JobProtocol.JobStarted>(started =>
         {
-            _rounds = [.. started.Committed];
             _waits.Remove(started.Job);
             _required.Remove(started.Job);
             _leftOut.Remove(started.Job);
@@ -170,7 +168,6 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         Command<JobProtocol.RoundReported>(reported =>
         {
             var record = reported.Record;
-            _rounds.Add(record);
             _pause = FirstPause;
             NodeMetrics.Count(record);
             if (_progress.TryGetValue(record.Id.Job, out var progress))

@@ -27,7 +27,7 @@ public sealed class FolderTests
     [TestCase("FedActors.Core", "FedActors.Core",
         "Faults Numerics Identity Jobs Privacy Aggregation SecureAggregation Evaluation Studies Rounds")]
     [TestCase("FedActors.Analyses", "FedActors.Analyses",
-        "Numerics Tables Formulas Models Describe Training Regression Survival Export .")]
+        "Numerics Tables Formulas Models Describe Training Regression Survival Validation Export .")]
     [TestCase("FedActors.Data", "FedActors.Data", "Queries Drafting Programs .")]
     [TestCase("FedActors.Actors", "FedActors.Actors",
         "Configuration Logs Storage Site . Provisioning Transport Operations")]

@@ -127,6 +127,6 @@ public sealed class FailoverTests : IAsyncDisposable
         if (!_federation.WasSaid(end))
             await _federation.WhoSaysAsync(end, nodes);
         Assert.That(_federation.Account().Lost, Is.Empty);
-        Assert.That(_federation.Count("round-committed/1"), Is.EqualTo(_rounds));
+        Assert.That(_federation.CountTrainingCommits(), Is.EqualTo(_rounds));
     }
 }

@@ -43,7 +43,7 @@ public sealed class FullDiskTests
 
         await federation.WhoSaysAsync(
             $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", "hub");
-        Assert.That(federation.Count("round-committed/1"), Is.EqualTo(Rounds));
+        Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
         Assert.That(federation.Account().Lost, Is.Empty);
     }
 

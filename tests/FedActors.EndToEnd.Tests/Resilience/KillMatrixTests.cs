@@ -86,7 +86,8 @@ public sealed class KillMatrixTests
                 var kept = Rows(Path.Combine(folder, run));
                 var lines = File.ReadAllLines(Path.Combine(folder, run + ".acknowledged"));
                 acknowledged += lines.Length;
-                Assert.That(kept.Values.Count(manifest => manifest == "round-committed/1"), Is.EqualTo(Rounds));
+                Assert.That(kept.Values.Count(manifest => manifest == "round-committed/1"), Is.EqualTo(Rounds + 5),
+                    "the training, prepare, check, patients, and evaluate twice");
                 // An event that was acknowledged twice counts as lost: the journal lost it and reused its number.
                 lost.AddRange(lines.Where(line => !kept.Remove(line)));
             }

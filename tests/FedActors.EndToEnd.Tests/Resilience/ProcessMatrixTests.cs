@@ -431,7 +431,8 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
 
     private void AssertNothingLost(int rounds)
     {
-        Assert.That(_federation.Count("round-committed/1"), Is.EqualTo(rounds), "one commit a round");
+        var others = _federation.ReadResult("small")!.Steps.Where(step => step.Name != "train").Sum(step => step.Rounds);
+        Assert.That(_federation.Count("round-committed/1"), Is.EqualTo(rounds + others), "one commit a round");
         var (acknowledged, lost) = _federation.Account();
         TestContext.Progress.WriteLine(
             $"{_cells} kills or stops, {acknowledged} acknowledged events, {lost.Count} lost, "

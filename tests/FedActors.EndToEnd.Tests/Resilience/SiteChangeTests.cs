@@ -56,7 +56,7 @@ public sealed class SiteChangeTests
 
         await federation.WhoSaysAsync(
             $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", "hub");
-        Assert.That(federation.Count("round-committed/1"), Is.EqualTo(Rounds));
+        Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
         Assert.That(federation.Account().Lost, Is.Empty);
     }
 
@@ -89,7 +89,7 @@ public sealed class SiteChangeTests
 
         await federation.WhoSaysAsync($"is done after {Rounds} rounds", "hub");
         Assert.That(federation.HeardOf("hub"), Does.Contain("is committed with 5 hospitals"));
-        Assert.That(federation.Count("round-committed/1"), Is.EqualTo(Rounds));
+        Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
         Assert.That(federation.Count("roster-changed/1"), Is.EqualTo(2));
         Assert.That(federation.Account().Lost, Is.Empty);
 
@@ -134,7 +134,7 @@ public sealed class SiteChangeTests
         await isBack;
 
         await federation.WhoSaysAsync($"is done after {Rounds} rounds", "hub");
-        Assert.That(federation.Count("round-committed/1"), Is.EqualTo(Rounds));
+        Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
         Assert.That(federation.Account().Lost, Is.Empty);
     }
 }

@@ -92,6 +92,16 @@ public static partial class OperatorPalette
         string ReasonOf(JobScheduler.JobView job) => RoundReport.Reason(view, job, storage);
     }
 
+    private static string DescribeMethod(JobPlan plan)
+    {
+        if (plan.Model.Kind == ModelKind.None)
+            return $"Analysis: {plan.Analysis}";
+        if (plan.IsExactFit)
+            return "An exact fit, with all of its hospitals in each round";
+        return $"{plan.LastRound} rounds of {Names.Of(plan.Training.Algorithm)}, at least {plan.Cohort.Minimum} "
+            + "hospitals in each";
+    }
+
     private static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowJob request, CancellationToken cancel)
     {
         var job = await hub.JobAsync(request.Name, cancel);
@@ -111,15 +121,14 @@ public static partial class OperatorPalette
         if (job.Plan is { } plan)
             lines.AddRange(
             [
-                $"{plan.LastRound} rounds of {Names.Of(plan.Training.Algorithm)}, at least {plan.Cohort.Minimum} "
-                    + "hospitals in each",
+                DescribeMethod(plan),
                 $"Secure sums: {(plan.SecureAggregation.Enabled ? "on" : "off: the hub can read every update")}",
                 $"Privacy: {Names.Of(plan.Privacy.Mode)}",
                 $"Plan hash {PlanHash.Of(plan)}",
             ]);
         lines.Add(
             $"Committed: {records.Committed.Length} rounds. Failed attempts: {records.Failures.Length}");
-        if (!records.Committed.IsEmpty)
+        if (records.Committed.Any(record => record.Iteration > 0))
             lines.Add($"Newest model: {records.Committed[^1].Model}");
         var trained = RoundRecord.ListIterations(records.Committed);
         var result = await DescribeAsync(hub, job, records.Committed, cancel);

@@ -314,12 +314,14 @@ public static class RoundReport
     /// </summary>
     public static string Progress(JobScheduler.JobView job, DateTimeOffset now)
     {
-        if (job is not { Progress: { } progress, Plan.LastRound: var last })
+        if (job is not { Progress: { } progress, Plan: { Model.Kind: not ModelKind.None } plan })
             return "";
         var each = progress.PerRound == TimeSpan.Zero ? "" : $", {Seconds(progress.PerRound)} a round";
-        return job.Stage == JobStage.Running && progress.Committed < last
-            ? $"round {progress.Committed + 1} of {last} for {Seconds(now - progress.Since)}{each}"
-            : $"{progress.Committed} of {last} rounds{each}";
+        // An exact fit stops at convergence, far below its limit.
+        var ofAll = plan.IsExactFit ? "" : $" of {plan.LastRound}";
+        return job.Stage == JobStage.Running && progress.Committed < plan.LastRound
+            ? $"round {progress.Committed + 1}{ofAll} for {Seconds(now - progress.Since)}{each}"
+            : $"{progress.Committed}{ofAll} rounds{each}";
     }
 
     private static string Seconds(TimeSpan time) => time switch
