@@ -125,6 +125,15 @@ public sealed class JobResultTests
     }
 
     [Test]
+    public void Coefficients_that_no_sum_has_checked_come_with_a_warning()
+    {
+        using var job = Write(Large, Noise);
+
+        Assert.That(Simulate(job).Warnings.Select(warning => warning.Code), Does.Contain("FA-4088"));
+        Assert.That(ReadReport(job), Does.Contain("FA-4088"));
+    }
+
+    [Test]
     public void A_job_cannot_pass_the_limit_of_a_policy_by_dividing_its_budget()
     {
         using var job = Write(Large, $"{Noise}, privacy {{ epsilon = 9, evaluation-share = 0.5 }}");

@@ -139,6 +139,11 @@ internal sealed class FitReport(JobPlan plan, double[] point, Search? search, Pr
                 + "predicted perfectly. Leave the input out, join rare values, or set training.l2 above 0.");
         if (CheckConvergence() == false && search?.Status != FitStatus.Separated)
             yield return (FaultNumber.NotConverged, ExplainUnfinished());
+        if (CheckConvergence() is null)
+            yield return (FaultNumber.ConvergenceUnknown,
+                "Nothing has shown that the training has converged. An unfinished fit can give a large coefficient to "
+                + "an input without any effect, above all with a rare outcome or skewed inputs. Do not publish the "
+                + "coefficients as effects. That needs training.algorithm = newton, without noise.");
         if (_aliased.Length > 0)
             yield return (FaultNumber.Aliased, ExplainAliased());
         if (IsPenalised && CheckConvergence() == true && precision is { Restrained: [_, ..] restrained })
