@@ -133,6 +133,20 @@ public sealed class JobResultTests
         Assert.That(ReadReport(job), Does.Contain("FA-4088"));
     }
 
+    [TestCase("auto", false)]
+    [TestCase("1.5", true)]
+    public void Several_rows_of_a_patient_lower_the_risks_only_with_a_given_clip_and_a_warning(string clip, bool isLow)
+    {
+        using var job = Write("SELECT 'h' || i % 3 AS hospital, i AS patient, i % 2 = 0 AS treated, i % 7 = 0 AS sick, "
+            + "i >= 3000 AS held_out FROM range(6000) t(i), range(8)",
+            $"{Noise}, privacy {{ evaluation-share = 0.5, clip = {clip} }}, training.learning-rate = 1");
+
+        var result = Simulate(job);
+
+        Assert.That(result.Metrics!.PredictedRisk, isLow ? Is.LessThan(0.07) : Is.InRange(0.1, 0.2));
+        Assert.That(result.Warnings.Any(warning => warning.Code == "FA-4083"), Is.EqualTo(isLow));
+    }
+
     [Test]
     public void A_job_cannot_pass_the_limit_of_a_policy_by_dividing_its_budget()
     {

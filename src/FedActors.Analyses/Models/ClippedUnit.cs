@@ -41,6 +41,7 @@ internal static class ClippedUnit
             }
         }
         var factor = NormClipping.Factor(Math.Sqrt(square), clip, sum.Length);
+        factor = rows.LimitFactor(factor, rows.Count);
         if (factor == 0)
             return;
         for (var k = 0; k < scores; k++)

@@ -86,6 +86,7 @@ public sealed unsafe partial class MultilayerPerceptron
             }
             if (isMeasuring && (factor = NormClipping.Factor(Math.Sqrt(square), clip, Layout.Length)) == 0)
                 return;
+            factor = unit.LimitFactor(factor, unit.Count);
         }
     }
 
@@ -132,6 +133,7 @@ public sealed unsafe partial class MultilayerPerceptron
         if (count > 1 && widest > ExactSums.WidestInput)
             return double.PositiveInfinity;
         var factor = count == 1 ? exact.Factor(reach) : exact.Factor(square, reach, count);
+        factor = (float)rows.LimitFactor(factor, count);
         for (var row = first; row < first + count; row++)
             ScaleRow(memory, row, factor);
         return factor > 0 ? factor * reach : 0;

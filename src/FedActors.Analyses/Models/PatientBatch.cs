@@ -57,6 +57,9 @@ public readonly ref struct PatientBatch
     /// <summary>Whether the batch is the whole table, in its order.</summary>
     public bool IsAll => _isRange && Count == Patients.Rows;
 
+    /// <summary>Whether a clipped sum takes the mean of each patient's rows instead of their sum.</summary>
+    public bool AveragesRows { get; init; }
+
     /// <summary>The number of rows in the batch.</summary>
     public int Count { get; }
 
@@ -66,8 +69,13 @@ public readonly ref struct PatientBatch
 
     /// <summary>Part of the batch.</summary>
     internal PatientBatch Slice(int start, int count) => _isRange
-        ? new PatientBatch(Patients, default, _first + start, count, true)
-        : new PatientBatch(Patients, _rows.Slice(start, count), 0, count, false);
+        ? new PatientBatch(Patients, default, _first + start, count, true) { AveragesRows = AveragesRows }
+        : new PatientBatch(Patients, _rows.Slice(start, count), 0, count, false) { AveragesRows = AveragesRows };
+
+    /// <summary>Turns the factor that clips the sum of a patient's rows into the factor for their clipped mean, if
+    /// the batch <see cref="AveragesRows"/>. The factor never grows, so the clip still holds.</summary>
+    internal double LimitFactor(double factor, int rows) =>
+        AveragesRows && rows > 1 ? Math.Min(factor, 1.0 / rows) : factor;
 
     /// <summary>The number of rows of one patient, starting at an index of the batch.</summary>
     internal int UnitLength(int index)

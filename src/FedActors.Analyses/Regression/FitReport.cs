@@ -103,6 +103,8 @@ internal sealed class FitReport(JobPlan plan, double[] point, Search? search, Pr
         else
             yield return $"The model was fitted by {(_objective.IsWide ? "L-BFGS" : "Newton's method")} with step "
                 + $"halving, from {search.Sums} exact sums over all hospitals. Every row has the same weight.";
+        if (plan.Privacy is { DerivesClip: true, Mode: PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed })
+            yield return "A patient with several rows has the same weight as a patient with one row.";
         if (plan.Model.Kind == ModelKind.Cox)
             yield return "The Cox model is stratified by hospital, and uses Efron's method for tied times.";
         if (Preparation.Of(plan.Model).Target.Start is { } start)

@@ -37,6 +37,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
     private SortedDictionary<string, int> _leftOut = [];                        // patients, by reason
     private IModel? _model;
     private ElementType _element;
+    private bool _averagesRows;
     private Action<string>? _log;                                               // null in a simulation
     private string _query = "";
 
@@ -65,6 +66,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
     {
         _model = null;
         _element = job.Model.Element;
+        // A derived clip has room for one row. It would shorten a sum of rows, and so lower the risks.
+        _averagesRows = job.Privacy.DerivesClip;
         var misfit = Misfit(job.Model, job.Privacy.Mode != PrivacyMode.Off);
         // An exact fit adds zeros for such a hospital. With noise, no refusal may depend on patients.
         if (misfit is null && _table.Rows == 0 && job is { IsExactFit: false, Privacy.Mode: PrivacyMode.Off })
@@ -213,6 +216,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
             var batch = patients.Length == _table.Units
                 ? PatientBatch.All(_table)
                 : PatientBatch.OfUnits(_table, patients.Span, scratch.Rows(_table.Rows));
+            batch = batch with { AveragesRows = _averagesRows };
             ((IPerPatientModel)Model).ClippedGradientSum(model.Span, batch, clip, sum.Span);
             return ValueTask.CompletedTask;
         }

@@ -54,16 +54,18 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         return WarnOfBias(result, metrics, sums.Patients);
     }
 
-    // The AUROC does not show that all risks are too high or too low.
-    private static JobResult WarnOfBias(JobResult result, TestedMetrics metrics, double patients)
+    /// <summary>Warns if all risks are too high or too low. The AUROC does not show that.</summary>
+    /// <param name="blur">How far noise and ranges of risk can move the two risks apart; 0 for exact sums.</param>
+    internal static JobResult WarnOfBias(JobResult result, TestedMetrics metrics, double patients, double blur = 0)
     {
         if (metrics is not { PredictedRisk: { } predicted, ObservedRisk: { } observed })
             return result;
         var chance = 4 * Math.Sqrt(predicted * (1 - predicted) / patients);
-        if (Math.Abs(predicted - observed) <= Math.Max(chance, observed / 10))
+        if (Math.Abs(predicted - observed) <= Math.Max(chance, observed / 10) + blur)
             return result;
+        var remedy = blur > 0 ? "Train more rounds, or raise privacy.clip." : "Train more rounds.";
         return result.Warn(FaultNumber.ModelDoubtful, $"The mean predicted risk is {100 * predicted:0.0} %, but the "
-            + $"observed risk is {100 * observed:0.0} %. Do not use the probabilities. Train more rounds.");
+            + $"observed risk is {100 * observed:0.0} %. Do not use the probabilities. {remedy}");
     }
 
     private string? FindObstacle(State state)

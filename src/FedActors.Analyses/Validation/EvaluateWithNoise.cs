@@ -87,9 +87,24 @@ public sealed class EvaluateWithNoise(JobPlan job, Func<State, JobPlan> planIn) 
             PredictedRisk = ToShare(predicted / patients),
             ObservedRisk = ranks.Positives / patients,
         };
+        result = EvaluateModel.WarnOfBias(result, metrics, patients, EstimateBlur(cells, noise));
         return (result with { Metrics = metrics })
             .Add(ModelTest.NameRoc(TraceRoc(cells, ranks)))
             .Add(ModelTest.NameCalibration(TraceCalibration(cells, noise, result.MinimumCount)));
+    }
+
+    // A risk counts as the middle of its range. The noise of a cell counts with the cell's error of prediction.
+    private static double EstimateBlur(double[] cells, double noise)
+    {
+        double rounding = 0, squares = 0;
+        foreach (var (cell, count) in cells.Index())
+        {
+            var (outcome, bin) = Math.DivRem(cell, Bins);
+            var error = GetMiddle(bin) - outcome;
+            rounding += count * (GetMiddle(bin) - NoisyTestQuestion.Edges[bin]);
+            squares += error * error;
+        }
+        return Math.Max(rounding, Clear * noise * Math.Sqrt(squares)) / cells.Sum();
     }
 
     private static IEnumerable<double[]> TraceRoc(double[] cells, Ranks ranks)

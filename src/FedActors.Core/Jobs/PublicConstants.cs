@@ -4,8 +4,9 @@
 //  Clip:     in a logistic regression, a row's gradient is (risk - outcome) times its inputs and a 1 for the intercept.
 //            Patients with a rare outcome have the longest gradients, so a small clip makes all risks too low. The
 //            default is the length of the longest possible inputs. It shortens no gradient of a single row.
-//  Limits:   the clip can still shorten a patient with several rows, values far from a centre that the job gives, and
-//            the gradients of other models. Privacy holds with every clip.
+//            With this default, a patient contributes the mean of her rows, which is no longer than the longest row.
+//  Limits:   the clip can still shorten values far from a centre that the job gives, and the gradients of other models.
+//            Privacy holds with every clip.
 
 using FedActors.Core.Faults;
 

@@ -57,6 +57,21 @@ public class ClippedGradientTests
     }
 
     [Test]
+    public void A_batch_that_averages_rows_gives_a_patients_clipped_mean(
+        [ValueSource(typeof(MadeUpOutcomes), nameof(MadeUpOutcomes.PerPatient))] string name,
+        [Values(4, 300)] int rows, [Values(0.01, 20)] double clip)
+    {
+        var (model, patients, parameters) = Made(name, rows, 5, 8, new int[rows]);
+        var sum = Poisoned(model);
+
+        model.ClippedGradientSum(parameters, PatientBatch.All(patients) with { AveragesRows = true }, clip, sum);
+
+        var mean = Written(model, patients, parameters, rows * clip).Select(value => value / rows);
+        Assert.That(sum, Is.EqualTo(mean).Within(clip * Tolerance(name) + 4 * Rounding(name, clip, sum.Length)));
+        Assert.That(TensorPrimitives.Norm<double>(sum), Is.AtMost(clip));
+    }
+
+    [Test]
     public void One_patient_more_moves_the_sum_by_at_most_the_clip(
         [ValueSource(typeof(MadeUpOutcomes), nameof(MadeUpOutcomes.PerPatient))] string name) => Cases.Sample(one =>
     {
