@@ -148,6 +148,14 @@ public sealed class JobResultTests
     }
 
     [Test]
+    public void A_description_with_noise_counts_the_held_out_patients_too()
+    {
+        using var job = Write(Large, "analysis = describe, privacy { mode = patient-distributed, epsilon = 4 }");
+
+        Assert.That(Simulate(job).Patients!.Used, Is.EqualTo(6000).Within(200));
+    }
+
+    [Test]
     public void A_job_cannot_pass_the_limit_of_a_policy_by_dividing_its_budget()
     {
         using var job = Write(Large, $"{Noise}, privacy {{ epsilon = 9, evaluation-share = 0.5 }}");

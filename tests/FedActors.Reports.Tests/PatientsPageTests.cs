@@ -103,6 +103,15 @@ public sealed class PatientsPageTests
             Does.Contain("Random noise was added").And.Contain("ε ≤ 1"));
     }
 
+    [TestCase(0, true)]
+    [TestCase(2, false)]
+    public void Only_exact_counts_show_that_no_value_is_missing(double noise, bool says)
+    {
+        var complete = Statistics with { Columns = [Statistics.Columns[0] with { Missing = 0 }], Noise = noise };
+
+        Assert.That(Render(complete, Empty).Contains("in every column", StringComparison.Ordinal), Is.EqualTo(says));
+    }
+
     [Test]
     public void No_name_from_outside_becomes_markup_and_nothing_is_loaded()
     {

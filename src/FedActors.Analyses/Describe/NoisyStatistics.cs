@@ -90,7 +90,7 @@ internal static class NoisyStatistics
         var negative = sums.ToArray().Where(count => count < 0).ToList();
         var noise = Math.Max(leastNoise, Math.Sqrt(negative.DefaultIfEmpty().Average(count => count * count)));
         var (columns, at, fewest) = (ImmutableArray.CreateBuilder<ColumnDescription>(), 0, int.MaxValue);
-        var statistics = new PatientStatistics(0, 0, 0, [], [], null) { Noise = Math.Round(noise) };
+        var statistics = new PatientStatistics(0, 0, 0, [], [], null) { Noise = Math.Max(1, Math.Round(noise)) };
         foreach (var question in questions)
         {
             var counts = question.Read(sums.Slice(at, question.Length));

@@ -23,7 +23,7 @@ public sealed record Questionnaire(ImmutableArray<Question> Questions) : ITableQ
     }
 
     public ValueTask<IClipsPatients> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
-        new(new ClippedCounts([.. Questions.Cast<GroupsQuestion>()], patients.Train));
+        new(new ClippedCounts([.. Questions.Cast<GroupsQuestion>()], Records.All([patients.Train, patients.Test])));
 
     private IEnumerable<string> Advise(JobPatients patients)
     {
