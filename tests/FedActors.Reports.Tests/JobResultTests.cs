@@ -107,7 +107,7 @@ public sealed class JobResultTests
     }
 
     [TestCase("patient-local")]
-    [TestCase("patient-distributed, training.local-steps = 1")]
+    [TestCase("patient-distributed")]
     public void A_share_of_the_budget_pays_for_the_evaluation_and_the_ledgers_hold_the_whole_epsilon(string mode)
     {
         using var job = Write(Large, $"{Noise}, privacy.evaluation-share = 0.5, privacy.mode = {mode}");

@@ -64,8 +64,7 @@ public sealed class JobFile
             set = Merge(Parse($"job.model {{ kind = external, network = {kind} }}", path), set);
         var given = Merge(set, own);
         written.UnionWith(ListKeys(ProfileOf(given)));
-        var file = own.WithFallback(IsExactFit(given) ? ListExactDefaults() : DefaultsOf(kind))
-            .WithFallback(Reference.Config);
+        var file = own.WithFallback(ChooseDefaults(given, kind)).WithFallback(Reference.Config);
         var config = Merge(set, file);
         if (ProfileOf(config) is { } profile)
             config = Merge(set, profile.WithFallback(file));
@@ -89,6 +88,17 @@ public sealed class JobFile
         var inner = job.Keys.Where(job.HasSection)
             .SelectMany(section => job.Section(section).Keys.Select(key => $"{section}.{key}"));
         return [.. job.Keys, .. inner];
+    }
+
+    private static Config ChooseDefaults(Config given, string kind)
+    {
+        if (IsExactFit(given))
+            return ListExactDefaults();
+        var isBuiltIn = TextAt(given, "job.model.kind") != Names.Of(ModelKind.External);
+        // Shared noise allows one step a round. The job takes as many steps in all as with the usual defaults.
+        if (isBuiltIn && TextAt(given, "job.privacy.mode") == Names.Of(PrivacyMode.PatientDistributed))
+            return ConfigurationFactory.ParseString("job.training { local-steps = 1, rounds = 300 }");
+        return DefaultsOf(kind);
     }
 
     // A regression without noise gets its exact fit, unless the job names another algorithm.
