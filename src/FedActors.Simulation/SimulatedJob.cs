@@ -121,7 +121,7 @@ public sealed record SimulatedJob(
         faults.AddRange(PlanCheck.Faults(plan, patients, plan.UpdateLength, path));
         if (faults.Count > 0)
             throw new FaultException(faults);
-        notes.AddRange(DifferencesOf(cohort, WithTime(preparation, cohort)));
+        notes.AddRange(DifferencesOf(cohort, WithTime(preparation, cohort), plan.Privacy.Mode != PrivacyMode.Off));
         int[] trained = [.. cohort.Hospitals.SelectMany(one => one.Train.Rows)];
         notes.AddRange(ColumnChecks.UnknownWords(preparation, new Records(cohort.Table, trained, trained)));
         notes.AddRange(ColumnChecks.OutOfRange(preparation, cohort.Table));
@@ -165,11 +165,11 @@ public sealed record SimulatedJob(
         }
     }
 
-    private static IEnumerable<string> DifferencesOf(Cohort cohort, Preparation preparation)
+    private static IEnumerable<string> DifferencesOf(Cohort cohort, Preparation preparation, bool hasNoise)
     {
         var rows = cohort.Hospitals.Sum(one => (long)one.Train.Rows.Length);
         var all = cohort.Hospitals.AsParallel().AsOrdered().SelectMany(one =>
-            PreparationStatistics.Differences(preparation, one.Train, rows).Concat(CopiesIn(one.Train))
+            PreparationStatistics.Differences(preparation, one.Train, rows, hasNoise).Concat(CopiesIn(one.Train))
                 .Select(note => $"{one.Hospital}: {note}"))
             .ToList();
         return all.Count <= MostDifferences ? all : all.Take(MostDifferences)
@@ -236,7 +236,7 @@ public sealed record SimulatedJob(
         // On real nodes, each hospital finds these differences in its own log.
         var pooled = described.Columns.Where(column => column is { IsBinary: false, Deviation: > 0 }).Select(column =>
             new InputPlan(column.Column) { Kind = ColumnKind.Number, Centre = column.Mean, Scale = column.Deviation });
-        notes.AddRange(DifferencesOf(cohort, new Preparation([.. pooled], new TargetPlan())));
+        notes.AddRange(DifferencesOf(cohort, new Preparation([.. pooled], new TargetPlan()), hasNoise: false));
         if (cohort.OfNoHospital.Count > 0)
             notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. They are not counted.");
         return new DescribedPatients(result, source.Story, IsSimulation: true) { Notes = notes };

@@ -156,6 +156,19 @@ public sealed class JobResultTests
     }
 
     [Test]
+    public void With_noise_equal_hospitals_are_not_told_that_their_skewed_values_differ()
+    {
+        using var job = Write("SELECT 'h' || i % 3 AS hospital, exp(i % 101 / 20) AS crp, i % 2 = 0 AS sick "
+            + "FROM range(900) t(i)", Noise + "\ndictionary { sick.type = boolean\n"
+            + "crp { type = number, minimum = 0, maximum = 1000 } }");
+
+        var (exit, output, error) = Fedactors.RunHere("simulate", job.JobFile, "--no-comparison", "--out", job.Out);
+
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(output + error, Does.Not.Contain("lie far from those"));
+    }
+
+    [Test]
     public void A_job_cannot_pass_the_limit_of_a_policy_by_dividing_its_budget()
     {
         using var job = Write(Large, $"{Noise}, privacy {{ epsilon = 9, evaluation-share = 0.5 }}");

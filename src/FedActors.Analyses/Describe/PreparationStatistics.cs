@@ -112,7 +112,9 @@ public static class PreparationStatistics
     /// hospitals.</summary>
     /// <param name="records">The hospital's training records.</param>
     /// <param name="all">The number of training records at all hospitals; 0 if it is not known.</param>
-    public static IEnumerable<string> Differences(Preparation preparation, Records records, long all)
+    /// <param name="hasNoise">With noise, centres and scales are constants that say nothing of other hospitals.</param>
+    public static IEnumerable<string> Differences(
+        Preparation preparation, Records records, long all, bool hasNoise = false)
     {
         foreach (var input in preparation.Inputs.Where(input => records.Rows.Length >= EnoughToDiffer
             && Array.TrueForAll(records.Rows, records.Table.Find(input.Column)!.IsMissing)))
@@ -143,10 +145,10 @@ public static class PreparationStatistics
                 others += shift;
             }
             // Columns of 0 and 1 are not scaled.
-            var isScaled = input is not { Centre: 0, Scale: 1 };
+            var isPooled = !hasNoise && input is not { Centre: 0, Scale: 1 };
             if (own.Deviation <= Rounding * Math.Abs(own.Mean))
                 yield return $"'{input.Column}' has the same value for all patients of this hospital.";
-            else if (isScaled && (Math.Abs(own.Mean - others) > Far * spread || own.Deviation > Far * spread
+            else if (isPooled && (Math.Abs(own.Mean - others) > Far * spread || own.Deviation > Far * spread
                 || IsOtherUnit(own.Mean / others, own.Deviation / spread)
                 || Math.Abs(own.Mean - others) > 2 * spread
                     && IsSimilarUnit(own.Mean / others, own.Deviation / spread)))

@@ -103,7 +103,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
     }
 
     private IEnumerable<string> NotesOn(Preparation preparation, long patients) =>
-        PreparationStatistics.Differences(preparation, _records!, patients)
+        PreparationStatistics.Differences(preparation, _records!, patients, _preparedWithNoise)
             .Append(ColumnChecks.WithoutTarget(preparation.Target, _records!.Table, mayQuote: false))
             .Append(ColumnChecks.CensoredEvent(preparation.Target, _query)).OfType<string>()
             .Concat(_leftOut.Select(one => $"Patients who are left out: {one.Value:#,0}. The reason: {one.Key}."))
