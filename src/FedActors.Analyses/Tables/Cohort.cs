@@ -34,7 +34,7 @@ public sealed record HospitalRecords(HospitalId Hospital, Records Train, Records
 }
 
 /// <summary>The patients of a query, by hospital.</summary>
-/// <param name="Hospitals">Sorted by id. Each has training patients.</param>
+/// <param name="Hospitals">Sorted by id. In a simulation, each has training patients.</param>
 /// <param name="OfNoHospital">Patients without a hospital. They only test models.</param>
 /// <param name="Table">All rows, without the columns that have a special meaning.</param>
 public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records OfNoHospital, Table Table)
@@ -182,13 +182,15 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         var records = hospitals.Select((one, h) => new HospitalRecords(one, sorted[h, 0], sorted[h, 1])).ToList();
         foreach (var empty in records.Where(one => one.Train.Rows.Length == 0))
             notes.Add($"All patients of {empty.Hospital} are held out, so {empty.Hospital} does not train.");
-        var training = records.Where(one => one.Train.Rows.Length > 0).OrderBy(one => one.Hospital).ToImmutableArray();
+        // The hub chooses the held-out share. A node's refusal would tell it something about the patients.
+        var mayBeEmpty = only is not null && roles.HeldOutColumn is null && holdout.Share is not null;
+        var training = records.Where(Stays).OrderBy(one => one.Hospital).ToImmutableArray();
         if (training.IsEmpty)
             throw new FaultException(new Fault(FaultNumber.EmptyHospital, "No patient is left to train on.", where,
                 "Check the columns hospital and held_out: a patient trains if the hospital is not NULL and held_out is "
                     + "false."));
         var others = sets[0, 1] ?? [];
-        foreach (var empty in records.Where(one => one.Train.Rows.Length == 0))
+        foreach (var empty in records.Where(one => !Stays(one)))
             others.AddRange(empty.Test.Rows);
         return new Cohort(training, Sorted(isFold ? [] : others), content)
         {
@@ -197,6 +199,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             PatientIds = roles.PatientColumn,
             Notes = [.. notes],
         };
+
+        bool Stays(HospitalRecords one) => mayBeEmpty || one.Train.Rows.Length > 0;
 
         int HospitalAt(int row) => only is not null ? 0 : roles.HospitalColumn!.Code(row);
 

@@ -182,6 +182,17 @@ public class CohortTests
     }
 
     [Test]
+    public void A_node_does_not_refuse_a_share_that_holds_out_all_its_patients()
+    {
+        var table = new Table([new Column("age", [50, 60])], 2);
+        var holdout = new KeyedHoldout([]) { Share = 0.999 };
+
+        var own = Cohort.Of(table, new("own"), holdout, "query").Hospitals.Single();
+
+        Assert.That((own.Train.Count, own.Test.Count), Is.EqualTo((0, 2)));
+    }
+
+    [Test]
     public void Held_out_may_be_the_words_true_and_false() => Assert.That(
         Cohort.Of(new Table([new Column("age", [50, 60]), MadeUpColumns.Words("held_out", "true", "False")], 2),
             new("own"), Holdout, "query").Hospitals[0].Test.Rows, Is.EqualTo(new[] { 0 }));
