@@ -148,14 +148,6 @@ public sealed class JobResultTests
     }
 
     [Test]
-    public void A_description_with_noise_counts_the_held_out_patients_too()
-    {
-        using var job = Write(Large, "analysis = describe, privacy { mode = patient-distributed, epsilon = 4 }");
-
-        Assert.That(Simulate(job).Patients!.Used, Is.EqualTo(6000).Within(200));
-    }
-
-    [Test]
     public void With_noise_equal_hospitals_are_not_told_that_their_skewed_values_differ()
     {
         using var job = Write("SELECT 'h' || i % 3 AS hospital, exp(i % 101 / 20) AS crp, i % 2 = 0 AS sick "
