@@ -170,9 +170,7 @@ internal static class OperatorCommands
     private static async Task<int> ExportAsync(
         string node, string job, string folder, Terminal terminal, bool isJson, CancellationToken cancel)
     {
-        if (File.Exists(Path.Combine(folder, "summary.json")))
-            throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
-                "The folder holds the results of a simulation.", folder, "Give another folder with --out."));
+        new ResultFolder(folder).ProtectSimulation();
         var result = await ExportAsync(node, job, folder, DataStory.None, cancel);
         terminal.Notes(result.Warnings.Select(warning => $"{warning}"));
         var document = new JsonObject { ["job"] = job, ["modelSha256"] = result.ModelSha256, ["folder"] = folder };

@@ -84,7 +84,9 @@ internal sealed class Rehearsal : IAsyncDisposable
         var ends = _federation.Nodes.Values.Select(async node =>
         {
             var fault = await ExplainEndAsync(node).WaitAsync(cancel);
-            Say($"{fault.What} Its log is {fault.Where}.");
+            var launch = new NodeLaunch(node.Name, _federation.PathOf(node.Name, "node.conf"));
+            Say($"{fault.What} Its log is {fault.Where}. To start it again, run:\n"
+                + $"  {string.Join(' ', launch.Command)} --config {launch.NodeFile}");
         });
         await Task.WhenAll(ends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

@@ -10,6 +10,8 @@ namespace FedActors.Simulation;
 /// journal.</summary>
 public sealed class OutputFolder : IDisposable
 {
+    private static readonly string[] WorkFolders = ["spool", "trainers"];
+
     private readonly FileStream _lock;
 
     private OutputFolder(string path, FileStream @lock) => (Path, _lock) = (path, @lock);
@@ -18,11 +20,12 @@ public sealed class OutputFolder : IDisposable
 
     /// <param name="fresh">Whether to remove the journal and the results of an earlier run. Other files stay.</param>
     /// <exception cref="FaultException">FA-3001: the folder cannot be written. FA-3002: another process uses
-    /// it.</exception>
+    /// it. FA-3003: a run would replace files that no run has written.</exception>
     public static OutputFolder Open(string path, bool fresh)
     {
         try
         {
+            ProtectForeignFiles(path);
             Directory.CreateDirectory(path);
             var held = FolderLock.Hold(path) ?? throw new FaultException(ExitCode.Failed, new Fault(
                 FaultNumber.OutputInUse, "Another run is writing to this folder.",
@@ -68,6 +71,19 @@ public sealed class OutputFolder : IDisposable
 
     public void Dispose() => _lock.Dispose();
 
+    // Every run leaves its lock and its journal.
+    private static void ProtectForeignFiles(string path)
+    {
+        if (Exists(".lock") || Exists("state.db"))
+            return;
+        if (WorkFolders.Concat(ResultFolder.ModelFiles).FirstOrDefault(Exists) is { } found)
+            throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
+                $"The folder holds '{found}', which is not from a simulation.", path,
+                "Give another folder with --out."));
+
+        bool Exists(string name) => System.IO.Path.Exists(System.IO.Path.Combine(path, name));
+    }
+
     private static void Empty(string path)
     {
         string[] left =
@@ -78,7 +94,7 @@ public sealed class OutputFolder : IDisposable
         new ResultFolder(path).DeleteResult();
         foreach (var file in left)
             File.Delete(System.IO.Path.Combine(path, file));
-        foreach (var name in (string[])["spool", "trainers"])
+        foreach (var name in WorkFolders)
         {
             if (System.IO.Path.Combine(path, name) is var folder && Directory.Exists(folder))
                 Directory.Delete(folder, recursive: true);

@@ -67,11 +67,11 @@ public static class SimulationRun
         var initial = job.Start;
         if (initial is { } start)
             plan = plan with { Start = GlobalModel.Of(start.AsSpan(), element: plan.Model.Element).Hash };
-        var patients = HashPatients(data);
-        var setup = $"{Identify(plan with { Training = plan.Training with { Rounds = 0 } }, patients)}";
-        if (CanRepeatWithMoreRounds(job, setup, folder))
+        var patients = HashPatients(job);
+        var setup = $"{Identify(WithoutEnding(plan), patients)}";
+        if (CanRepeat(job, setup, folder))
         {
-            observer.Note("The folder holds this job with fewer rounds. That job has ended, so its rounds are repeated.");
+            observer.Note("The finished run here has fewer rounds or another evaluation, so its rounds are repeated.");
             folder.Empty();
         }
         var storage = SimulationStorage.In(folder.Path);
@@ -147,7 +147,7 @@ public static class SimulationRun
                 + $"{records.Length:#,0}. The hospitals chose it on their test patients, "
                 + "so its figures are somewhat too good.");
         summary = summary with { Warnings = [.. result.Warnings.Select(one => $"{one}"), .. remarks] };
-        summary = summary with { TestSha256 = tested, SetupSha256 = setup, PlannedRounds = plan.Training.Rounds };
+        summary = summary with { TestSha256 = tested, SetupSha256 = setup, PlanSha256 = $"{PlanHash.Of(job.Plan)}" };
         foreach (var warning in result.Warnings.Where(one => !told.Contains(one.Text)))
             observer.Note($"{warning}");
         remarks.ForEach(observer.Note);
@@ -189,7 +189,7 @@ public static class SimulationRun
                     lines.Clear();
                     lines.AddRange(RoundRecord.ListIterations(started.Committed).Select(NextLine));
                     observer.Started(new RunHeader(
-                        plan.Name, Names.Of(plan.Training.Algorithm), data.Hospitals.Length, plan.LastRound,
+                        plan.Name, Names.Of(plan.Training.Algorithm), job.Roster.Length, plan.LastRound,
                         committedBefore, folder.Path, MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name)
                     {
                         IsExactFit = plan.IsExactFit,
@@ -258,27 +258,41 @@ public static class SimulationRun
                 TimeProvider.System, patientId: job.Cohort.HasPatientIds ? PatientSource.PatientColumn : null);
 
     // Repeating loses nothing: it gives the same rounds. But noise would cost budget, and a program may take days.
-    private static bool CanRepeatWithMoreRounds(SimulatedJob job, string setup, OutputFolder folder)
+    private static bool CanRepeat(SimulatedJob job, string setup, OutputFolder folder)
     {
         if (job.Program is not null || job.Plan.Privacy.Mode != PrivacyMode.Off)
             return false;
         var earlier = new ResultFolder(folder.Path).Read()?.Summary;
-        return earlier?.SetupSha256 == setup && earlier.PlannedRounds < job.Plan.Training.Rounds;
+        if (earlier?.SetupSha256 != setup || earlier.Rounds > job.Plan.LastRound)
+            return false;
+        return earlier.PlanSha256 != $"{PlanHash.Of(job.Plan)}";
     }
+
+    private static JobPlan WithoutEnding(JobPlan plan) => plan with
+    {
+        Training = plan.Training with { Rounds = 0 },
+        Evaluation = plan.Evaluation with { Horizon = null, Threshold = null, Specificity = 0 },
+    };
 
     // A run can continue only with the same plan and the same patients.
     private static Digest Identify(JobPlan plan, Digest patients) =>
         Digest.Of([.. PlanHash.Of(plan).ToBytes(), .. patients.ToBytes()]);
 
-    private static Digest HashPatients(FederatedData data)
+    private static Digest HashPatients(SimulatedJob job)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        foreach (var hospital in data.Hospitals)
+        foreach (var hospital in job.Data.Hospitals)
         {
             var sizes = $"{hospital.Hospital} {hospital.Train.Rows} {hospital.Train.Units}\n";
             hash.AppendData(System.Text.Encoding.UTF8.GetBytes(sizes));
             Append(hash, hospital.Train);
             Append(hash, hospital.Test);
+        }
+        // The result also counts the patients whom the hospitals have left out.
+        foreach (var hospital in job.Cohort.Hospitals)
+        {
+            int[] counts = [hospital.Excluded, hospital.Train.Rows.Length, hospital.Test.Rows.Length];
+            hash.AppendData(MemoryMarshal.AsBytes(counts.AsSpan()));
         }
         return new Digest(hash.GetHashAndReset());
     }

@@ -45,7 +45,8 @@ public sealed partial class ArchitectureTests
         var messages = protocols.SelectMany(protocol => protocol.GetNestedTypes())
             .Where(type => type is { IsInterface: false, IsEnum: false, IsAbstract: false }).ToList();
         Assert.That(messages, Is.Not.Empty);
-        Assert.That(messages.SelectMany(FaultsOf), Is.Empty);
+        // A result goes only from a coordinator to its parent. Other nodes read it from the database.
+        Assert.That(messages.SelectMany(FaultsOf), Has.All.StartsWith("JobFinished.Result."));
     }
 
     [TestCase(typeof(Bad.NotSealed), "not sealed")]

@@ -135,7 +135,7 @@ public sealed class DataCommandsTests
     }
 
     [Test]
-    public void Another_horizon_needs_no_new_training_and_one_beyond_all_patients_gets_a_note()
+    public void Another_horizon_needs_no_other_folder_and_one_beyond_all_patients_gets_a_note()
     {
         File.WriteAllText(In("job.conf"), """
             job { name = days, target { time = days, event = died }, model.kind = cox, training.rounds = 2

@@ -154,7 +154,7 @@ public sealed class StudyTests
         File.WriteAllText(job, File.ReadAllText(job).Replace(" AS ill", " AS ill, range >= 150 AS held_out", StringComparison.Ordinal));
         Simulate();
         var model = (string?)Summary("")["modelSha256"];
-        Assert.That(Summary("")["warnings"]!.ToJsonString(), Does.Contain("has not reached the best fit"));
+        Assert.That(Summary("")["warnings"]!.ToJsonString(), Does.Contain("FA-4033"));
 
         Fedactors.RunHere("simulate", job, "--out", Path.Combine(_folder, "out"));
         Assert.That((double?)Summary("")["pooled"]!["auroc"], Is.GreaterThan(0.5));

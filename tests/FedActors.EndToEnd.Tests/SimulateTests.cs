@@ -330,6 +330,31 @@ public sealed class SimulateTests
     }
 
     [Test]
+    public void Starting_over_never_deletes_files_that_no_run_has_written(
+        [Values("trainers/train.py", "model.safetensors")] string name)
+    {
+        var file = Path.Combine(Out(), name);
+        Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+        File.WriteAllText(file, "mine");
+
+        Assert.That(Fedactors.RunHere("simulate", Job, "--fresh", "--out", Out()).Error, Does.Contain("FA-3003"));
+        Assert.That(File.ReadAllText(file), Is.EqualTo("mine"));
+    }
+
+    [Test]
+    public void A_finished_run_and_a_table_of_the_user_beside_it_are_not_overwritten()
+    {
+        string[] command = ["simulate", Job, "--rounds", "2", "--fresh", "--out", Out()];
+        Fedactors.RunHere(command);
+        Assert.That(Fedactors.RunHere("stats", Job, "--out", Out()).Error, Does.Contain("FA-3003"));
+        var table = Path.Combine(Out(), "patients.csv");
+        File.WriteAllText(table, "age\n70\n");
+
+        Assert.That(Fedactors.RunHere(command).Error, Does.Contain("FA-3003"));
+        Assert.That(File.ReadAllText(table), Is.EqualTo("age\n70\n"));
+    }
+
+    [Test]
     public void A_folder_that_holds_another_job_is_refused_and_keeps_it()
     {
         Fedactors.RunHere("simulate", Job, "--rounds", "2", "--out", Out());

@@ -26,7 +26,8 @@ public static class JobEnd
                 "The policy and the ledger of each hospital decide, not the hub. Ask the data officers of these "
                     + "hospitals. If a limit is the cause, ask for less in the job.");
         if (Lost(DropReason.Refused) is [_, ..] unfit)
-            return Refused(unfit, Again);
+            return Refused(unfit, $"{Again} A corrected job file needs another job.name. To go without a hospital, "
+                + "suspend it and submit the job under another name.");
         if (Lost(DropReason.Ahead) is [_, ..] ahead)
             return new Fault(FaultNumber.HubBehind,
                 $"{round} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "

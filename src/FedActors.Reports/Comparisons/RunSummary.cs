@@ -69,11 +69,11 @@ public sealed record RunSummary(
     /// <summary>What a reader must know before using these numbers, one sentence each.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
 
-    /// <summary>A hash of the hospitals' patients and of all settings except the number of rounds.</summary>
+    /// <summary>A hash of the hospitals' patients and of the settings that decide each round.</summary>
     public string SetupSha256 { get; init; } = "";
 
-    /// <summary>The most rounds that the job allowed.</summary>
-    public int PlannedRounds { get; init; }
+    /// <summary>The hash of the whole plan.</summary>
+    public string PlanSha256 { get; init; } = "";
 
     /// <summary>A hash of the test patients and of the settings that only the evaluation uses.</summary>
     public string TestSha256 { get; init; } = "";

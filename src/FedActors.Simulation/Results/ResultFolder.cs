@@ -17,6 +17,8 @@ namespace FedActors.Simulation.Results;
 /// </summary>
 public sealed class ResultFolder(string path)
 {
+    internal static readonly string[] ModelFiles = ["model.json", "model.safetensors", "model.onnx"];
+
     /// <summary>Writes the trained model and its rounds. This happens before the comparison.</summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public void WriteModel(IReadOnlyList<RoundLine> rounds, TrainedModel model)
@@ -42,15 +44,15 @@ public sealed class ResultFolder(string path)
     public void WriteResult(JobResult result)
     {
         var tables = CsvTables.List(result).ToDictionary(CsvTables.NameFile);
-        ListTables().ForEach(name => TryDelete(PathOf(name)));
+        var earlier = ListOwnFiles(withModel: result.ModelSha256 is null);
         foreach (var (name, table) in tables)
         {
-            // The folder may also hold the user's data. Our own file begins with the same columns.
-            if (File.Exists(PathOf(name)) && !Read(name, text => CsvTables.HasHeader(text, table)))
+            if (File.Exists(PathOf(name)) && !earlier.Contains(name) && !Holds(table))
                 throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
                     $"The folder holds '{name}', which is not from a result.", path,
                     "Give another folder with --out."));
         }
+        earlier.ForEach(name => TryDelete(PathOf(name)));
         Write("result.json", result.ToBytes());
         foreach (var (name, table) in tables)
             Write(name, Encoding.UTF8.GetBytes(CsvTables.Write(table)));
@@ -59,7 +61,7 @@ public sealed class ResultFolder(string path)
     /// <summary>Deletes what <see cref="WriteResult"/> wrote.</summary>
     public void DeleteResult()
     {
-        foreach (var name in ListTables().Append("result.json"))
+        foreach (var name in ListOwnFiles(withModel: false).Append("result.json"))
             File.Delete(PathOf(name));
     }
 
@@ -77,6 +79,7 @@ public sealed class ResultFolder(string path)
     /// <exception cref="FaultException">FA-3001: the file could not be written.</exception>
     public string WritePatients(DescribedPatients patients)
     {
+        ProtectSimulation();
         WriteResult(patients.Result);
         Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(patients)));
         return PathOf("report.html");
@@ -117,15 +120,33 @@ public sealed class ResultFolder(string path)
         return (summary, rounds);
     }
 
-    // The CSV files of the result in this folder.
-    private List<string> ListTables()
+    /// <exception cref="FaultException">FA-3003: the folder holds a simulated training.</exception>
+    public void ProtectSimulation()
+    {
+        if (File.Exists(PathOf("summary.json")))
+            throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
+                "The folder holds the results of a simulation.", path, "Give another folder with --out."));
+    }
+
+    // The folder may also hold the user's data under a table's name. Our own file begins with the table's columns.
+    private bool Holds(ResultTable table)
+    {
+        var name = CsvTables.NameFile(table);
+        return File.Exists(PathOf(name)) && Read(name, text => CsvTables.HasHeader(text, table));
+    }
+
+    // The files that belong to the result in this folder.
+    private List<string> ListOwnFiles(bool withModel)
     {
         if (!File.Exists(PathOf("result.json")))
             return [];
         try
         {
             var result = JobResult.Parse(File.ReadAllBytes(PathOf("result.json")));
-            return [.. CsvTables.List(result).Select(CsvTables.NameFile)];
+            var files = CsvTables.List(result).Where(Holds).Select(CsvTables.NameFile).ToList();
+            if (withModel && result.ModelSha256 is not null)
+                files.AddRange(ModelFiles);
+            return files;
         }
         catch (JsonException)
         {

@@ -40,9 +40,10 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await foreach (var reply in Run(hub, "rounds watch"))
             told.Add(reply);
 
-        Assert.That(told.Select(reply => reply.Text), Has.Exactly(3).Contains("is committed: 3 hospitals in, 0 out"));
+        Assert.That(told.Select(reply => reply.Text), Has.Exactly(3).Contains("3 hospitals in, 0 out, step train"));
+        // Four rounds follow the training: check, patients, and evaluate twice.
         Assert.That(told[^1].Text, Does.StartWith("Job small: done"));
-        Assert.That((await One(hub, "rounds list")).Document["rounds"]!.AsArray(), Has.Count.EqualTo(3));
+        Assert.That((await One(hub, "rounds list")).Document["rounds"]!.AsArray(), Has.Count.EqualTo(7));
         var shown = (await One(hub, "job show", "small")).Document;
         Assert.That(shown["stage"]!.GetValue<string>(), Is.EqualTo("done"));
         Assert.That(shown["modelSha256"]!.GetValue<string>(), Is.EqualTo(_federation.ResultOf("small")));
@@ -56,9 +57,9 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Is.EqualTo("off"));
 
         var audit = (await One(hub, "audit verify")).Document;
-        Assert.That((audit["verified"]!.GetValue<bool>(), audit["rounds"]!.GetValue<int>()), Is.EqualTo((true, 3)));
+        Assert.That((audit["verified"]!.GetValue<bool>(), audit["rounds"]!.GetValue<int>()), Is.EqualTo((true, 7)));
         var link = audit["link"]!.GetValue<string>();
-        Assert.That((await One(hub, "audit verify", null, ("link", link))).Text, Does.Contain("up to round 3"));
+        Assert.That((await One(hub, "audit verify", null, ("link", link))).Text, Does.Contain("up to round 7"));
         Assert.That(await Refusal(() => One(hub, "audit verify", null, ("link", new string('0', 64)))),
             Is.EqualTo(FaultNumber.JournalAltered));
 
@@ -69,7 +70,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Is.EqualTo((FaultNumber.BlobDamaged, ExitCode.VerificationFailed)));
 
         Assert.That(Change("UPDATE journal SET message = CAST(replace(message, 'madrid', 'munich') AS BLOB) "
-            + "WHERE persistence_id = 'coordinator-small' AND sequence_number > 1"), Is.EqualTo(3));
+            + "WHERE persistence_id = 'coordinator-small' AND sequence_number > 1"), Is.EqualTo(7));
         Assert.That(await Refusal(() => One(hub, "audit verify")), Is.EqualTo(FaultNumber.JournalAltered));
     }
 
@@ -212,7 +213,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         {
         }
 
-        Assert.That((await One(hub, "hospitals show", "paris")).Document["included"]!.GetValue<int>(), Is.EqualTo(3));
+        Assert.That((await One(hub, "hospitals show", "paris")).Document["included"]!.GetValue<int>(), Is.EqualTo(7));
         Assert.That((await One(hub, "hospitals resume", "paris")).Document["new"]!.GetValue<bool>(), Is.False);
         Assert.That(await Refusal(() => One(hub, "hospitals suspend", "rome")),
             Is.EqualTo(FaultNumber.UnknownHospital));

@@ -118,7 +118,7 @@ public sealed class RoundReportTests
         var line = RoundReport.Line(record);
 
         Assert.That(line.Text, Does.Contain("training failed at 1 of 2 hospitals").And.Not.Contain("4.25")
-            .And.Contain("AUROC 0.8125 of round 2's model on 60 test records"));
+            .And.Contain("AUROC 0.8125 of round 2's model on 60 records"));
         Assert.That(((int)line.Document["failed"]!, (double)line.Document["byHospitals"]!["auroc"]!), Is.EqualTo((1, 0.8125)));
         Assert.That(TrainingCheck.Of(Plans.Small() with { Model = new ModelPlan(ModelKind.External, []) }, [record])!.What,
             Does.Contain("the training program failed"));

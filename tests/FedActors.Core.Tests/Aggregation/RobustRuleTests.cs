@@ -24,6 +24,9 @@ public class RobustRuleTests
 
         Assert.That(() => RobustRules.Create(plan),
             algorithm.IsRobust() ? Throws.Nothing : Throws.TypeOf<ArgumentOutOfRangeException>());
+        // These are analyses of exact sums. They need no strategy.
+        if (algorithm is Algorithm.Newton or Algorithm.Sum)
+            return;
         var training = new TrainingPlan(algorithm, 1, 1, 1, null, 1);
         Assert.That(AggregationStrategies.Create(training, new LogisticRegression(1).Layout, patients: 1), Is.Not.Null);
     }

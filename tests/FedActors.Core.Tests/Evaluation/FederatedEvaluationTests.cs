@@ -270,20 +270,6 @@ public class FederatedEvaluationTests
         }).LastRound;
     }
 
-    [Test]
-    public void Evaluation_settings_change_the_plans_hash_but_model_selection_settings_do_not()
-    {
-        var plan = Plan();
-        Digest With(Func<EvaluationPlan, EvaluationPlan> change) =>
-            PlanHash.Of(plan with { Evaluation = change(plan.Evaluation) });
-        var hash = PlanHash.Of(plan);
-        Assert.That(With(e => e with { Every = 7 }), Is.Not.EqualTo(hash));
-        Assert.That(With(e => e with { MinimumPatients = 7 }), Is.Not.EqualTo(hash));
-        Assert.That(With(e => e with { ByHospitals = false }), Is.Not.EqualTo(hash));
-        Assert.That(With(e => e with { Keep = KeptModel.Best, Patience = 3, Metric = Metric.LogLoss }),
-            Is.EqualTo(hash));
-    }
-
     [TestCase(4, false)]
     [TestCase(5, true)]
     public void The_minimum_counts_patients_and_not_their_records(int patients, bool isShown)

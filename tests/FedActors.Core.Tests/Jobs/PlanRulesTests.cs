@@ -87,6 +87,7 @@ public sealed class PlanRulesTests
         var statistics = Plan.ForSum(length: 0) with
         {
             Analysis = "describe",
+            Privacy = new PrivacyPlan(PrivacyMode.Off),
             Model = new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing },
         };
         Assert.That(WhatOf(statistics), Is.Null);
@@ -98,12 +99,10 @@ public sealed class PlanRulesTests
         }.Select(WhatOf), Has.All.Contains("another algorithm"));
     }
 
-    [TestCase(RateSchedule.Cosine, false)]
-    [TestCase(RateSchedule.Constant, true)]
-    public void Hospitals_whose_learning_rates_depend_on_different_rounds_share_no_session(
-        RateSchedule schedule, bool isShared)
+    [Test]
+    public void Hospitals_whose_learning_rates_depend_on_different_rounds_share_no_session()
     {
-        var network = new NetworkPlan(Schedule: schedule);
+        var network = new NetworkPlan(Schedule: RateSchedule.Cosine);
         var model = new ModelPlan(ModelKind.External, []) { Network = $"{network}", Tensors = network.Tensors };
         Digest SessionOf(int rounds)
         {
@@ -117,7 +116,7 @@ public sealed class PlanRulesTests
                 [new("a"), new("b"), new("c")], default, RoundCode.Of(plan, 5, 3, plan.UpdateLength)).SessionId();
         }
 
-        Assert.That(SessionOf(5) == SessionOf(20), Is.EqualTo(isShared));
+        Assert.That(SessionOf(5), Is.Not.EqualTo(SessionOf(20)));
     }
 
     private static string? WhatOf(JobPlan plan) => PlanRules.FaultOf(plan)?.What;

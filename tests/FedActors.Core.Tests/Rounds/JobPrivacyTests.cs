@@ -36,15 +36,6 @@ public sealed class JobPrivacyTests
                 with
             { Privacy = Plan.Privacy with { Mode = PrivacyMode.PatientDistributed } }), Is.EqualTo(1));
 
-    [Test]
-    public void The_number_of_rounds_changes_the_plans_hash_only_with_noise()
-    {
-        var longer = Plan.Training with { Rounds = 40 };
-        Assert.That(PlanHash.Of(Plan with { Training = longer }), Is.Not.EqualTo(PlanHash.Of(Plan)));
-        var off = Plan with { Privacy = new PrivacyPlan(PrivacyMode.Off) };
-        Assert.That(PlanHash.Of(off with { Training = longer }), Is.EqualTo(PlanHash.Of(off)));
-    }
-
     private static IEnumerable<PrivacyPlan> Changes() =>
     [
         Plan.Privacy with { Mode = PrivacyMode.PatientDistributed },

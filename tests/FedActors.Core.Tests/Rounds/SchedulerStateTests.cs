@@ -16,12 +16,6 @@ public sealed class SchedulerStateTests
         Assert.That(Then(scheduler, state => state.DecideEnd("a", JobStage.Done, "", Now)).Current!.Name, Is.EqualTo("b"));
     }
 
-    [Test]
-    public void The_statistics_that_complete_a_model_run_before_later_jobs() => Assert.That(
-        With(Submit("a"), Submit("b"), state => state.DecideSubmit("a.baseline", "text of a", false, Now),
-            state => state.DecideEnd("a", JobStage.Done, "", Now)).Current!.Name,
-        Is.EqualTo("a.baseline"));
-
     [TestCase(JobStage.Done, false, 0)]
     [TestCase(JobStage.Failed, false, 1)]
     [TestCase(JobStage.Failed, true, 1)]

@@ -178,7 +178,7 @@ public static partial class OperatorPalette
         var result = await DescribeAsync(hub, job, (await hub.RecordsAsync(name, cancel)).Committed, cancel)
             ?? throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.NothingCommitted,
                 $"Job '{name}' has no model yet.", name, job.Stage.IsOver()
-                    ? "The job ended before it committed a round. 'job show' says why."
+                    ? "The job ended before it had a model. 'job show' says why."
                     : "Wait until the job has committed a round."));
         if (result.KeptRound == 0)
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.NothingCommitted,

@@ -44,7 +44,8 @@ public static class RoundReport
         JobScheduler.View view, JobScheduler.JobView job, JobProtocol.RoundStatus? open, Fault? storage) =>
         open is not null
             ? new(Document(open), $"Round {open.Id.Round}, attempt {open.Id.Attempt} is {RoundWords.Of(open.Phase)}"
-                + $": {open.Ready.Length} of {open.Cohort.Length} trained, {open.Dropped.Length} out")
+                + $": {open.Ready.Length} of {open.Cohort.Length} trained, {open.Dropped.Length} out"
+                + Tail(". ", NameAbsent(view)))
             : Blocked(view, job, storage);
 
     /// <summary>The reason why a job waits.</summary>
@@ -259,10 +260,21 @@ public static class RoundReport
 
     /// <summary>Why a job waits or how it ended. Empty while the job trains without problems.</summary>
     /// <param name="storage">The fault of the hub's database, or null.</param>
-    public static string Reason(JobScheduler.View view, JobScheduler.JobView job, Fault? storage) =>
-        job.Stage.IsOver() || (job.Stage == JobStage.Running && storage is null)
-            ? job.Job.Reason
-            : Waiting(view, job, storage);
+    public static string Reason(JobScheduler.View view, JobScheduler.JobView job, Fault? storage)
+    {
+        if (job.Stage.IsOver())
+            return job.Job.Reason;
+        if (job.Stage != JobStage.Running || storage is not null)
+            return Waiting(view, job, storage);
+        return job.Job.Reason.Length > 0 ? job.Job.Reason : NameAbsent(view);
+    }
+
+    // An open round waits for a lost hospital until its deadline.
+    private static string NameAbsent(JobScheduler.View view)
+    {
+        var away = view.Hospitals.Where(one => one is { IsAttached: false, Suspended: null }).ToList();
+        return away.Count == 0 ? "" : $"Not connected: {string.Join(", ", away.Select(one => one.Hospital))}";
+    }
 
     /// <summary>Why a job does not train now, and what to do.</summary>
     /// <param name="storage">The fault of the hub's database, or null.</param>
