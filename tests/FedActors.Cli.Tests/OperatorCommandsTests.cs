@@ -15,6 +15,7 @@ namespace FedActors.Cli.Tests;
 public sealed class OperatorCommandsTests
 {
     [Test]
+    [Category("Slow")]
     public void An_operator_founds_a_federation_checks_and_starts_its_hub_and_steers_it()
     {
         var folder = Directory.CreateTempSubdirectory("fedactors-").FullName;

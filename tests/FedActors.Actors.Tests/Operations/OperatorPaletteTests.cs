@@ -188,7 +188,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var shown = await One(hub, "rounds show", "40");
         Assert.That(shown.Document["modelSha256"]!.GetValue<string>(), Is.EqualTo(model));
         Assert.That(shown.Text, Does.Contain("In:       berlin, madrid, paris").And.Contain("Out:      none"));
-        Assert.That(await Refusal(() => One(hub, "rounds show", "41")), Is.EqualTo(FaultNumber.RoundUnknown));
+        Assert.That(await Refusal(() => One(hub, "rounds show", "99")), Is.EqualTo(FaultNumber.RoundUnknown));
     }
 
     [Test]
