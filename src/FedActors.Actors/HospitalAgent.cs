@@ -76,7 +76,8 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         Command<RoundProtocol.ModelProven>(OnModelProven);
         Command<RoundProtocol.RoundClosed>(Close);
         Command<WitnessProtocol.LedgersAsked>(asked => Sender.Tell(
-            new WitnessProtocol.LedgersRemembered(_site.Hospital, _ledger.Witness.Of(asked.Of))));
+            new WitnessProtocol.LedgersRemembered(
+                _site.Hospital, _ledger.Witness.Of(asked.Of), _site.Privacy?.Policy.NominalPatients ?? 0)));
         Command<WitnessProtocol.SurvivorsAsked>(asked =>
         {
             if (!IsClearing(asked))

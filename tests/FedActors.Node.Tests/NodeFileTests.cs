@@ -306,7 +306,7 @@ public sealed class NodeFileTests
             Refused(FaultNumber.PolicyMissing));
     }
 
-    [TestCase("patients = 0", FaultNumber.JobNotForFederation)]
+    [TestCase("dataset = \"\"", FaultNumber.JobNotForFederation)]
     [TestCase("patients = 9, cohort { minimum = 4 }", FaultNumber.ValueOutOfRange)]
     [TestCase("patients = 9, cohort { require = [rome] }", FaultNumber.UnknownHospital)]
     public void A_hub_with_a_job_that_no_hospital_can_carry_out_does_not_start(string keys, FaultNumber number)

@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Actor;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
+using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Hosting;
@@ -14,6 +15,9 @@ namespace FedActors.Hosting.Tests;
 public sealed class PrivateNodesTests : IAsyncDisposable
 {
     private const string PlainToo = "\nsecure-sums-only = off";
+    private const string Noise = "privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }";
+
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
     private readonly SmallFederation _federation = new();
 
@@ -36,6 +40,51 @@ public sealed class PrivateNodesTests : IAsyncDisposable
             Assert.That(ledger.Grants.Single().Charged, Is.EqualTo(3), "one charge a round");
             Assert.That(ledger.Spent.Epsilon, Is.InRange(1.9, 2));
         }
+    }
+
+    [TestCase(0, 36)]
+    [TestCase(30, 30)]
+    public async Task A_job_with_noise_keeps_the_total_of_the_policies_unless_it_gives_its_own(int given, int total)
+    {
+        var hub = await StartHub($"patients = {given}\n{Noise}");
+        await StartHospital("berlin", "");
+        await StartHospital("madrid", "");
+        await StartHospital("paris", "nominal-patients = 20");
+
+        var ended = await EndOf(hub);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        foreach (var site in SmallFederation.Hospitals.Append("hub"))
+            await _federation.StopAsync(site);
+        var plan = (await ViewJob(await _federation.StartHub("job = small.conf"))).Plan!;
+        Assert.That(plan.Patients, Is.EqualTo(total));
+        Assert.That(PlanHash.Of(plan), Is.EqualTo(_federation.LedgerOf("paris").Grants.Single().PlanHash));
+    }
+
+    [Test]
+    public async Task A_job_with_noise_fails_if_no_hospital_gives_a_public_number_of_patients()
+    {
+        var hub = await StartHub($"patients = 0\n{Noise}");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+
+        Assert.That((await EndOf(hub)).Reason, Does.StartWith("FA-7028").And.Contain("nominal-patients"));
+    }
+
+    [Test]
+    public async Task Without_noise_a_sum_counts_the_patients_and_the_model_equals_that_of_the_given_number()
+    {
+        var hub = await StartHub("patients = 0");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+        var counted = await EndOf(hub);
+        Assert.That(counted.Stage, Is.EqualTo(JobStage.Done), counted.Reason);
+        Assert.That((await ViewJob(hub)).Job.Prepared!.Patients, Is.EqualTo(24));
+
+        var given = SmallFederation.JobText("given", "secure-aggregation { enabled = on }");
+        await hub.Scheduler.Ask<JobScheduler.Accepted>(new JobScheduler.Submit(given, "given", false), Deadline);
+
+        Assert.That((await EndOf(hub)).Reason, Does.StartWith("its model is").And.EqualTo(counted.Reason));
     }
 
     [Test]
@@ -110,7 +159,10 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     }
 
     private static Task<JobScheduler.Ended> EndOf(Node hub) =>
-        hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+        hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Deadline);
+
+    private static async Task<JobScheduler.JobView> ViewJob(Node hub) =>
+        (await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), Deadline)).Jobs.Single();
 
     private Task<Node> StartHub(string keys)
     {

@@ -59,12 +59,6 @@ public static class FederationJob
         }
         else if (plan.Model.Kind != ModelKind.None && preparation.IsDecided)
         {
-            if (plan.Patients == 0)
-                faults.Add(new Fault(FaultNumber.JobNotForFederation,
-                    "The job does not give the number of training patients.", $"{path}: job.patients",
-                    "Write the total that the hospitals have agreed on." + (plan.Privacy.Mode != PrivacyMode.Off ? ""
-                        : " Or leave out one centre or scale: then the hospitals count their patients in a secure "
-                            + "sum.")));
             plan = plan.With(preparation);
             faults.AddRange(ModelRules.Faults(plan, path));
         }
@@ -79,10 +73,6 @@ public static class FederationJob
                 "The job does not say which version of the program the hospitals run.", $"{path}: job.model.sha256",
                 "Describe the program in job.data.trainer, as for a simulation. 'fedactors job submit' then adds the "
                 + "SHA-256 of its files. Or copy the SHA-256 that the hospitals' nodes log at their start.");
-        if (!plan.Model.IsUnknownProgram && plan.Patients == 0)
-            yield return new Fault(FaultNumber.JobNotForFederation,
-                "The job does not give the number of training patients.", $"{path}: job.patients",
-                "Write the total that the hospitals have agreed on.");
         foreach (var fault in ModelRules.Faults(plan, path))
             yield return fault;
     }

@@ -29,15 +29,54 @@ public sealed partial class JobScheduler
         var plan = decided.Plan;
         if (!IsCurrent(plan.Name) || Turn!.Prepared is not null || _plan!.StartFrom is not null)
             return;
+        RecordPrepared(plan, () => { });
+    }
+
+    // The journal keeps the total, so that a restart or a changed policy does not change the plan.
+    private void FixNominalPatients(JobPlan open)
+    {
+        var invited = _hospitals.Members.RemoveAll(_hospitals.Suspended.Contains);
+        var silent = invited.RemoveAll(_nominalPatients.ContainsKey);
+        if (invited.Length - silent.Length < open.Cohort.Minimum)
+        {
+            TryAgain($"No answer from {string.Join(", ", silent)} about the public number of patients.");
+            return;
+        }
+        JobPlan plan;
+        try
+        {
+            plan = PatientTotal.AddNominal(open, invited.Except(silent).Select(one => _nominalPatients[one]));
+        }
+        catch (FaultException e)
+        {
+            End(JobStage.Failed, e.Faults[0].ToString());
+            return;
+        }
+        if (FederationJob.Faults(plan, _hospitals.Members, plan.Name).FirstOrDefault() is { } fault)
+        {
+            End(JobStage.Failed, fault.ToString());
+            return;
+        }
+        if (!silent.IsEmpty)
+            _log.Warning("Job {Job}: the public number of patients leaves out {Names}, which did not answer",
+                plan.Name, string.Join(", ", silent));
+        // The next look begins the job with the completed plan.
+        RecordPrepared(plan, () => _isRunning = false);
+    }
+
+    private void RecordPrepared(JobPlan plan, Action then)
+    {
         var meaning = string.Join('\n', plan.Model.Meaning);
         var now = _hub.Clock.GetUtcNow();
-        Record([new SchedulerEvent.JobPrepared(now, plan.Name, meaning, plan.Patients, plan.DistinctPatients)], () => { });
+        Record([new SchedulerEvent.JobPrepared(now, plan.Name, meaning, plan.Patients, plan.DistinctPatients)], then);
     }
 
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its inputs.
     private static JobPlan PlanOf(ScheduledJob job)
     {
         var plan = FederationJob.Parse(job.Text, job.Name);
+        if (PatientTotal.NeedsNominal(plan) && plan.Model.IsDecided && job.Prepared is { } prepared)
+            return plan with { Patients = prepared.Patients };
         return plan.StartFrom is null ? plan : job.Prepare(plan);
     }
 

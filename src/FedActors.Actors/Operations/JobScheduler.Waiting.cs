@@ -173,6 +173,7 @@ public sealed partial class JobScheduler
         // Each head costs the check of a signature. So the scheduler takes one answer, and limits its length.
         if (!_mayTellLedgers.Remove(told.Hospital))
             return;
+        _nominalPatients[told.Hospital] = told.NominalPatients;
         var news = _witness.NewsIn(
             [.. told.Heads.Take(LedgerWitness.MostWatched * LedgerWitness.MostScopes)], _hub.Identity!.Roster);
         _witness = _witness.Remember(news);

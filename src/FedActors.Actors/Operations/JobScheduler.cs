@@ -61,6 +61,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private readonly HashSet<IActorRef> _askedForLedgers = [];
     private readonly HashSet<HospitalId> _askedHospitals = [];
     private readonly HashSet<HospitalId> _mayTellLedgers = [];                  // also hospitals that are absent
+    private readonly Dictionary<HospitalId, long> _nominalPatients = [];        // from the answers about ledgers
     private readonly HashSet<HospitalId> _askedForSurvivors = [];
     private readonly List<(IActorRef Operator, string Job)> _accepted = [];     // operators that wait for an answer
     private readonly Dictionary<string, JobPlan?> _plans = [];
@@ -278,7 +279,9 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private void Begin()
     {
         _start = null;
-        if (_plan!.StartFrom is { } earlier)
+        if (PatientTotal.NeedsNominal(_plan!))
+            FixNominalPatients(_plan!);
+        else if (_plan!.StartFrom is { } earlier)
             CoordinatorOf(earlier).Tell(new JobProtocol.RecordsWanted());
         else if (_plan.Start is { } given)
             _hub.Blobs.Tell(new BlobStore.Get((_start = given).Value));

@@ -31,7 +31,7 @@ internal static class CoreRecords
         Message<ModelProven>("model-proven/1", "Id", "Claim", "Signatures"),
 
         Message<LedgersAsked>("ledgers-asked/1", "Of"),
-        Message<LedgersRemembered>("ledgers-remembered/1", "Hospital", "Heads"),
+        Message<LedgersRemembered>("ledgers-remembered/1", "Hospital", "Heads", "NominalPatients"),
         Message<SurvivorsAsked>("survivors-asked/1"),
         Message<SurvivorsRemembered>("survivors-remembered/1", "Hospital", "Rule", "Last"),
 

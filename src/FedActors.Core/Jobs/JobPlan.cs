@@ -18,7 +18,8 @@ public sealed record JobPlan(
     long Seed,
     [Setting("Training patients at all hospitals together; in a job without noise, their records. The hospitals agree "
         + "to share this number. It scales the l2 penalty of a local step. 0: not given; a simulation or a secure sum "
-        + "counts them.", Default = "0", Maximum = 1L << 40)]
+        + "counts them. With noise, a hub adds the nominal-patients of the hospitals' policies.",
+        Default = "0", Maximum = 1L << 40)]
     long Patients,
     ModelPlan Model,
     TrainingPlan Training,

@@ -26,7 +26,7 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     public sealed record StartChosen(DateTimeOffset At, string Job, Digest Start) : SchedulerEvent(At);
 
     /// <summary>The inputs of the job's model are decided: by its own first sums, or by the job that it starts from.
-    /// </summary>
+    /// For a job with noise, the event fixes the <see cref="PatientTotal"/>.</summary>
     /// <param name="Meaning">The lines of <see cref="ModelPlan.Meaning"/>, one a line.</param>
     /// <param name="Patients">As <see cref="JobPlan.Patients"/>.</param>
     /// <param name="DistinctPatients">As <see cref="JobPlan.DistinctPatients"/>.</param>

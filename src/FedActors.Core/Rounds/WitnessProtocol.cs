@@ -24,8 +24,9 @@ public static class WitnessProtocol
 
     /// <summary>Hospital → scheduler. The newest heads that its journal holds, each signed by the ledger's
     /// hospital.</summary>
-    public sealed record LedgersRemembered(HospitalId Hospital, ImmutableArray<SignedLedgerHead> Heads)
-        : IFromHospital;
+    /// <param name="NominalPatients">The public number in the hospital's policy; 0 without a policy.</param>
+    public sealed record LedgersRemembered(
+        HospitalId Hospital, ImmutableArray<SignedLedgerHead> Heads, long NominalPatients = 0) : IFromHospital;
 
     /// <summary>Scheduler → hospital. Asks which sums without noise the hospital takes part in.</summary>
     public sealed record SurvivorsAsked : IWireMessage
