@@ -48,7 +48,9 @@ public sealed class OwnTablesTests
     [Test]
     public void Names_with_special_letters_stay_different()
     {
-        var job = Load(Flaw.Umlauts, Files, "PID AS patient");
+        Assert.That(() => Load(Flaw.Umlauts, Files, "PID AS patient"),
+            Throws.Exception.Message.Contain("bergen.csv is not in UTF-8"));
+        var job = Load(Flaw.Umlauts, Files.Replace(")", ", encoding = 'latin-1')"), "PID AS patient");
         Assert.That(job.Cohort.Patients, Is.EqualTo(240));
     }
 

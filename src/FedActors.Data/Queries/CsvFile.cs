@@ -1,9 +1,6 @@
 //  A CSV file, before the database reads it
-//      The database guesses the form of a CSV file from its lines. The first and the last lines tell where this guess
-//      fails.
+//      This class only finds facts for refusals. It repairs nothing.
 //  Letters:    plain letters are the same in UTF-8 and in Latin-1. All others need the name of the encoding.
-//  Line ends:  a name of a column can contain a line end of another kind than the lines.
-//  Header:     spreadsheets write titles and groups of columns above it. R leaves out the name of the first column.
 //  Last line:  a total or a remark is not a patient.
 
 using System.Collections.Immutable;
@@ -15,7 +12,7 @@ using FedActors.Analyses.Tables;
 namespace FedActors.Data.Queries;
 
 /// <summary>What the first and the last lines of a CSV file say about it.</summary>
-internal sealed partial class CsvFile(string path)
+internal sealed partial class CsvFile(string path, CsvDialect dialect)
 {
     /// <summary>The encoding of a file whose letters have the same bytes in UTF-8 and in Latin-1.</summary>
     public const string Plain = "ascii";
@@ -26,7 +23,8 @@ internal sealed partial class CsvFile(string path)
     /// <summary>Latin-1 with dashes, curly quotes or the euro sign. The database cannot read it.</summary>
     public const string Windows = "windows-1252";
 
-    private const string Marks = ",;\t|";
+    // These win over a comma, which can be a part of a name or of a number.
+    private const string OtherMarks = "\t;|";
 
     private const int PartBytes = 1 << 16, MarkBytes = 1 << 21;
 
@@ -35,8 +33,6 @@ internal sealed partial class CsvFile(string path)
 
     // With fewer lines, nothing about the last one is unusual.
     private const int EnoughLines = 5;
-
-    private const int LinesWithHeader = 20;
 
     // A total can name its group: Subtotal ward 3.
     [GeneratedRegex(@"^((?<word>(sub|grand)[ -]?total)\b.*|(total|totals|sum|mean|average|median|"
@@ -50,10 +46,6 @@ internal sealed partial class CsvFile(string path)
     [GeneratedRegex(@"\b0(x[0-9a-f]+|b[01]+)\b", RegexOptions.IgnoreCase)]
     private static partial Regex Hexadecimal();
 
-    // Read as Latin-1, Cyrillic and Greek words have only accented letters, and Polish words have signs inside.
-    [GeneratedRegex(@"[À-ÿ]{4}|\b[À-ÿ]{3}\b|\p{L}[³¹¿]\p{L}")]
-    private static partial Regex OtherAlphabet();
-
     /// <summary>A line near the end that is not a patient.</summary>
     /// <param name="Cells">Without quotes.</param>
     /// <param name="Columns">How many cells the other lines have.</param>
@@ -63,22 +55,18 @@ internal sealed partial class CsvFile(string path)
 
     private readonly Lazy<(string Text, bool IsCut)> _firstPart = new(() => FirstPart(path, PartBytes));
 
-    private (bool IsDone, CsvScan? Result) _scan;
-
-    public string FullName => path;
+    private bool _isScanned;
 
     /// <summary>Without its folder.</summary>
     public string Name => Path.GetFileName(path);
 
     /// <summary>The cells of the first line. Empty if the file cannot be unpacked.</summary>
-    public ImmutableArray<string> Header
-    {
-        get
-        {
-            var line = FirstText.Split('\n')[0].TrimEnd('\r');
-            return Cells(line, MarkOf(line));
-        }
-    }
+    public ImmutableArray<string> Header => Cells(FirstLines[0], Mark);
+
+    /// <summary>The character between the cells: the declared one, or that of the first line that has one.</summary>
+    public char Mark => dialect.Delimiter is [var declared, ..] ? declared
+        : FirstLines.SelectMany(line => $"{OtherMarks},".Where(mark => Cells(line, mark).Length > 1))
+            .FirstOrDefault(',');
 
     /// <summary>Whether a cell of the header is a number, so that the first line is probably a patient.</summary>
     public bool BeginsWithPatient => Header.Any(IsNumber);
@@ -107,55 +95,6 @@ internal sealed partial class CsvFile(string path)
             .SelectMany(cells => header.Zip(cells).Where(one => isWanted(one.Second))).Distinct();
     }
 
-    /// <summary>Whether the first lines make no sense in Western European letters.</summary>
-    public bool SuggestsOtherAlphabet => OtherAlphabet().IsMatch(FirstText);
-
-    /// <summary>
-    /// The options of read_csv for a header that the database does not find. Empty if it finds the header.
-    /// </summary>
-    public string HeaderOptions()
-    {
-        // A blank line counts as one.
-        var lines = FirstText.Split('\n').Select(line => line.TrimEnd('\r')).SkipLast(1)
-            .Take(LinesWithHeader).ToList();
-        if (lines.Count <= EnoughLines)
-            return "";
-        var mark = MarkOf(lines[^1]) is var usual && lines[^1].Contains(usual, StringComparison.Ordinal) ? usual : ' ';
-        var cells = lines.ConvertAll(line => Cells(line, mark));
-        var columns = cells[^1].Length;
-        if (columns < 3)
-            return "";
-        // A title, or names of groups of columns: cells are empty. The line after the header has numbers.
-        var skipped = cells.FindIndex(line => line.Length == columns && !line.Contains("") && !line.Any(IsNumber));
-        if (skipped > 0 && cells[0].Length == columns && cells.Skip(skipped + 1).FirstOrDefault([]).Any(IsNumber)
-            && cells.Take(skipped).All(line => line.Length == 1 || line.Skip(1).Contains("")))
-            return $", skip = {skipped}, header = true";
-        // A line that ends with the mark has one more cell, which is empty.
-        return cells[0].Length == columns - 1 && !cells[0].Any(IsNumber) && !cells[0].Contains("")
-            && cells.Skip(1).All(line => line.Length == columns && line[^1].Length > 0)
-            ? $"{(mark == ' ' ? ", delim = ' '" : "")}, skip = 1, header = false, "
-                + $"names = [{string.Join(", ", cells[0].Prepend("row").Select(Sql.Text))}]"
-            : "";
-    }
-
-    /// <summary>How the lines end, and whether the header contains line ends of another kind, in quotes.</summary>
-    public (string End, bool IsMixed) LineEnd()
-    {
-        var (text, isQuoted, inside) = (FirstText, false, "");
-        for (var i = 0; i < text.Length; i++)
-        {
-            if (text[i] == '"')
-                isQuoted = !isQuoted;
-            if (text[i] is not ('\r' or '\n'))
-                continue;
-            var end = text.AsSpan(i).StartsWith("\r\n") ? "\r\n" : text[i].ToString();
-            if (!isQuoted)
-                return (end, inside.Length > 0 && inside != end);
-            (inside, i) = (end, i + end.Length - 1);
-        }
-        return ("", false);
-    }
-
     /// <summary>
     /// The last line, if it is a total, a remark or half a line, or a subtotal above it. Null if all can be patients.
     /// </summary>
@@ -166,7 +105,7 @@ internal sealed partial class CsvFile(string path)
             .Where(line => line.Length > 0 && line.Count(letter => letter == '"') % 2 == 0).ToList();
         if (lines.Count <= EnoughLines || lines[^1].StartsWith('#'))
             return null;
-        var mark = MarkOf(lines[0]);
+        var mark = Mark;
         var (last, above) = (Cells(lines[^1], mark), lines.SkipLast(1).Select(line => Cells(line, mark)).ToList());
         // Each group of patients can end with a line of its own.
         last = above.Append(last).FirstOrDefault(line => SubtotalIn(line).Length > 0, last);
@@ -216,69 +155,36 @@ internal sealed partial class CsvFile(string path)
         return file.ReadByte() == 0 != (file.ReadByte() == 0);
     }
 
-    /// <summary>Copies a file that is in UTF-16, Latin-1 or Windows-1252 into a folder, in UTF-8.</summary>
-    /// <returns>The copy. Its path ends with the file's whole path, because queries take names from paths.</returns>
-    public CsvFile CopyAsUtf8(string folder)
+    /// <summary>The result of <see cref="CsvScan.Of"/>; null for a dialect that the scan does not know. The first use
+    /// reads the whole file.</summary>
+    public CsvScan? Scan
     {
-        var copy = Path.Combine(folder, Path.GetRelativePath(Path.GetPathRoot(path)!, path));
-        Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
-        using var from = new StreamReader(Unpack(path), CodePagesEncodingProvider.Instance.GetEncoding(Windows)!);
-        using var to = new StreamWriter(from.BaseStream is GZipStream
-            ? new GZipStream(File.Create(copy), CompressionLevel.Fastest)
-            : File.Create(copy));
-        for (var letters = new char[PartBytes]; from.Read(letters) is > 0 and var read;)
-            to.Write(letters, 0, read);
-        return new CsvFile(copy);
+        get
+        {
+            if (!_isScanned && dialect is { Quote: "\"", Escape: "\"", Delimiter: null or [< '\u0080'] })
+                field = Read(path, file => CsvScan.Of(file, (byte)Mark));
+            _isScanned = true;
+            return field;
+        }
     }
 
-    /// <summary>The result of <see cref="CsvScan.Of"/>. The first use reads the whole file.</summary>
-    public CsvScan? Scan => _scan.IsDone ? _scan.Result
-        : (_scan = (true, Read(path, file => CsvScan.Of(file, (byte)UsualForm.Mark)))).Result;
-
-    /// <summary>Checks all lines. Null if the lines are regular, or if the file has one column, has spaces between its
-    /// cells, or is damaged.</summary>
-    public CsvLines? Lines()
+    /// <summary>The first line that does not fit the dialect; null if there is none.</summary>
+    public CsvMismatch? FindMismatch()
     {
-        if (Scan is { IsRegular: true } || UsualForm is not (not ' ' and var mark, > 1 and var cells))
+        // Only the database checks a file with a delimiter of several bytes.
+        if (Scan is { IsRegular: true } || dialect.Delimiter is not (null or [< '\u0080']))
             return null;
-        var lines = Check(hasEscapes: false);
-        // \" is a quote inside a cell, or the end of a cell such as "C:\". Try both readings, and keep the one
-        // whose first fault comes later.
-        return lines is { HasBackslashQuote: true } && Check(hasEscapes: true) is { } escaped
-            && escaped.FirstFault >= lines.FirstFault ? escaped : lines;
-
-        CsvLines? Check(bool hasEscapes) => Read(path, file =>
-            CsvLines.Of(new StreamReader(file, Encoding.Latin1, true, PartBytes), mark, cells, hasEscapes));
+        var lines = new CsvLines(Name, Mark, dialect);
+        return Read(path, file => lines.FindMismatch(new StreamReader(file, Encoding.Latin1, true, PartBytes)));
     }
-
-    /// <summary>The mark that has the same count in the most lines. Titles have no marks, and patients can have decimal
-    /// commas, so only the true mark does this.</summary>
-    public (char Mark, int Cells) UsualForm => "\t;|, "
-        .SelectMany(mark => FirstLines.Select(line => (Mark: mark, Cells: Cells(line, mark).Length)))
-        .Where(form => form.Cells > 1).DefaultIfEmpty((Mark: '\t', Cells: 1))
-        .CountBy(form => form).MaxBy(same => same.Value).Key;
-
-    /// <summary>The character between the cells of the first line.</summary>
-    public char Mark => MarkOf(FirstText.Split('\n')[0]);
-
-    /// <summary>The character between the cells, if the first line has no other mark, and all lines have the same
-    /// number of cells. Else null.</summary>
-    public char? CertainMark => Scan is { IsRegular: true }
-        && Marks.Where(FirstText.Split('\n')[0].Contains).ToList() is [var mark] && mark == UsualForm.Mark
-        ? mark
-        : null;
-
-    /// <summary>The character between the cells, if commas would divide some lines into at least as many cells, as
-    /// in 1,5;2,5. Null if there are no such lines, or if the commas are just as regular.</summary>
-    public char? MarkAmongCommas => UsualForm is (not (',' or ' ') and var mark, > 1 and var cells)
-        && FirstLines.Where(line => line.Trim().Length > 0).Select(line => Cells(line, ',').Length).Distinct().ToList()
-            is [_, _, ..] counts && counts.Max() >= cells
-        ? mark
-        : null;
 
     private string FirstText => _firstPart.Value.Text;
 
-    private IEnumerable<string> FirstLines => FirstText.Split('\n', LinesWithHeader + 1).Take(LinesWithHeader);
+    private List<string> FirstLines => field ??=
+    [
+        .. FirstText.Split(["\r\n", "\n", "\r"], StringSplitOptions.None).Skip(dialect.Skip)
+            .SkipWhile(dialect.IsComment).Take(EnoughLines).DefaultIfEmpty(""),
+    ];
 
     // The two bytes of ä in UTF-8 are Ã¤ in Latin-1, which no word contains.
     private static string OneByteEncoding(string path)
@@ -354,8 +260,6 @@ internal sealed partial class CsvFile(string path)
             .Replace("\0", "", StringComparison.Ordinal);
     }
 
-    private char MarkOf(string line) => MarkAmongCommas ?? Marks.MaxBy(mark => line.Count(letter => letter == mark));
-
     private static ImmutableArray<string> Cells(string line, char mark)
     {
         var (cells, start, isQuoted) = (ImmutableArray.CreateBuilder<string>(), 0, false);
@@ -371,7 +275,7 @@ internal sealed partial class CsvFile(string path)
         return cells.ToImmutable();
     }
 
-    internal static bool IsNumber(string cell) => !double.IsNaN(Column.NumberOf(cell));
+    private static bool IsNumber(string cell) => !double.IsNaN(Column.NumberOf(cell));
 
     private static bool IsWhole(string cell) => Column.NumberOf(cell) is var number && number == Math.Floor(number);
 
@@ -380,5 +284,5 @@ internal sealed partial class CsvFile(string path)
     private static int Filled(ImmutableArray<string> cells) => cells.Count(cell => cell.Length > 0);
 
     // P17 and P2041 have the same form, Total has another one.
-    internal static string Form(string cell) => Runs().Replace(cell, run => char.IsDigit(run.Value[0]) ? "0" : "a");
+    private static string Form(string cell) => Runs().Replace(cell, run => char.IsDigit(run.Value[0]) ? "0" : "a");
 }

@@ -1,150 +1,96 @@
 //  The lines of a CSV file
-//      The database guesses which character quotes cells. A stray " or ' at the start of a cell then swallows all
-//      patients up to the next one, without an error. A line with too few or too many cells gives an error that names
-//      no line. One pass over the file finds both.
-//  Notes:    a note in quotes can have several lines, and one of them can have as many marks as a patient. So a quote
-//            is stray only if the lines that it swallows resemble the patient before them, or if many of them have the
-//            usual number of cells.
+//      Each line must have as many cells as the first one, and a cell in quotes must end in its line. DuckDB's own
+//      error names no line while it looks for types. And it takes all patients between two stray quotes for one note.
+//      So a cell may have several lines only if the query declares the quote.
 
 namespace FedActors.Data.Queries;
 
-/// <summary>What is unusual about the lines of a CSV file. Lines count from 1; 0 means that there is no such line.
-/// </summary>
-internal sealed class CsvLines
+/// <summary>Finds the first line of a file that does not fit the dialect.</summary>
+internal sealed class CsvLines(string file, char mark, CsvDialect dialect)
 {
-    // Titles can stand above the header. After this many usual lines in a row, no more titles follow.
-    private const int Regular = 20;
+    private readonly char? _quote = dialect.Quote is [var quote] ? quote : null;
+    private readonly char? _escape = dialect.Escape is [var escape] ? escape : null;
+    private readonly bool _declaresQuote = dialect.Gives("quote");
+    private long _line;
 
-    // No note has so many lines that all have the length of a patient.
-    private const int Swallowed = 5;
-
-    private readonly char _mark;
-    private readonly bool _hasEscapes;
-    private long _apostrophes;                                                  // loose ones minus those that quote
-    private bool _isQuotedWithApostrophes;
-
-    private CsvLines(char mark, int columns, bool hasEscapes) =>
-        (_mark, Columns, _hasEscapes) = (mark, columns, hasEscapes);
-
-    /// <summary>The usual number of cells in a line.</summary>
-    public int Columns { get; }
-
-    /// <summary>The first line with another number of cells.</summary>
-    public (long Line, int Cells) Ragged { get; private set; }
-
-    /// <summary>The first line with a " that begins a cell, although the next lines are other patients.</summary>
-    public long StrayQuote { get; private set; }
-
-    /// <summary>Whether cells begin with an apostrophe that quotes nothing, as in 's-Hertogenbosch.</summary>
-    public bool HasLooseApostrophes => _apostrophes > 0;
-
-    /// <summary>Whether \" occurs.</summary>
-    public bool HasBackslashQuote { get; private set; }
-
-    /// <summary>The line of the first fault; long.MaxValue if there is no fault.</summary>
-    public long FirstFault => Ragged.Line > 0 ? Ragged.Line : StrayQuote > 0 ? StrayQuote : long.MaxValue;
-
-    /// <param name="mark">Stands between the cells.</param>
-    /// <param name="columns">The usual number of cells in a line.</param>
-    /// <param name="hasEscapes">Whether the file writes a quote inside quotes as \" instead of "".</param>
-    public static CsvLines Of(TextReader text, char mark, int columns, bool hasEscapes)
+    /// <returns>Null if all lines fit.</returns>
+    public CsvMismatch? FindMismatch(TextReader text)
     {
-        var lines = new CsvLines(mark, columns, hasEscapes);
-        lines.Read(text);
-        // This class cannot count the cells of a file that quotes with apostrophes.
-        if (lines._isQuotedWithApostrophes && !lines.HasLooseApostrophes)
-            (lines.Ragged, lines.StrayQuote) = (default, 0);
-        return lines;
-    }
-
-    private void Read(TextReader text)
-    {
-        var (number, usual, usualInRow, unusual) = (0L, 0L, 0L, 0L);
-        var (hasHeader, areTitlesOver, hasIdsWithHash) = (false, false, false);
-        (long Line, int Cells) early = default, comment = default;
-        while (StrayQuote == 0 && text.ReadLine() is { } line)
+        var skip = dialect.Skip;
+        var columns = 0;
+        while (text.ReadLine() is { } line)
         {
-            var (first, isQuoted) = (++number, false);
-            var cells = 1 + MarksIn(line, ref isQuoted);
-            if (isQuoted)
-                cells += ReadNote(text, line, cells <= Columns, ref number);
-            if (line.AsSpan().IsWhiteSpace())
+            var start = ++_line;
+            if (start <= skip || dialect.IsComment(line) || (line.Length == 0 && columns > 0))
                 continue;
-            if (IsUsual(line, cells))
-            {
-                hasHeader |= first == 1 && line[0] != '#' && !line.Split(_mark).Contains("");
-                hasIdsWithHash |= line[0] == '#' && usualInRow > 0;
-                (usual, usualInRow) = (usual + 1, usualInRow + 1);
-                areTitlesOver |= usualInRow == Regular;
-            }
-            else if (line[0] == '#')
-                comment = areTitlesOver ? (first, cells) : comment;
-            else if (areTitlesOver)
-                Ragged = Ragged.Line == 0 && Columns > 2 ? (first, cells) : Ragged;
-            else
-                (early, usualInRow, unusual) = (unusual == 0 ? (first, cells) : early, 0, unusual + 1);
+            if (CountCells(line, text) is not { } cells)
+                return DescribeQuote(start);
+            if (columns == 0)
+                columns = cells;
+            if (cells != columns && !dialect.AllowsOtherLengths)
+                return DescribeLength(start, cells, columns);
         }
-        // Below a complete header, an unusual line is not a title.
-        if (hasHeader && unusual > 0 && usual >= 10 * unusual && Columns > 2)
-            Ragged = early;
-        // The database would take # as the start of comments, and lose all patients whose ids begin with #.
-        if (hasIdsWithHash && Ragged.Line == 0)
-            Ragged = comment;
+        return null;
     }
 
-    // The database ignores empty cells and a comment after the last cell.
-    private bool IsUsual(string line, int cells) => cells == Columns || cells > Columns
-        && (cells - line.Length + line.AsSpan().TrimEnd(_mark).Length <= Columns || line.Contains(" #"));
-
-    // Reads on until the quote ends. Returns the marks after it.
-    private int ReadNote(TextReader text, string first, bool mayBeStray, ref long number)
+    // Null if a cell's quotes do not fit. A quote inside a cell, as in 5'10", is a letter.
+    private int? CountCells(ReadOnlySpan<char> rest, TextReader text)
     {
-        var (start, marks, isQuoted, isStray) = (number, 0, true, false);
-        var (all, usual, patients) = (0, 0, 0);                                 // swallowed lines
-        while (isQuoted && !isStray && text.ReadLine() is { } line)
+        for (var cells = 1; ; cells++)
         {
-            number++;
-            if (line.AsSpan().IsWhiteSpace())
-                continue;
-            var isUsual = mayBeStray && line.AsSpan().Count(_mark) + 1 == Columns;
-            (all, usual) = (all + 1, usual + (isUsual ? 1 : 0));
-            patients += isUsual && Resemble(first.Split(_mark), line.Split(_mark)) ? 1 : 0;
-            marks += MarksIn(line, ref isQuoted);
-            isStray = patients > 1 || usual == Swallowed && all == Swallowed;
+            if (mark != ' ')
+                rest = rest.TrimStart(' ');
+            var isQuoted = !rest.IsEmpty && rest[0] == _quote;
+            if (isQuoted && !TrySkipQuoted(ref rest, text))
+                return null;
+            var end = rest.IndexOf(mark);
+            var unquoted = end < 0 ? rest : rest[..end];
+            if (isQuoted && !unquoted.IsWhiteSpace())
+                return null;
+            if (!_declaresQuote && unquoted is ['\'', .., '\''])
+                return null;
+            if (end < 0)
+                return cells;
+            rest = rest[(end + 1)..];
         }
-        if (isStray || patients == 1 && all == 1)
-            StrayQuote = start;
-        return marks;
     }
 
-    // The first cells have the same form, such as P17 and P18, or two other cells are numbers in both lines.
-    private static bool Resemble(string[] patient, string[] other) =>
-        patient[0].Any(char.IsDigit) && CsvFile.Form(patient[0]) == CsvFile.Form(other[0])
-        || patient.Zip(other).Count(cells => CsvFile.IsNumber(cells.First) && CsvFile.IsNumber(cells.Second)) > 1;
-
-    // The marks outside quotes. A quote inside a cell, as in 5'10", is a letter.
-    private int MarksIn(ReadOnlySpan<char> line, ref bool isQuoted)
+    // Moves from the opening quote to the place after the closing one.
+    private bool TrySkipQuoted(ref ReadOnlySpan<char> rest, TextReader text)
     {
-        if (!isQuoted && !line.ContainsAny('"', '\''))
-            return line.Count(_mark);
-        HasBackslashQuote |= line.Contains("\\\"", StringComparison.Ordinal);
-        var (marks, isStart) = (0, !isQuoted);
-        for (var i = 0; i < line.Length; i++)
+        rest = rest[1..];
+        while (true)
         {
-            if (isQuoted && (_hasEscapes ? line[i] == '\\' : line[i..] is ['"', '"', ..]))
-                i++;
-            else if (line[i] == '"' && (isQuoted || isStart))
-                isQuoted = !isQuoted;
-            else if (line[i] == '\'' && isStart)
+            for (var i = 0; i < rest.Length; i++)
             {
-                var rest = line[(i + 1)..];
-                var isClosed = rest.EndsWith('\'') || rest.Contains(['\'', _mark], StringComparison.Ordinal);
-                _isQuotedWithApostrophes |= isClosed;
-                _apostrophes += isClosed ? -1 : 1;
+                if (rest[i] == _escape && i + 1 < rest.Length && (rest[i + 1] == _quote || rest[i + 1] == _escape))
+                    i++;
+                else if (rest[i] == _quote)
+                {
+                    rest = rest[(i + 1)..];
+                    return true;
+                }
             }
-            marks += !isQuoted && line[i] == _mark ? 1 : 0;
-            isStart = !isQuoted && (line[i] == _mark || isStart && line[i] == ' ');
+            if (!_declaresQuote || text.ReadLine() is not { } next)
+                return false;
+            _line++;
+            rest = next;
         }
-        return marks;
     }
+
+    private CsvMismatch DescribeQuote(long line) => new(
+        $"In line {line} of {file}, a cell begins with a quote, but is not one line of text in double quotes.",
+        "Remove a stray quote, because it would swallow the next patients. Or declare the form in read_csv('FILE', "
+            + "...). No cell needs quotes: quote = ''. Notes have several lines: quote = '\"'. Single quotes: "
+            + "quote = ''''. A quote is written as \\\": escape = '\\'. Spaces between cells: delim = ' '.");
+
+    private CsvMismatch DescribeLength(long line, int cells, int columns) => new(
+        $"Line {line} of {file} has {cells} cell{(cells == 1 ? "" : "s")}, but the first line has {columns}.",
+        $"Correct the line: a text with '{mark}' needs double quotes. Or declare the form in read_csv('FILE', ...). "
+            + "Titles above the table: skip = LINES. Another character between cells: delim = ';'. Single quotes: "
+            + "quote = ''''. Comments: comment = '#'. Row names of R: skip = 1, header = false, names = ['row', ...]. "
+            + "To leave out all such lines: ignore_errors = true.");
 }
+
+/// <summary>How a file differs from its dialect, and what to do. Neither sentence quotes the file.</summary>
+internal sealed record CsvMismatch(string What, string Fix);

@@ -2,9 +2,8 @@
 //      Most files have only ASCII letters, lines of the same length, and numbers that keep their form. This pass shows
 //      that, so the slower checks can be left out.
 //  Forms:    DuckDB takes a column's type from the first lines. If these have whole numbers, it silently makes 7 of a
-//            later 7.4, 74e-1 or 007, and 123 of a later 12_3. If they have dates, it drops a later time of day. If
-//            they have no quotes, it keeps the quotes of a later "yes". Letting DuckDB look at all lines takes several
-//            times as long as reading the file.
+//            later 7.4, 74e-1 or 007, and 123 of a later 12_3. If they have dates, it drops a later time of day.
+//            Letting DuckDB look at all lines takes several times as long as reading the file.
 //  Method:   32 bytes at a time become bit masks. A place's column is the number of marks since the last line end.
 
 using System.Numerics;
@@ -40,15 +39,6 @@ internal sealed class CsvScan
     /// <summary>Whether each line has as many cells as the first one, and no quote needs a closer look.</summary>
     public bool IsRegular { get; private set; } = true;
 
-    /// <summary>Whether the file has a double quote.</summary>
-    public bool HasQuotes { get; private set; }
-
-    /// <summary>Whether the first quote comes after the first lines.</summary>
-    public bool HasLateQuote { get; private set; }
-
-    /// <summary>Whether a cell continues after its closing quote, as in "Big" Joe.</summary>
-    public bool HasTextAfterQuote { get; private set; }
-
     /// <param name="mark">Stands between the cells.</param>
     /// <returns>Null if a column's values change their form after the first lines. Also null if this pass cannot tell
     /// the cells apart, as in UTF-16.</returns>
@@ -76,8 +66,6 @@ internal sealed class CsvScan
         {
             var (here, before, twoBefore) =
                 (Vector256.Create(bytes, at), Vector256.Create(bytes, at - 1), Vector256.Create(bytes, at - 2));
-            if (!HasQuotes && Is(here, '"') != 0)
-                (HasQuotes, HasLateQuote) = (true, _line > FirstLines);
             var quoted = _isQuoted ? uint.MaxValue : 0;
             for (var quotes = Is(here, '"'); quotes != 0; quotes &= quotes - 1, _isQuoted = !_isQuoted)
                 quoted ^= uint.MaxValue << BitOperations.TrailingZeroCount(quotes);
@@ -93,8 +81,8 @@ internal sealed class CsvScan
             IsRegular &= (ends & quoted | Is(here, '\'') & ~quoted & (starts | Is(before, ' '))
                 | Is(here, '"') & Is(before, '\\')) == 0;
             ends &= ~quoted;
-            // Zeros follow the end of the file.
-            HasTextAfterQuote |= (Is(before, '"') & ~quoted & ~(Is(here, '"') | marks | ends | Is(here, 0))) != 0;
+            // So does text after a closing quote. Zeros follow the end of the file.
+            IsRegular &= (Is(before, '"') & ~quoted & ~(Is(here, '"') | marks | ends | Is(here, 0))) == 0;
             var exponents = Is(before, '-') & (Is(twoBefore, 'e') | Is(twoBefore, 'E'))
                 | (Is(before, 'e') | Is(before, 'E')) & Digits(twoBefore);
             var decimals = Digits(here) & (Is(before, '.') | exponents);

@@ -77,7 +77,7 @@ internal static partial class QueryFaults
             _ when isServer && Has("does not exist") => "Check the name, and the types of the values beside it.",
             _ when Has("not utf-8", "byte sequence") =>
                 "The file is not in UTF-8. Name its encoding: read_csv('FILE', encoding = 'latin-1').",
-            _ when Has("not latin-1") => "Leave out the encoding. FedActors then reads the file as Windows-1252.",
+            _ when Has("not latin-1") => "Save the file in UTF-8, and leave out the encoding.",
             _ when Has("Table with name") =>
                 "Name a file with its ending, in single quotes. For a folder, write: FROM 'FOLDER/**/*.csv'.",
             _ when Has("Schema mismatch") =>
@@ -93,7 +93,7 @@ internal static partial class QueryFaults
                 + "'VARCHAR'}), or name the texts that mean a missing value: nullstr = ['', 'NA', '?'].",
             _ when Has("CSV Error", "sniffing", "CSV file") =>
                 "Describe the file: read_csv('FILE', delim = ';', quote = '\"', skip = 1, header = true). "
-                + "If files differ, add union_by_name = true.",
+                + @"If a name has two lines, add new_line = '\r\n' or '\n'. If files differ, add union_by_name = true.",
             _ when Has("file system operations are disabled", "Permission Error") =>
                 "A query can read only the files that it names in FROM or in read_csv, in single quotes. "
                 + "It cannot write, and it has no network.",

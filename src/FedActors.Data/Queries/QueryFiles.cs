@@ -90,18 +90,12 @@ internal static partial class QueryFiles
     /// <exception cref="FaultException">FA-2001, FA-2010, FA-2011: a file is missing or is another one.</exception>
     public static OpenQuery Open(PatientSource source, Func<string, bool>? isCopied)
     {
-        var copies = new Lazy<string>(() => Directory.CreateTempSubdirectory("fedactors-utf8-").FullName);
         var connection = new DuckDBConnection("DataSource=:memory:");
-        connection.Disposed += (_, _) =>
-        {
-            if (copies.IsValueCreated && Directory.Exists(copies.Value))
-                Directory.Delete(copies.Value, recursive: true);
-        };
         // Loading the database takes as long as checking a large file, so both happen at the same time.
         var opening = Task.Run(connection.Open);
         try
         {
-            return Open(connection, opening, source, isCopied, copies);
+            return Open(connection, opening, source, isCopied);
         }
         catch
         {
@@ -112,15 +106,14 @@ internal static partial class QueryFiles
     }
 
     private static OpenQuery Open(
-        DuckDBConnection connection, Task opening, PatientSource source, Func<string, bool>? isCopied,
-        Lazy<string> copies)
+        DuckDBConnection connection, Task opening, PatientSource source, Func<string, bool>? isCopied)
     {
         // A comment can stand between FROM and a file. Positions stay the same.
         var text = Texts().Replace(source.Query, match =>
             match.Groups["comment"].Success ? new string(' ', match.Length) : match.Value);
         var notes = new List<string>();
         var readings = Texts().Matches(source.Query)
-            .ToDictionary(match => match.Index, match => Resolve(source, text, match, copies, notes));
+            .ToDictionary(match => match.Index, match => Resolve(source, text, match, notes));
         foreach (var (name, expected) in source.Sha256)
             Check(source, name, expected);
         var files = readings.Values.SelectMany(reading => reading?.Paths ?? []).Distinct();
@@ -148,7 +141,7 @@ internal static partial class QueryFiles
         var query = Rewrite(reading => codes is null || reading.Own is not { } own ? "" : reading.Reader switch
         {
             "read_csv" => codes.OptionFor(reading.Arguments + own, OptionsIn(own),
-                [.. reading.Paths.SelectMany(path => new CsvFile(path).HexadecimalColumns())]),
+                [.. reading.Paths.SelectMany(path => new CsvFile(path, ReadDialect(own)).HexadecimalColumns())]),
             "read_json" => FileTypes.OfJson(
                 connection, $"read_json({reading.Arguments}{own}", OptionsIn(own), codes, ref mayBeMixed),
             "read_parquet" => OfParquet(reading, own, codes),
@@ -179,8 +172,7 @@ internal static partial class QueryFiles
     }
 
     // Null if the text does not name files.
-    private static Reading? Resolve(
-        PatientSource source, string query, Match match, Lazy<string> copies, List<string> notes)
+    private static Reading? Resolve(PatientSource source, string query, Match match, List<string> notes)
     {
         var (names, before) = (match.Groups["file"].Captures, query[..match.Index]);
         var isArgument = names.Count > 0 && FunctionBefore().IsMatch(before);
@@ -190,9 +182,9 @@ internal static partial class QueryFiles
             [.. names.SelectMany(name => FilesOf(source, name.Value.Replace("''", "'", StringComparison.Ordinal)))];
         var reader = isArgument ? ReaderBefore(before) : FunctionFor(names[0].Value);
         var own = reader == "read_csv" && !found.All(IsCsv) ? null : isArgument ? ArgumentsAfter(match, query) : "";
-        (found, var options) = reader == "read_csv" && own is not null
-            ? new CsvOptions(source, OptionsIn(own), copies, notes).For(found)
-            : (found, "");
+        var options = reader == "read_csv" && own is not null
+            ? new CsvOptions(source, ReadDialect(own), notes).For(found)
+            : "";
         var list = found.Length == 1 ? Sql.Text(found[0]) : $"[{string.Join(", ", found.Select(Sql.Text))}]";
         return new Reading(found, isArgument ? "" : FunctionFor(names[0].Value), list + options, own)
         {
@@ -234,6 +226,8 @@ internal static partial class QueryFiles
         var rest = FurtherArguments().Match(WithoutTexts(query), files.Index + files.Length);
         return function.EndsWith('(') && rest.Success ? query.Substring(rest.Index, rest.Length) : null;
     }
+
+    private static CsvDialect ReadDialect(string arguments) => new(arguments, OptionsIn(arguments));
 
     private static HashSet<string> OptionsIn(string arguments) => OptionName().Matches(WithoutTexts(arguments))
         .Select(match => match.Groups["name"].Value).ToHashSet(StringComparer.OrdinalIgnoreCase);

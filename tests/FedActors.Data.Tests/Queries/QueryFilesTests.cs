@@ -13,6 +13,9 @@ namespace FedActors.Data.Tests.Queries;
 /// <summary>A query reads the files that it names, in any form, and nothing else.</summary>
 public sealed class QueryFilesTests
 {
+    private const string Latin = "encoding = 'latin-1'", Quotes = "quote = '\"'", Backslash = @"escape = '\'";
+    private const string RowNames = "skip = 1, header = false, names = ['row', 'age', 'sex', 'ward', 'died']";
+
     private PatientFiles _files = null!;
 
     [SetUp]
@@ -40,14 +43,16 @@ public sealed class QueryFilesTests
     [TestCase("\"a\"", "a")]
     [TestCase("\"b, c\"", "b, c")]
     [TestCase("\"b \"\"c\"\"\"", "b \"c\"")]
-    [TestCase("\"b\nc\"", "b\nc")]
-    [TestCase("\"Big\" Joe", "\"Big\" Joe")]
-    public void A_first_quote_late_in_a_file_changes_no_word_and_loses_no_row(string cell, string word)
+    [TestCase("\"b\nc\"", "b\nc", Quotes)]
+    [TestCase("\"Big\" Joe", "\"Big\" Joe", "quote = ''")]
+    public void A_first_quote_late_in_a_file_changes_no_word_and_loses_no_row(
+        string cell, string word, string? option = null)
     {
         const int Rows = 30_010, Late = 30_000;
         _files.Write("late.csv", "line,ward\n"
             + string.Concat(Enumerable.Range(0, Rows).Select(row => $"{row},{(row == Late ? cell : "a")}\n")));
-        foreach (var query in (string[])["FROM 'late.csv'", "FROM read_csv('late.csv', all_varchar = true)"])
+        var asText = $"FROM read_csv('late.csv', all_varchar = true, {option ?? "header = true"})";
+        foreach (var query in (string[])[$"FROM {Declare("late.csv", option)}", asText])
         {
             var table = _files.Read(query);
             Assert.That((table.Rows, table.Columns[1].Text(Late)), Is.EqualTo((Rows, word)), query);
@@ -68,6 +73,7 @@ public sealed class QueryFilesTests
     public void The_advice_for_an_ambiguous_column_works_for_a_file_that_needs_options()
     {
         _files.Write("latin.csv", Encoding.Latin1.GetBytes("name,age\nMüller,51\n"));
+        SaveAsUtf8("latin.csv");
         Assert.That(() => _files.Read("SELECT age FROM 'p.csv', 'latin.csv'"),
             Throws.TypeOf<FaultException>().With.Message.Contain("\"latin.age\""));
         Assert.That(_files.Read("SELECT latin.age FROM 'p.csv', 'latin.csv' FETCH FIRST 5 ROWS ONLY").Rows, Is.EqualTo(2));
@@ -92,20 +98,21 @@ public sealed class QueryFilesTests
         Assert.That(_files.Read("FROM read_csv('notes.csv', quote = '')").Rows, Is.EqualTo(100));
     }
 
-    [TestCase("\"fell, hurt\nher arm, leg, head\"", "fell, hurt\nher arm, leg, head")]
-    [TestCase("\"fell\nand cried, sat, slept\"", "fell\nand cried, sat, slept")]
+    [TestCase("\"fell, hurt\nher arm, leg, head\"", "fell, hurt\nher arm, leg, head", Quotes)]
+    [TestCase("\"fell\nand cried, sat, slept\"", "fell\nand cried, sat, slept", Quotes)]
     [TestCase("\"a \"\"scar\"\", old\"", "a \"scar\", old")]
     [TestCase("5'10\"", "5'10\"")]
-    [TestCase("'fell, hurt'", "fell, hurt")]
-    public void A_note_in_proper_quotes_is_one_cell(string written, string read)
+    [TestCase("'fell, hurt'", "fell, hurt", "quote = ''''")]
+    [TestCase("'fell'", "fell", "quote = ''''")]
+    public void A_note_in_proper_quotes_is_one_cell(string written, string read, string? option = null)
     {
         WriteNotes((30, written));
-        var table = _files.Read("FROM 'notes.csv'");
+        var table = _files.Read($"FROM {Declare("notes.csv", option)}");
         Assert.That((table.Rows, table.Find("note")!.Text(30)), Is.EqualTo((100, read)));
     }
 
     [TestCase("\"fell", "In line 32 of notes.csv, a cell begins with")]
-    [TestCase("fell, hurt", "Line 32 of notes.csv has 4 cells, but the other lines have 3.")]
+    [TestCase("fell, hurt", "Line 32 of notes.csv has 4 cells, but the first line has 3.")]
     [TestCase("fell\n7,50", "Line 33 of notes.csv has 2 cells")]
     public void A_faulty_line_among_quoted_cells_is_refused_with_its_number(string note, string refusal)
     {
@@ -119,16 +126,17 @@ public sealed class QueryFilesTests
         [Values("\"a \\\"scar\\\", old\"", "\"C:\\\"")] string valid, [Values("\"fell", "fell, hurt")] string faulty)
     {
         WriteNotes((10, valid), (70, "\"well\""));
-        Assert.That(_files.Read("FROM 'notes.csv'").Rows, Is.EqualTo(100));
+        var query = $"FROM {Declare("notes.csv", valid.Contains("scar") ? Backslash : null)}";
+        Assert.That(_files.Read(query).Rows, Is.EqualTo(100));
         WriteNotes((10, valid), (30, faulty), (70, "\"well\""));
-        Assert.That(FaultOf("FROM 'notes.csv'").What, Does.Contain("ine 32 of notes.csv"));
+        Assert.That(FaultOf(query).What, Does.Contain("ine 32 of notes.csv"));
     }
 
     [Test]
     public void A_backslash_before_a_quote_lets_no_apostrophe_swallow_patients()
     {
         WriteNotes((10, "\"a \\\"scar\\\", old\""), (30, "'s-Hertogenbosch"), (70, "Forli'"));
-        var table = _files.Read("FROM 'notes.csv'");
+        var table = _files.Read($"FROM {Declare("notes.csv", Backslash)}");
         Assert.That((table.Rows, table.Find("note")!.Text(10)), Is.EqualTo((100, "a \"scar\", old")));
     }
 
@@ -161,15 +169,40 @@ public sealed class QueryFilesTests
         Assert.That(_files.Read("FROM '*.csv'").Rows, Is.EqualTo(4));
     }
 
-    [TestCase("name,age\n", "no patients: q.csv")]
-    [TestCase("name,age\nÈâàí,51\n", "q.csv is not in UTF-8")]
-    [TestCase("name,age\nMa³gorzata,51\n", "q.csv is not in UTF-8")]
-    [TestCase("name,age\níåò,51\n", "q.csv is not in UTF-8")]
-    [TestCase("name,age\nGrößer,51\n", null)]
-    public void A_file_without_patients_or_in_another_alphabet_is_named(string text, string? note)
+    [Test]
+    public void A_file_without_patients_is_named()
     {
-        _files.Write("q.csv", Encoding.Latin1.GetBytes(text));
-        Assert.That(_files.Read("FROM '*.csv'").Notes, note is null ? Is.Empty : Has.One.Contain(note));
+        _files.Write("q.csv", "name,age\n");
+        Assert.That(_files.Read("FROM '*.csv'").Notes, Has.One.Contain("no patients: q.csv"));
+    }
+
+    [Test]
+    public void A_file_in_another_encoding_is_named([Values("Èâàí", "Ma³gorzata", "íåò", "Größer")] string name)
+    {
+        _files.Write("q.csv", Encoding.Latin1.GetBytes($"name,age\n{name},51\n"));
+        Assert.That($"{FaultOf("FROM '*.csv'")}", Does.Contain("q.csv is not in UTF-8").And.Contain("Western"));
+        Assert.That(_files.Read($"FROM {Declare("*.csv", Latin)}").Columns[0].Text(2), Is.EqualTo(name));
+    }
+
+    [TestCase("Registry\nid;age\n1;50\n2;60\n", "skip = 1")]
+    [TestCase("\nid,age\n1,50\n2,60\n", "skip = 1")]
+    [TestCase("# Registry\nid,age\n1,50\n# moved\n2,60\n", "comment = '#'")]
+    [TestCase("id;nr,age\n1,50\n2,60\n", "delim = ','")]
+    [TestCase("id,age,\n1,50,\n2,60,\n", "header = true")]
+    public void An_unusual_form_is_refused_until_the_query_declares_it(string text, string option)
+    {
+        _files.Write("t.csv", text);
+        Assert.That(FaultOf("FROM 't.csv'").Fix, Does.Contain($"{option.Split(' ')[0]} = "));
+        Assert.That(SumOf($"FROM read_csv('t.csv', {option})"), Is.EqualTo(110));
+    }
+
+    [TestCase("id,age\n#1,50\n2,60\n\n")]
+    [TestCase("id|age\r1|50\r2|60")]
+    [TestCase("\uFEFF\"\",\"age\"\r\n\"1\",50\r\n\r\n\"2\",60\r\n")]
+    public void An_ordinary_file_needs_no_option(string text)
+    {
+        _files.Write("t.csv", text);
+        Assert.That(SumOf("FROM 't.csv'"), Is.EqualTo(110));
     }
 
     [Test]
@@ -193,6 +226,7 @@ public sealed class QueryFilesTests
         _files.Write("a.csv", Encoding.Latin1.GetBytes("name,age\nJörg,51\n"));
         _files.Write("b.csv", Encoding.Latin1.GetBytes("name,crp\nJörg,2\n"));
         _files.Write("x/a.csv", Encoding.Latin1.GetBytes("name,crp\nJörg,2\n"));
+        Array.ForEach(["a.csv", "b.csv", "x/a.csv"], SaveAsUtf8);
         Assert.That(_files.Read(query).Columns.Select(column => column.Name), Is.EqualTo(new[] { "name", "age", "crp" }));
     }
 
@@ -257,23 +291,24 @@ public sealed class QueryFilesTests
         yield return Form("tabs.tsv", Encoding.UTF8.GetBytes(Rows.Replace(',', '\t')));
         yield return Form("tabs.csv", Encoding.UTF8.GetBytes(Rows.Replace(',', '\t')));
         yield return Form("semicolon.csv", Encoding.UTF8.GetBytes(Rows.Replace(',', ';').Replace('.', ',')));
-        yield return Form("latin.csv", Encoding.Latin1.GetBytes(Rows));
-        yield return Form("wide.csv", [.. Encoding.Unicode.GetPreamble(), .. Encoding.Unicode.GetBytes(Rows)]);
-        yield return Form("no ending DuckDB knows.data", Encoding.Latin1.GetBytes(Rows));
+        yield return Form("latin.csv", Encoding.Latin1.GetBytes(Rows), Latin);
+        yield return Form("wide.csv", [.. Encoding.Unicode.GetPreamble(), .. Encoding.Unicode.GetBytes(Rows)],
+            "encoding = 'utf-16'");
+        yield return Form("no ending DuckDB knows.data", Encoding.Latin1.GetBytes(Rows), Latin);
         yield return Form("packed.csv.gz", Packed(Encoding.UTF8.GetBytes(Rows)));
-        yield return Form("packed latin.csv.gz", Packed(Encoding.Latin1.GetBytes(Rows)));
+        yield return Form("packed latin.csv.gz", Packed(Encoding.Latin1.GetBytes(Rows)), Latin);
         yield return Form("lines.ndjson",
             Encoding.UTF8.GetBytes("{\"name\":\"Müller\",\"age\":51.5}\n{\"name\":\"Åke\",\"age\":62}\n"));
 
-        static TestCaseData Form(string name, byte[] content) =>
-            new TestCaseData(name, content).SetArgDisplayNames(name);
+        static TestCaseData Form(string name, byte[] content, string? option = null) =>
+            new TestCaseData(name, content, option).SetArgDisplayNames(name);
     }
 
     [TestCaseSource(nameof(Forms))]
-    public void A_table_is_read_in_any_form(string name, byte[] content)
+    public void A_table_is_read_in_any_declared_form(string name, byte[] content, string? option)
     {
         _files.Write(name, content);
-        AssertIsTheTable(_files.Read($"SELECT * FROM '{name}'"));
+        AssertIsTheTable(_files.Read($"SELECT * FROM {Declare(name, option)}"));
     }
 
     [Test]
@@ -324,24 +359,25 @@ public sealed class QueryFilesTests
     {
         _files.Write("wards/a.csv", Encoding.UTF8.GetBytes("name\nMüller\n"));
         _files.Write("wards/b.csv", Encoding.Latin1.GetBytes("name\nMüller\n"));
-        Assert.That(_files.Read("FROM 'wards/*.csv' WHERE name = 'Müller'").Rows, Is.EqualTo(2));
+        var all = $"FROM {Declare("wards/*.csv", Latin)} WHERE name = 'Müller'";
+        Assert.That($"{FaultOf(all)}", Does.Contain("a.csv is in utf-8").And.Contain("UNION ALL BY NAME"));
+        var table = _files.Read($"FROM 'wards/a.csv' UNION ALL BY NAME FROM read_csv('wards/b.csv', {Latin})");
+        Assert.That((table.Rows, table.Columns[0].Words.Single()), Is.EqualTo((2, "Müller")));
         _files.Write("wards/a.csv", "name\nMiller\n");
-        Assert.That(_files.Read("FROM 'wards/*.csv' WHERE name = 'Müller'").Rows, Is.EqualTo(1), "a.csv fits both");
-        Assert.That(_files.Read("FROM read_csv(['wards/a.csv', 'wards/b.csv']) WHERE name = 'Müller'").Rows, Is.EqualTo(1));
+        Assert.That(_files.Read(all).Rows, Is.EqualTo(1), "a.csv fits both");
     }
 
     [Test]
-    public void An_export_of_Windows_keeps_its_dashes_and_leaves_no_copy([Values("w.csv", "w.csv.gz")] string name)
+    public void An_export_of_Windows_must_be_saved_in_UTF_8([Values("w.csv", "w.csv.gz")] string name)
     {
         byte[] content = [.. "age,fee\n40"u8, 0x96, .. "49,5 "u8, 0x80, .. "\n"u8];
         _files.Write(name, name == "w.csv" ? content : Packed(content));
+        Assert.That($"{FaultOf($"FROM '{name}'")}", Does.Contain("Windows-1252").And.Contain("Save the file in UTF-8"));
 
-        var table = _files.Read($"FROM read_csv('{name}', filename = true)");
+        _files.Write("saved.csv", CodePagesEncodingProvider.Instance.GetEncoding(1252)!.GetString(content));
+        var table = _files.Read("FROM 'saved.csv'");
 
         Assert.That((table.Columns[0].Text(0), table.Columns[1].Text(0)), Is.EqualTo(("40–49", "5 €")));
-        Assert.That(table.Find("filename")!.Text(0), Does.EndWith(name).And.Not.Exist);
-        Assert.That(FaultOf($"SELECT filename AS patient FROM '{name}'").Fix, Does.Contain("parse_filename"));
-        Assert.That(_files.Read($"SELECT parse_filename(filename) FROM '{name}'").Columns[0].Text(0), Is.EqualTo(name));
     }
 
     [TestCase("SELECT icd::text AS icd FROM 'icd.csv'")]
@@ -444,7 +480,7 @@ public sealed class QueryFilesTests
     {
         _files.Write("a.csv", "town,n\nKöln,1\n");
         _files.Write("encoding.csv", Encoding.Latin1.GetBytes("town,n\nZürich,2\n"));
-        var table = _files.Read("FROM read_csv('a.csv', encoding = 'utf-8') UNION ALL FROM 'encoding.csv'");
+        var table = _files.Read($"FROM 'a.csv' UNION ALL FROM {Declare("encoding.csv", Latin)}");
         Assert.That(table.Columns[0].Words, Is.EquivalentTo(new[] { "Köln", "Zürich" }));
     }
 
@@ -457,7 +493,8 @@ public sealed class QueryFilesTests
         _files.Write("big.csv",
             $"note{mark}x{mark}y\n{string.Concat(Enumerable.Repeat(usual, 30_000))}c{mark}1.5{mark}{late}\n");
 
-        Assert.That(_files.Read($"SELECT y FROM '{name}' WHERE note = 'c'").Columns[0].Text(0), Is.EqualTo(late));
+        var table = _files.Read($"SELECT y FROM {Declare(name, Quotes)} WHERE note = 'c'");
+        Assert.That(table.Columns[0].Text(0), Is.EqualTo(late));
     }
 
     [TestCase("0", "5e-1", "x", 0.5)]
@@ -481,7 +518,8 @@ public sealed class QueryFilesTests
     public void A_file_with_consistent_number_formats_is_scanned_as_regular()
     {
         _files.Write("even.csv", string.Concat(Enumerable.Range(0, 30_000).Select(i => $"\"a,{i}\",{i}.05,{i},0{i}\r\n")));
-        Assert.That(new CsvFile(Path.Combine(_files.Folder, "even.csv")).Scan, Has.Property("IsRegular").True);
+        using var file = File.OpenRead(Path.Combine(_files.Folder, "even.csv"));
+        Assert.That(CsvScan.Of(file, (byte)','), Has.Property("IsRegular").True);
     }
 
     [Test]
@@ -631,14 +669,15 @@ public sealed class QueryFilesTests
         Assert.That(FaultOf($"FROM '{file}'").What, Does.Contain(cause));
     }
 
-    [TestCase("Sepsis registry,,,\nprinted today,,,\n\nage,sex,ward,died", "{0},F,a,1")]
-    [TestCase("Patient,,Stay,Outcome\nage,sex,ward,died", "{0},F,a,1")]
-    [TestCase("age,sex,ward,died", "\"{0}\",{0},F,a,1")]
-    [TestCase("\"age\" \"sex\" \"ward\" \"died\"", "\"{0}\" {0} \"F\" \"a\" 1")]
-    public void A_header_of_a_spreadsheet_or_of_R_is_found(string header, string line)
+    [TestCase("Sepsis registry,,,\nprinted today,,,\n\nage,sex,ward,died", "{0},F,a,1", "skip = 3")]
+    [TestCase("Patient,,Stay,Outcome\nage,sex,ward,died", "{0},F,a,1", "skip = 1")]
+    [TestCase("age,sex,ward,died", "\"{0}\",{0},F,a,1", RowNames)]
+    [TestCase("\"age\" \"sex\" \"ward\" \"died\"", "\"{0}\" {0} \"F\" \"a\" 1", "delim = ' ', " + RowNames)]
+    public void A_header_of_a_spreadsheet_or_of_R_must_be_declared(string header, string line, string options)
     {
         _files.Write("t.csv", $"{header}\n" + string.Concat(Enumerable.Range(20, 50).Select(age => string.Format(null, line, age) + "\n")));
-        var table = _files.Read("FROM 't.csv'");
+        Assert.That(FaultOf("FROM 't.csv'").Fix, Does.Contain($"{options.Split(' ')[0]} = "));
+        var table = _files.Read($"FROM read_csv('t.csv', {options})");
         Assert.That((table.Rows, table.Find("age")?.Number(7), table.Find("ward")?.Text(7)), Is.EqualTo((50, 27, "a")));
     }
 
@@ -701,16 +740,16 @@ public sealed class QueryFilesTests
     public void A_late_row_of_words_below_empty_cells_is_not_taken_for_the_header()
     {
         _files.Write("t.csv", string.Concat(Enumerable.Range(1, 19).Select(i => $"{i},,a\n")) + "x,y,z\n" + "1,2,a\n");
-        Assert.That(_files.Read("FROM 't.csv'").Rows, Is.AtLeast(20));
+        Assert.That(_files.Read($"FROM {Declare("t.csv", "header = false")}").Rows, Is.EqualTo(21));
     }
 
     [TestCase("70,89,,")]
     [TestCase("NA,89,M,1")]
-    [TestCase("70,\"two\nlines\",M,1")]
-    public void A_last_patient_can_have_gaps(string line)
+    [TestCase("70,\"two\nlines\",M,1", Quotes)]
+    public void A_last_patient_can_have_gaps(string line, string? option = null)
     {
         _files.Write("t.csv", "id,age,sex,died\n" + string.Concat(Enumerable.Range(20, 50).Select(age => $"{age - 19},{age},F,{age % 2}\n")) + line);
-        Assert.That(_files.Read("FROM 't.csv'").Rows, Is.EqualTo(51));
+        Assert.That(_files.Read($"FROM {Declare("t.csv", option)}").Rows, Is.EqualTo(51));
     }
 
     [TestCase("\r\n", "\n")]
@@ -718,7 +757,9 @@ public sealed class QueryFilesTests
     public void The_name_of_a_column_can_have_two_lines(string end, string inside)
     {
         _files.Write("t.csv", $"name,\"age{inside}(years)\"{end}Ann,51{end}Bob,62{end}");
-        Assert.That(_files.Read("FROM 't.csv'").Columns[1].Number(1), Is.EqualTo(62));
+        Assert.That(FaultOf($"FROM {Declare("t.csv", Quotes)}").Fix, Does.Contain("new_line"));
+        var table = _files.Read($"FROM read_csv('t.csv', {Quotes}, new_line = '{(end == "\n" ? @"\n" : @"\r\n")}')");
+        Assert.That(table.Columns[1].Number(1), Is.EqualTo(62));
     }
 
     [TestCase("FROM 'late.ndjson'")]
@@ -874,6 +915,21 @@ public sealed class QueryFilesTests
         Assert.That($"{FaultOf(source)}", Does.Contain(value), "on a person's screen");
         Assert.That($"{FaultOf(source with { MayQuote = false })}",
             Does.Contain("Conversion").And.Not.Contain("471").And.Not.Contain("Jane").And.Not.Contain("Neil"));
+    }
+
+    // The file must be refused with advice that names the option. Returns the table with this option.
+    private string Declare(string file, string? option)
+    {
+        if (option is null)
+            return $"'{file}'";
+        Assert.That(FaultOf($"FROM '{file}'").Fix, Does.Contain(option));
+        return $"read_csv('{file}', {option})";
+    }
+
+    private void SaveAsUtf8(string file)
+    {
+        Assert.That(FaultOf($"FROM '{file}'").Fix, Does.StartWith("Save the file in UTF-8."));
+        _files.Write(file, File.ReadAllText(Path.Combine(_files.Folder, file), Encoding.Latin1));
     }
 
     private double SumOf(string query) => SumOf(_files.Query(query));
