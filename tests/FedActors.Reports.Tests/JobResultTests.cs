@@ -46,6 +46,18 @@ public sealed class JobResultTests
         Assert.That((result.Evaluation!.Patients, result.Metrics!.N), Is.EqualTo((50, 100)));
     }
 
+    [TestCase("train", 20, "40 rows of 20 patients: no value in the target 'sick'")]
+    [TestCase("train", 3, "rows of fewer than 5 patients")]
+    [TestCase("describe", 20, "Some rows are left out")]
+    public void Lost_rows_of_patients_who_stay_are_named(string analysis, int patients, string says)
+    {
+        using var job = Write("SELECT 'h' || i % 3 AS hospital, i AS patient, 20 + i % 47 AS age, "
+            + $"if(i < {patients} AND k > 0 OR i > 290, NULL, i % 2 = 0) AS sick FROM range(300) t(i), range(3) u(k)",
+            $"analysis = {analysis}");
+
+        Assert.That(Simulate(job).Warnings.Single(one => one.Code == "FA-4093").Text, Does.Contain(says));
+    }
+
     [Test]
     public void A_hospital_without_held_out_patients_adds_no_training_patient_to_the_test()
     {

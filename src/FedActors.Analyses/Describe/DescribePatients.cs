@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
@@ -43,6 +44,12 @@ public sealed class DescribePatients(JobPlan job) : IAnalysis
         var questions = ((Questionnaire)step.Question).Questions;
         var statistics = PatientStatistics.Of(questions, state.Find<Counts>()!.Totals.AsSpan(), noise);
         statistics = statistics with { Excluded = state.Find<Selection>()?.Excluded ?? 0 };
+        // The first question counts everybody. No sum says how many patients the rows belong to, so no count is shown.
+        var lostRows = HasNoise ? 0
+            : PatientsQuestion.Read(state.Find<Counts>()!.Totals.AsSpan()).Rows - statistics.Records;
+        if (!HasNoise && lostRows > statistics.LeftOut)
+            result = result.Warn(FaultNumber.RowsLeftOut, "Some rows are left out. A row needs a usable value in "
+                + $"'{string.Join("' and '", statistics.Needed)}'. A patient with other rows still counts.");
         return PublishedStatistics.Add(statistics, result with { Plan = step.Plan });
     }
 

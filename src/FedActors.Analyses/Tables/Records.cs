@@ -72,8 +72,10 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     /// <param name="leftOut">Receives the patients without any usable record, by reason.</param>
     /// <param name="isPrivate">Whether the job has noise. A record with a value that the job does not expect is then
     /// left out. Without noise, the hospital refuses the job and names the value's column.</param>
+    /// <param name="lostRows">Receives the unusable records of the patients who stay.</param>
     public Records Usable(
-        Preparation preparation, IDictionary<string, int>? leftOut = null, bool isPrivate = false)
+        Preparation preparation, IDictionary<string, int>? leftOut = null, bool isPrivate = false,
+        List<(int Patient, string Reason)>? lostRows = null)
     {
         var target = preparation.Target.Columns.Select(name => Table.Find(name)!).ToArray();
         var needed = preparation.Inputs
@@ -94,6 +96,7 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
                 if (why.Length > 0)
                 {
                     reason = why;
+                    lostRows?.Add((Patients[i], why));
                     continue;
                 }
                 number += Patients[i] == last ? 0 : 1;
@@ -101,7 +104,10 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
                 rows.Add(Rows[next]);
                 patients.Add(number);
             }
-            if (last != Patients[i] && leftOut is not null)
+            if (last == Patients[i])
+                continue;
+            lostRows?.RemoveRange(lostRows.Count - (next - i), next - i);
+            if (leftOut is not null)
                 leftOut[reason] = (leftOut.TryGetValue(reason, out var before) ? before : 0) + 1;
         }
         return new Records(Table, [.. rows], [.. patients]);

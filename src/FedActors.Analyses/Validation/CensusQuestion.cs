@@ -22,7 +22,7 @@ internal sealed class CensusQuestion : ITableQuestion
         _isOfProgram = plan.Model.IsUnknownProgram;
         HasEvents = plan.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
         Reasons = [.. ListReasons()];
-        _counts = ReasonsAt + Reasons.Count;
+        _counts = PatientsWithLostRowsAt + Reasons.Count;
         foreach (var input in ListColumns())
         {
             Columns.Add(new ColumnTally(input, _counts, 2 * Columns.Count));
@@ -34,6 +34,12 @@ internal sealed class CensusQuestion : ITableQuestion
 
     /// <summary>Why patients can be left out. The first reason is the filter; the last stands for all others.</summary>
     public List<string> Reasons { get; }
+
+    /// <summary>For each reason: the rows that are left out although their patient stays.</summary>
+    public int LostRowsAt => ReasonsAt + Reasons.Count;
+
+    /// <summary>For each reason: the patients of these rows.</summary>
+    public int PatientsWithLostRowsAt => LostRowsAt + Reasons.Count;
 
     /// <summary>The first one is the outcome, or the time of survival.</summary>
     public List<ColumnTally> Columns { get; } = [];
@@ -50,9 +56,9 @@ internal sealed class CensusQuestion : ITableQuestion
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
         var tally = CreateTally();
-        var leftOut = new Dictionary<string, int> { [Reasons[0]] = patients.Excluded };
-        var used = patients.Train.Usable(_preparation, leftOut);
-        var heldOut = patients.Test.Usable(_preparation, leftOut);
+        tally.Counts[ReasonsAt] = patients.Excluded;
+        var used = KeepUsable(patients.Train, tally);
+        var heldOut = KeepUsable(patients.Test, tally);
         tally.Counts[UsedAt] = used.Count;
         tally.Counts[HeldOutAt] = heldOut.Count;
         tally.Counts[RowsAt] = used.Rows.Length;
@@ -62,16 +68,33 @@ internal sealed class CensusQuestion : ITableQuestion
             tally.Counts[EventsAt] = events.Count;
             tally.Counts[EventRowsAt] = events.Rows.Length;
         }
-        foreach (var (reason, count) in leftOut)
-        {
-            var place = Reasons.FindIndex(known => known.Equals(reason, StringComparison.OrdinalIgnoreCase));
-            tally.Counts[ReasonsAt + (place < 0 ? Reasons.Count - 1 : place)] += count;
-        }
         var values = new double[used.Rows.Length];
         foreach (var column in Columns)
             column.Count(used, values, tally);
         tally.Write(answer.Span);
         return ValueTask.CompletedTask;
+    }
+
+    // Counts the patients and rows that it does not keep.
+    private Records KeepUsable(Records records, Tally tally)
+    {
+        var leftOut = new Dictionary<string, int>();
+        var lostRows = new List<(int Patient, string Reason)>();
+        var usable = records.Usable(_preparation, leftOut, lostRows: lostRows);
+        foreach (var (reason, count) in leftOut)
+            tally.Counts[ReasonsAt + FindReason(reason)] += count;
+        foreach (var rows in lostRows.GroupBy(row => FindReason(row.Reason), row => row.Patient))
+        {
+            tally.Counts[LostRowsAt + rows.Key] += rows.Count();
+            tally.Counts[PatientsWithLostRowsAt + rows.Key] += rows.Distinct().Count();
+        }
+        return usable;
+    }
+
+    private int FindReason(string reason)
+    {
+        var place = Reasons.FindIndex(known => known.Equals(reason, StringComparison.OrdinalIgnoreCase));
+        return place < 0 ? Reasons.Count - 1 : place;
     }
 
     // These are the words of Records.Usable.

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 
@@ -41,6 +42,8 @@ public sealed class CountPatients(Func<State, JobPlan> planIn) : IAnalysis
         if (counts[CensusQuestion.RowsAt] > patients.Used)
             patients = patients with { Rows = counts[CensusQuestion.RowsAt] };
         result = result with { Patients = patients };
+        foreach (var sentence in DescribeLostRows(question, counts, small))
+            result = result.Warn(FaultNumber.RowsLeftOut, sentence);
         if (planIn(state).Model.Outcome == OutcomeKind.Binary)
             result = result.AddToModel("threshold", census.Threshold);
         if (small.IsSmall(census.Used))
@@ -52,6 +55,21 @@ public sealed class CountPatients(Func<State, JobPlan> planIn) : IAnalysis
         var rows = question.Columns.SelectMany(column => column.ListRows(census.Tally, census.Used, small));
         return result.Add(new ResultTable(
             "patients", ["column", "value", "unit", "patients", "share", "mean", "deviation"], [.. rows]));
+    }
+
+    private static IEnumerable<string> DescribeLostRows(CensusQuestion question, double[] counts, SmallCounts small)
+    {
+        foreach (var (k, reason) in question.Reasons.Index())
+        {
+            var patients = counts[question.PatientsWithLostRowsAt + k];
+            if (patients == 0)
+                continue;
+            var rows = small.IsSmall(patients)
+                ? $"rows of fewer than {small.Minimum}"
+                : FormattableString.Invariant($"{counts[question.LostRowsAt + k]:#,0} rows of {patients:#,0}");
+            yield return $"The training left out {rows} patients: {reason}. Their other rows count, but an event in a "
+                + "lost row does not. This can bias the result, so correct these rows in the query.";
+        }
     }
 
     private CensusQuestion Ask(State state) => _questions.GetValue(planIn(state), plan => new CensusQuestion(plan));

@@ -106,6 +106,7 @@ public enum FaultNumber
     JobNotDone = 4085,
     ColumnDoubtful = 4086,
     CountBelowPolicy = 4087,
+    RowsLeftOut = 4093,
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,
