@@ -37,7 +37,7 @@ public static class AnalysisCatalog
         if (job is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off })
             yield return new CoxBaseline(inputs.PlanIn);
         yield return job.Privacy.Mode == PrivacyMode.Off
-            ? new Sequence(new CountPatients(inputs.PlanIn), new EvaluateModel(inputs.PlanIn))
+            ? new Sequence(new CountPatients(job, inputs.PlanIn), new EvaluateModel(inputs.PlanIn))
             : new EvaluateWithNoise(job, inputs.PlanIn);
     }
 }

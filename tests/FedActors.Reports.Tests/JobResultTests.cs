@@ -58,6 +58,21 @@ public sealed class JobResultTests
         Assert.That(Simulate(job).Warnings.Single(one => one.Code == "FA-4093").Text, Does.Contain(says));
     }
 
+    [TestCase("i % 47", "inputs.x.transform = log", "FA-4094: Values of 0 or less in 'x'")]
+    [TestCase("if(i = 7, NULL, i % 47)", "", "FA-4094: Missing values of 'x' were replaced by the mean")]
+    [TestCase("if(i < 4, NULL, if(i % 7 < 5, 'a', 'b'))", "", "FA-4094: Missing values of 'x' count as the reference")]
+    [TestCase("if(i < 6, 999, i % 47)", "", "FA-4086: In 'x', some training values")]
+    [TestCase("(30 + i % 47) * if(i % 3 = 0, 12, 1)", "", "FA-4086: In 'x', the training values differ")]
+    [TestCase("300 + i % 47", "inputs.x.centre = 0", null)]
+    public void Filled_in_and_doubtful_values_reach_the_result(string column, string settings, string? says)
+    {
+        using var job = Write($"SELECT 'h' || i % 3 AS hospital, {column} AS x, i % 2 = 0 AS sick FROM range(300) t(i)",
+            settings);
+
+        Assert.That(string.Concat(Simulate(job).Warnings),
+            says is null ? Does.Not.Match("FA-4086|FA-4094") : Does.Contain(says));
+    }
+
     [Test]
     public void A_hospital_without_held_out_patients_adds_no_training_patient_to_the_test()
     {

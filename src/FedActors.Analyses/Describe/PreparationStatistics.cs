@@ -132,28 +132,38 @@ public static class PreparationStatistics
         {
             if (own.Known < EnoughToDiffer)
                 continue;
-            var (others, spread) = (input.Centre!.Value, Math.Abs(input.Scale!.Value));
-            // The job's mean and deviation include this hospital. A large one would hide its own difference.
-            if ((double)records.Rows.Length / all is > 0 and < 0.95 and var share)
-            {
-                // Squares of large means would lose their digits. So compute with distances from the job's mean.
-                var (ownShift, shift) = (own.Mean - others, (others - own.Mean) * share / (1 - share));
-                var squares = spread * spread - share * (own.Deviation * own.Deviation + ownShift * ownShift);
-                spread = Math.Sqrt(Math.Max(squares / (1 - share) - shift * shift, 1e-6 * spread * spread));
-                others += shift;
-            }
-            // Columns of 0 and 1 are not scaled.
-            var isScaled = input is not { Centre: 0, Scale: 1 };
-            if (own.Deviation <= Rounding * Math.Abs(own.Mean))
+            if (IsConstant(own))
                 yield return $"'{input.Column}' has the same value for all patients of this hospital.";
-            else if (isScaled && (Math.Abs(own.Mean - others) > Far * spread || own.Deviation > Far * spread
-                || IsOtherUnit(own.Mean / others, own.Deviation / spread)
-                || Math.Abs(own.Mean - others) > 2 * spread
-                    && IsSimilarUnit(own.Mean / others, own.Deviation / spread)))
+            else if (LiesFar(input, own, (double)records.Rows.Length / all))
                 yield return $"The values of '{input.Column}' lie far from those of the other hospitals. "
                     + "Check their unit, and look for single values that are far too large.";
         }
     }
+
+    /// <summary>Whether one hospital's numbers lie far from those of the others.</summary>
+    /// <param name="input">With the mean and the deviation over all hospitals.</param>
+    /// <param name="share">This hospital's share of all records.</param>
+    internal static bool LiesFar(InputPlan input, ColumnSummary own, double share)
+    {
+        // Columns of 0 and 1 are not scaled.
+        if (input is { Centre: 0, Scale: 1 } || own.Known < EnoughToDiffer || IsConstant(own))
+            return false;
+        var (others, spread) = (input.Centre!.Value, Math.Abs(input.Scale!.Value));
+        // The job's mean and deviation include this hospital. A large one would hide its own difference.
+        if (share is > 0 and < 0.95)
+        {
+            // Squares of large means would lose their digits. So compute with distances from the job's mean.
+            var (ownShift, shift) = (own.Mean - others, (others - own.Mean) * share / (1 - share));
+            var squares = spread * spread - share * (own.Deviation * own.Deviation + ownShift * ownShift);
+            spread = Math.Sqrt(Math.Max(squares / (1 - share) - shift * shift, 1e-6 * spread * spread));
+            others += shift;
+        }
+        return Math.Abs(own.Mean - others) > Far * spread || own.Deviation > Far * spread
+            || IsOtherUnit(own.Mean / others, own.Deviation / spread)
+            || Math.Abs(own.Mean - others) > 2 * spread && IsSimilarUnit(own.Mean / others, own.Deviation / spread);
+    }
+
+    private static bool IsConstant(ColumnSummary numbers) => numbers.Deviation <= Rounding * Math.Abs(numbers.Mean);
 
     // Another unit changes the mean and the deviation by the same factor. Other patients seldom do. The deviation
     // of the others is only an estimate if this hospital has the larger numbers.
@@ -239,7 +249,7 @@ public static class PreparationStatistics
         var isCategory = input.Kind == ColumnKind.Category;
         var isConstant = isCategory
             ? summary.Words.Count(one => one.Patients > 0) == 1
-            : summary.Deviation <= Rounding * Math.Abs(summary.Mean);
+            : IsConstant(summary);
         if (isConstant && gaps >= EnoughPatients)
             return ("has one value for some patients, and is empty for the others",
                 $" {ColumnChecks.TickAdvice(input.Column)}");

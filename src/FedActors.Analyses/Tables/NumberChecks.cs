@@ -44,10 +44,16 @@ internal static partial class NumberChecks
                 + $"{Sql.Replacing(column.Name, $"{name}::text")}.";
         if (HasFarTop(values))
             return AdviseOnFarGroup(column.Name, "largest");
-        if (HasLoneNegative(values) || HasFarTop([.. values.Select(value => -value).Reverse()]))
+        if (HasFarBottom(values))
             return AdviseOnFarGroup(column.Name, "smallest");
         return HaveTwoScales(bins) ? TwoScalesAdvice(column.Name) : null;
     }
+
+    /// <summary>Whether some of these sorted values lie far from the rest.</summary>
+    public static bool HasFarGroup(List<double> sorted) => HasFarTop(sorted) || HasFarBottom(sorted);
+
+    private static bool HasFarBottom(List<double> sorted) =>
+        HasLoneNegative(sorted) || HasFarTop([.. sorted.Select(value => -value).Reverse()]);
 
     private static string AdviseOnFarGroup(string column, string end) =>
         $"In '{column}', a group of values lies far from the rest: the {end} ones. They count as they are. If they "

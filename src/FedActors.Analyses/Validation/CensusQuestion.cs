@@ -16,7 +16,8 @@ internal sealed class CensusQuestion : ITableQuestion
     private readonly bool _isOfProgram;
     private readonly int _counts;
 
-    public CensusQuestion(JobPlan plan)
+    /// <inheritdoc cref="ColumnDoubts(JobPlan, JobPlan)"/>
+    public CensusQuestion(JobPlan job, JobPlan plan)
     {
         _preparation = Preparation.Of(plan.Model);
         _isOfProgram = plan.Model.IsUnknownProgram;
@@ -28,7 +29,12 @@ internal sealed class CensusQuestion : ITableQuestion
             Columns.Add(new ColumnTally(input, _counts, 2 * Columns.Count));
             _counts += Columns[^1].Counts;
         }
+        Doubts = new ColumnDoubts(job, plan);
+        _counts += Doubts.Length;
     }
+
+    /// <summary>Their counts are the last ones of the tally.</summary>
+    public ColumnDoubts Doubts { get; }
 
     public bool HasEvents { get; }
 
@@ -51,7 +57,7 @@ internal sealed class CensusQuestion : ITableQuestion
     public Tally CreateTally() => Tally.Create(_counts, 2 * Columns.Count);
 
     public Readiness Check(JobPatients patients) =>
-        new(PreparedTable.Missing(ListColumns().Select(input => input.Column), patients.Train.Table), 1);
+        new(PreparedTable.Missing(ListNeededColumns(), patients.Train.Table), 1);
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
@@ -71,6 +77,7 @@ internal sealed class CensusQuestion : ITableQuestion
         var values = new double[used.Rows.Length];
         foreach (var column in Columns)
             column.Count(used, values, tally);
+        Doubts.Count(used, heldOut, tally.Counts.AsSpan(^Doubts.Length));
         tally.Write(answer.Span);
         return ValueTask.CompletedTask;
     }
@@ -108,6 +115,9 @@ internal sealed class CensusQuestion : ITableQuestion
             yield return $"no value in '{input.Column}'";
         yield return "no valid time of observation";
     }
+
+    private IEnumerable<string> ListNeededColumns() =>
+        _isOfProgram ? _preparation.Target.Columns : _preparation.ListColumns();
 
     private IEnumerable<InputPlan> ListColumns()
     {

@@ -8,7 +8,7 @@ namespace FedActors.Analyses.Validation;
 
 /// <summary>One sum without noise gives the true numbers of patients and events, and the table of patients.</summary>
 /// <param name="planIn">The job with its inputs decided.</param>
-public sealed class CountPatients(Func<State, JobPlan> planIn) : IAnalysis
+public sealed class CountPatients(JobPlan job, Func<State, JobPlan> planIn) : IAnalysis
 {
     private readonly ConditionalWeakTable<JobPlan, CensusQuestion> _questions = [];
 
@@ -48,6 +48,7 @@ public sealed class CountPatients(Func<State, JobPlan> planIn) : IAnalysis
             result = result.AddToModel("threshold", census.Threshold);
         if (small.IsSmall(census.Used))
             return result;
+        result = question.Doubts.Warn(result, counts[^question.Doubts.Length..]);
         if (planIn(state).Training.Robust is not null)
             result = result.Explain("The robust rule protects only the model. A hospital can forge other figures.");
         if (question.InputsLeftOut > 0)
@@ -72,7 +73,7 @@ public sealed class CountPatients(Func<State, JobPlan> planIn) : IAnalysis
         }
     }
 
-    private CensusQuestion Ask(State state) => _questions.GetValue(planIn(state), plan => new CensusQuestion(plan));
+    private CensusQuestion Ask(State state) => _questions.GetValue(planIn(state), plan => new(job, plan));
 }
 
 /// <summary>The finding of <see cref="CountPatients"/>.</summary>

@@ -107,6 +107,7 @@ public enum FaultNumber
     ColumnDoubtful = 4086,
     CountBelowPolicy = 4087,
     RowsLeftOut = 4093,
+    ValuesFilledIn = 4094,
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,
