@@ -206,7 +206,7 @@ public sealed class StudyTests
         Assert.That(Summary("")["warnings"]!.AsArray(), Is.Empty);
     }
 
-    [TestCase(2, true)]
+    [TestCase(6, true)]
     [TestCase(40, false)]
     public void An_input_of_few_patients_with_several_records_has_no_reliable_interval(int treated, bool warns)
     {

@@ -73,6 +73,20 @@ public sealed class JobResultTests
             says is null ? Does.Not.Match("FA-4086|FA-4094") : Does.Contain(says));
     }
 
+    [TestCase("i < 4", false)]
+    [TestCase("i >= 4", false)]
+    [TestCase("i < 5", true)]
+    public void An_input_of_yes_and_no_needs_enough_patients_on_each_side(string flag, bool isInput)
+    {
+        using var job = Write($"SELECT 'h' || i % 3 AS hospital, i AS patient, i % 47 AS age, {flag} AS flag, "
+            + "i % 2 = 0 AS sick FROM range(300) t(i), range(3)", "evaluation.held-out = 0");
+
+        var result = Simulate(job);
+
+        Assert.That(result.Model!.ToJsonString().Contains("flag"), Is.EqualTo(isInput));
+        Assert.That(string.Concat(result.Warnings).Contains("FA-4034: 'flag'"), Is.Not.EqualTo(isInput));
+    }
+
     [Test]
     public void A_hospital_without_held_out_patients_adds_no_training_patient_to_the_test()
     {

@@ -259,6 +259,9 @@ public static class PreparationStatistics
             return ("has the same value for all patients", "");
         if (isCategory && summary.Words.Count(one => one.Patients >= minimumCount) < 2)
             return ($"has no two values with at least {minimumCount} patients each", " Group the rare values.");
+        // The coefficient would tell the outcome of these patients, and the mean their number.
+        if (summary.IsBinary && summary.SmallerSide < minimumCount)
+            return ($"has the same value for all but fewer than {minimumCount} patients", "");
         return null;
     }
 

@@ -51,7 +51,7 @@ public class PreparationStatisticsTests
             Is.EqualTo((ColumnKind.Number, 0, 1, true)));
         Assert.That(input.Fill, Is.EqualTo(0.5).Within(1e-12));
         gaps[^1] = 1;
-        Assert.That(Complete([new InputPlan("x")], RecordsOf(gaps[30..])).Inputs.Single().MarksMissing, Is.False);
+        Assert.That(Complete([new InputPlan("x")], RecordsOf(gaps[20..])).Inputs.Single().MarksMissing, Is.False);
     }
 
     [Test]
