@@ -44,6 +44,7 @@ public sealed class JobResultTests
         Assert.That(result.Patients!.LeftOut.Select(one => $"{one.Reason}: {one.Patients}"),
             Is.EqualTo(["where: 50", "no value in the target 'sick': 10"]));
         Assert.That((result.Evaluation!.Patients, result.Metrics!.N), Is.EqualTo((50, 100)));
+        Assert.That(ReadReport(job), Does.Contain("Only patients with age"));
     }
 
     [TestCase("train", 20, "40 rows of 20 patients: no value in the target 'sick'")]
@@ -123,6 +124,7 @@ public sealed class JobResultTests
         var result = Simulate(job);
 
         Assert.That(result.Patients!.LeftOut.Single(), Is.EqualTo(new LeftOutPatients("where", 200)));
+        Assert.That(ReadReport(job), Does.Contain("Only patients with !late"));
         Assert.That(File.ReadAllText(job.PathOf("out", "result.json")), Does.Not.Match(@"\b(997|498|499|0\.003)\b"));
     }
 

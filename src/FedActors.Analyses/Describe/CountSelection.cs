@@ -34,7 +34,7 @@ public sealed class CountSelection(JobPlan job) : IAnalysis
 
     public JobResult Finish(State state, JobResult result) => job.Where.Length == 0
         ? result
-        : result with { Methods = result.Methods.Add($"Patients were selected by: {job.Where}.") };
+        : result.Explain($"Patients were selected by: {job.Where}.") with { Where = job.Where };
 
     private static FaultException Refuse(string what, string fix) =>
         new(ExitCode.Refused, new Fault(FaultNumber.SelectionTooSmall, what, "job.where", fix));

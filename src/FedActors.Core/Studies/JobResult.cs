@@ -21,6 +21,9 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>Whether a fit has reached its optimum; null if nothing has checked this.</summary>
     public bool? Converged { get; init; }
 
+    /// <summary>The filter that selected the patients; null if the job has none.</summary>
+    public string? Where { get; init; }
+
     public PatientCounts? Patients { get; init; }
 
     /// <summary>On the scale of the linear predictor, for one unit of the column, and named as R names them.</summary>
