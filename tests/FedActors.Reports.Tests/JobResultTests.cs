@@ -89,6 +89,18 @@ public sealed class JobResultTests
     }
 
     [Test]
+    public void A_description_is_grouped_by_a_column_also_in_the_text_for_a_hub()
+    {
+        using var job = Write(Large, "analysis = describe, inputs = [treated], by = sick");
+        Assert.That(Fedactors.RunHere("stats", job.JobFile, "--out", job.Out).Error, Does.Contain("by or target"));
+        File.WriteAllText(job.JobFile, File.ReadAllText(job.JobFile).Replace("target = sick,", ""));
+
+        Assert.That((string?)Simulate(job).Description!["target"], Is.EqualTo("sick"));
+        var sent = JobFile.Of(JobFile.Open(job.JobFile, []).WriteForHub(), "hub", []).ReadOrThrow();
+        Assert.That(sent.Model.Meaning[^1], Does.Contain("sick"));
+    }
+
+    [Test]
     public void A_hospital_without_held_out_patients_adds_no_training_patient_to_the_test()
     {
         using var job = Write($"SELECT * REPLACE (held_out AND hospital = 'b' AS held_out) FROM ({Large})");

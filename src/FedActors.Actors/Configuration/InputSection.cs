@@ -42,6 +42,13 @@ internal static class InputSection
 
     private static TargetPlan Target(HoconReader job, ModelKind kind)
     {
+        if (kind == ModelKind.None && job.Has("by"))
+        {
+            if (job.Has("target"))
+                job.Report(FaultNumber.NotAllowedTogether, "A description takes either by or target.",
+                    "by", "Remove one of them.");
+            return new TargetPlan { Column = ColumnOf(job, "by") };
+        }
         if (kind == ModelKind.None && !job.Has("target"))
             return new TargetPlan();
         var outcomes = kind == ModelKind.None ? [] : ModelTraits.Of(kind).Outcomes;
