@@ -177,7 +177,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         await Task.WhenAll(said);
         Assert.That(_federation.ReadResult("small")!.Warnings.Select(warning => warning.Text),
-            Does.Contain("Some patients are left out, because they have no usable value in 'y'."));
+            Does.Contain("The training left out some patients: no value in the target 'y'."));
     }
 
     [Test]

@@ -101,6 +101,16 @@ public sealed class JobResultTests
     }
 
     [Test]
+    public void The_warning_about_lost_patients_names_only_the_columns_with_gaps()
+    {
+        using var job = Write("SELECT 'h' || i % 3 AS hospital, if(i < 20, NULL, i % 47) AS age, i % 2 = 0 AS sick "
+            + "FROM range(300) t(i)", "inputs.age.missing = drop");
+
+        Assert.That(Simulate(job).Warnings.Single(one => one.Code == "FA-4034").Text,
+            Is.EqualTo("The training left out some patients: no value in 'age'."));
+    }
+
+    [Test]
     public void A_hospital_without_held_out_patients_adds_no_training_patient_to_the_test()
     {
         using var job = Write($"SELECT * REPLACE (held_out AND hospital = 'b' AS held_out) FROM ({Large})");

@@ -37,15 +37,13 @@ public static class PreparationStatistics
 
     /// <summary>The questions that describe the columns of this job.</summary>
     /// <param name="job">Leaves something open.</param>
-    /// <param name="countsLeftOut">Whether to count all patients too, and those of them that the job can use.</param>
-    public static Questionnaire Before(JobPlan job, bool countsLeftOut = false)
+    public static Questionnaire Before(JobPlan job)
     {
         var preparation = Preparation.Of(job.Model);
         var patients = new PatientsQuestion(preparation, AlsoTests: job.Model.Kind == ModelKind.None);
-        Question[] everybody = countsLeftOut ? [PatientsQuestion.Everybody, patients] : [];
         var gaps = patients.AlsoTests ? [] : preparation.Inputs
             .Select(input => new PatientsQuestion(PatientsQuestion.Everybody.Who) { GapsIn = input });
-        return new Questionnaire([patients, .. ColumnsOf(preparation), .. gaps, .. everybody]);
+        return new Questionnaire([patients, .. ColumnsOf(preparation), .. gaps]);
     }
 
     /// <summary>The summaries of all columns, by name.</summary>
@@ -64,7 +62,7 @@ public static class PreparationStatistics
 
     /// <summary>The job with everything decided.</summary>
     /// <param name="sums">The result of <see cref="Before"/>.</param>
-    /// <param name="notes">Receives one sentence for each column that is left out, and one for patients.</param>
+    /// <param name="notes">Receives one sentence for each column that is left out.</param>
     /// <exception cref="FaultException">FA-2005, FA-2012: the target or the inputs cannot be used.</exception>
     public static JobPlan Complete(JobPlan job, ReadOnlySpan<double> sums, ICollection<string>? notes = null)
     {
@@ -79,10 +77,6 @@ public static class PreparationStatistics
         var length = PatientsQuestion.Everybody.Length;
         var counts = sums[(length + ColumnsOf(preparation).Sum(question => question.Length))..].ToArray()
             .Chunk(length).Select(answer => PatientsQuestion.Read(answer)).ToList();
-        // At a hub, two more counts follow the gaps: all patients, and those that the job can use.
-        if (counts.Skip(preparation.Inputs.Length).ToList() is [var all, var usable] && all.Patients > usable.Patients)
-            notes?.Add("Some patients are left out, because "
-                + $"they have no usable value in '{string.Join("' or '", preparation.Needed)}'.");
         var repeated = counts.ConvertAll(gaps => gaps.Rows - gaps.Patients);
         var inputs = preparation.Inputs.Select((input, k) => InputOf(input, summaries[input.Column],
                 rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), job.MinimumCount, notes))

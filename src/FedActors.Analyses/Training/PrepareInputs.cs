@@ -29,7 +29,7 @@ public sealed class PrepareInputs(JobPlan job) : IAnalysis
         if (job.Privacy.Mode != PrivacyMode.Off)
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
                 "The job has noise, but does not say how to scale its inputs.", "job.inputs", "Give public constants."));
-        return new SumStep("prepare", job, PreparationStatistics.Before(job, countsLeftOut: true));
+        return new SumStep("prepare", job, PreparationStatistics.Before(job));
     }
 
     public State Fold(State state, OpenSum sum)
@@ -53,6 +53,6 @@ public sealed class PrepareInputs(JobPlan job) : IAnalysis
 }
 
 /// <summary>The finding of <see cref="PrepareInputs"/>. Its first three values are those of the plan.</summary>
-/// <param name="Notes">One sentence for each column that is left out, and one for patients.</param>
+/// <param name="Notes">One sentence for each column that is left out.</param>
 public sealed record PreparedInputs(
     ImmutableArray<string> Meaning, long Patients, long DistinctPatients, ImmutableArray<string> Notes);

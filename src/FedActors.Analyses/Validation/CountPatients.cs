@@ -42,6 +42,11 @@ public sealed class CountPatients(JobPlan job, Func<State, JobPlan> planIn) : IA
         if (counts[CensusQuestion.RowsAt] > patients.Used)
             patients = patients with { Rows = counts[CensusQuestion.RowsAt] };
         result = result with { Patients = patients };
+        // The job itself asks for the first reason, its filter.
+        var reasons = question.Reasons.Where((_, k) => k > 0 && counts[CensusQuestion.ReasonsAt + k] > 0).ToList();
+        if (reasons.Count > 0)
+            result = result.Warn(
+                FaultNumber.InputsChanged, $"The training left out some patients: {string.Join("; ", reasons)}.");
         foreach (var sentence in DescribeLostRows(question, counts, small))
             result = result.Warn(FaultNumber.RowsLeftOut, sentence);
         if (planIn(state).Model.Outcome == OutcomeKind.Binary)
