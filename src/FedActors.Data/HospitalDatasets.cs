@@ -92,7 +92,7 @@ internal sealed class HospitalDatasets(
         {
             return read();
         }
-        catch (FaultException e)
+        catch (FaultException e) when (e.Faults is not [{ Where: Snapshot.ShareKey }])
         {
             foreach (var fault in e.Faults)
                 log($"New jobs cannot use dataset {dataset.Name}: {fault}");

@@ -12,6 +12,9 @@ namespace FedActors.Data;
 /// <summary>The checked rows of a dataset at one time. They have only declared columns, and no patient ids.</summary>
 public sealed record Snapshot(HospitalRecords Records, bool HasPatientIds)
 {
+    /// <summary>The place of the only fault that is the job's, and that tells nothing about patients.</summary>
+    internal const string ShareKey = "job.evaluation.held-out";
+
     private const string Format = "fedactors.snapshot/1";
 
     private static readonly HospitalId Own = new("own");
@@ -30,6 +33,11 @@ public sealed record Snapshot(HospitalRecords Records, bool HasPatientIds)
                 "The query has a column 'hospital'. Only a simulation needs it, because all patients of a node "
                     + "belong to one hospital.",
                 source.Where, "Leave the column out: SELECT * EXCLUDE (hospital)."));
+        var hasOwnShare = holdout.Share is > 0 and not EvaluationPlan.UsualHeldOut;
+        if (hasOwnShare && table.Find(PatientRoles.HeldOut) is not null)
+            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+                "evaluation.held-out has no effect, because the hospital's column held_out decides who is held out.",
+                ShareKey, "Remove one of them."));
         table = new DictionaryCheck(table, source).Apply(dictionary);
         var cohort = Cohort.Of(table, Own, holdout, source.Where);
         var snapshot = new Snapshot(cohort.Select(all => all, dictionary).Hospitals[0], cohort.HasPatientIds);

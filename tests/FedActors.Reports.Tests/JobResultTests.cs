@@ -2,8 +2,10 @@ using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Analyses.Validation;
+using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
+using FedActors.Data;
 
 namespace FedActors.Reports.Tests;
 
@@ -108,6 +110,20 @@ public sealed class JobResultTests
 
         Assert.That(Simulate(job).Warnings.Single(one => one.Code == "FA-4034").Text,
             Is.EqualTo("The training left out some patients: no value in 'age'."));
+    }
+
+    [TestCase(0.5, true)]
+    [TestCase(0.2, false)]
+    [TestCase(0, false)]
+    public void A_node_refuses_a_held_out_share_that_its_column_overrules(double share, bool isRefused)
+    {
+        using var job = Write("SELECT i % 2 = 0 AS sick, i < 9 AS held_out FROM range(90) t(i)",
+            "dictionary.sick.type = boolean");
+        var file = JobFile.Open(job.JobFile, []);
+        var holdout = new KeyedHoldout(KeyedHoldout.PublicKey(1)) { Share = share };
+
+        Assert.That(() => Snapshot.Take(file.ReadPatients([]), new(file.ReadOrThrow().Dictionary), holdout),
+            isRefused ? Throws.Exception.With.Message.Contains("held-out has no effect") : Throws.Nothing);
     }
 
     [Test]

@@ -125,6 +125,9 @@ public sealed class RehearsedJob
             job["secure-aggregation"]!["weight-cap"] = Plan.SecureAggregation.WeightCap;
             job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;
         }
+        // The nodes get the simulation's choice as a column held_out, and refuse a share beside it.
+        if (Plan.Evaluation.HeldOut > 0)
+            job["evaluation"]!.AsObject().Remove("held-out");
         IdleSettings.RemoveFrom(job, Plan);
         return HoconWriter.Write(new JsonObject { ["job"] = job }) + $"job.{DictionaryFile.Write(Plan.Dictionary)}";
     }
