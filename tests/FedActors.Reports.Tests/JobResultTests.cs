@@ -2,8 +2,10 @@ using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Analyses.Validation;
+using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
+using FedActors.Data;
 
 namespace FedActors.Reports.Tests;
 
@@ -44,6 +46,84 @@ public sealed class JobResultTests
         Assert.That(result.Patients!.LeftOut.Select(one => $"{one.Reason}: {one.Patients}"),
             Is.EqualTo(["where: 50", "no value in the target 'sick': 10"]));
         Assert.That((result.Evaluation!.Patients, result.Metrics!.N), Is.EqualTo((50, 100)));
+        Assert.That(ReadReport(job), Does.Contain("Only patients with age"));
+    }
+
+    [TestCase("train", 20, "40 rows of 20 patients: no value in the target 'sick'")]
+    [TestCase("train", 3, "rows of fewer than 5 patients")]
+    [TestCase("describe", 20, "Some rows are left out")]
+    public void Lost_rows_of_patients_who_stay_are_named(string analysis, int patients, string says)
+    {
+        using var job = Write("SELECT 'h' || i % 3 AS hospital, i AS patient, 20 + i % 47 AS age, "
+            + $"if(i < {patients} AND k > 0 OR i > 290, NULL, i % 2 = 0) AS sick FROM range(300) t(i), range(3) u(k)",
+            $"analysis = {analysis}");
+
+        Assert.That(Simulate(job).Warnings.Single(one => one.Code == "FA-4093").Text, Does.Contain(says));
+    }
+
+    [TestCase("i % 47", "inputs.x.transform = log", "FA-4094: Values of 0 or less in 'x'")]
+    [TestCase("if(i = 7, NULL, i % 47)", "", "FA-4094: Missing values of 'x' were replaced by the mean")]
+    [TestCase("if(i < 4, NULL, if(i % 7 < 5, 'a', 'b'))", "", "FA-4094: Missing values of 'x' count as the reference")]
+    [TestCase("if(i < 6, 999, i % 47)", "", "FA-4086: In 'x', some training values")]
+    [TestCase("(30 + i % 47) * if(i % 3 = 0, 12, 1)", "", "FA-4086: In 'x', the training values differ")]
+    [TestCase("300 + i % 47", "inputs.x.centre = 0", null)]
+    public void Filled_in_and_doubtful_values_reach_the_result(string column, string settings, string? says)
+    {
+        using var job = Write($"SELECT 'h' || i % 3 AS hospital, {column} AS x, i % 2 = 0 AS sick FROM range(300) t(i)",
+            settings);
+
+        Assert.That(string.Concat(Simulate(job).Warnings),
+            says is null ? Does.Not.Match("FA-4086|FA-4094") : Does.Contain(says));
+    }
+
+    [TestCase("i < 4", false)]
+    [TestCase("i >= 4", false)]
+    [TestCase("i < 5", true)]
+    public void An_input_of_yes_and_no_needs_enough_patients_on_each_side(string flag, bool isInput)
+    {
+        using var job = Write($"SELECT 'h' || i % 3 AS hospital, i AS patient, i % 47 AS age, {flag} AS flag, "
+            + "i % 2 = 0 AS sick FROM range(300) t(i), range(3)", "evaluation.held-out = 0");
+
+        var result = Simulate(job);
+
+        Assert.That(result.Model!.ToJsonString().Contains("flag"), Is.EqualTo(isInput));
+        Assert.That(string.Concat(result.Warnings).Contains("FA-4034: 'flag'"), Is.Not.EqualTo(isInput));
+    }
+
+    [Test]
+    public void A_description_is_grouped_by_a_column_also_in_the_text_for_a_hub()
+    {
+        using var job = Write(Large, "analysis = describe, inputs = [treated], by = sick");
+        Assert.That(Fedactors.RunHere("stats", job.JobFile, "--out", job.Out).Error, Does.Contain("by or target"));
+        File.WriteAllText(job.JobFile, File.ReadAllText(job.JobFile).Replace("target = sick,", ""));
+
+        Assert.That((string?)Simulate(job).Description!["target"], Is.EqualTo("sick"));
+        var sent = JobFile.Of(JobFile.Open(job.JobFile, []).WriteForHub(), "hub", []).ReadOrThrow();
+        Assert.That(sent.Model.Meaning[^1], Does.Contain("sick"));
+    }
+
+    [Test]
+    public void The_warning_about_lost_patients_names_only_the_columns_with_gaps()
+    {
+        using var job = Write("SELECT 'h' || i % 3 AS hospital, if(i < 20, NULL, i % 47) AS age, i % 2 = 0 AS sick "
+            + "FROM range(300) t(i)", "inputs.age.missing = drop");
+
+        Assert.That(Simulate(job).Warnings.Single(one => one.Code == "FA-4034").Text,
+            Is.EqualTo("The training left out some patients: no value in 'age'."));
+    }
+
+    [TestCase(0.5, true)]
+    [TestCase(0.2, false)]
+    [TestCase(0, false)]
+    public void A_node_refuses_a_held_out_share_that_its_column_overrules(double share, bool isRefused)
+    {
+        using var job = Write("SELECT i % 2 = 0 AS sick, i < 9 AS held_out FROM range(90) t(i)",
+            "dictionary.sick.type = boolean");
+        var file = JobFile.Open(job.JobFile, []);
+        var holdout = new KeyedHoldout(KeyedHoldout.PublicKey(1)) { Share = share };
+
+        Assert.That(() => Snapshot.Take(file.ReadPatients([]), new(file.ReadOrThrow().Dictionary), holdout),
+            isRefused ? Throws.Exception.With.Message.Contains("held-out has no effect") : Throws.Nothing);
     }
 
     [Test]
@@ -82,6 +162,7 @@ public sealed class JobResultTests
         var result = Simulate(job);
 
         Assert.That(result.Patients!.LeftOut.Single(), Is.EqualTo(new LeftOutPatients("where", 200)));
+        Assert.That(ReadReport(job), Does.Contain("Only patients with !late"));
         Assert.That(File.ReadAllText(job.PathOf("out", "result.json")), Does.Not.Match(@"\b(997|498|499|0\.003)\b"));
     }
 

@@ -37,15 +37,13 @@ public static class PreparationStatistics
 
     /// <summary>The questions that describe the columns of this job.</summary>
     /// <param name="job">Leaves something open.</param>
-    /// <param name="countsLeftOut">Whether to count all patients too, and those of them that the job can use.</param>
-    public static Questionnaire Before(JobPlan job, bool countsLeftOut = false)
+    public static Questionnaire Before(JobPlan job)
     {
         var preparation = Preparation.Of(job.Model);
         var patients = new PatientsQuestion(preparation, AlsoTests: job.Model.Kind == ModelKind.None);
-        Question[] everybody = countsLeftOut ? [PatientsQuestion.Everybody, patients] : [];
         var gaps = patients.AlsoTests ? [] : preparation.Inputs
             .Select(input => new PatientsQuestion(PatientsQuestion.Everybody.Who) { GapsIn = input });
-        return new Questionnaire([patients, .. ColumnsOf(preparation), .. gaps, .. everybody]);
+        return new Questionnaire([patients, .. ColumnsOf(preparation), .. gaps]);
     }
 
     /// <summary>The summaries of all columns, by name.</summary>
@@ -64,7 +62,7 @@ public static class PreparationStatistics
 
     /// <summary>The job with everything decided.</summary>
     /// <param name="sums">The result of <see cref="Before"/>.</param>
-    /// <param name="notes">Receives one sentence for each column that is left out, and one for patients.</param>
+    /// <param name="notes">Receives one sentence for each column that is left out.</param>
     /// <exception cref="FaultException">FA-2005, FA-2012: the target or the inputs cannot be used.</exception>
     public static JobPlan Complete(JobPlan job, ReadOnlySpan<double> sums, ICollection<string>? notes = null)
     {
@@ -79,10 +77,6 @@ public static class PreparationStatistics
         var length = PatientsQuestion.Everybody.Length;
         var counts = sums[(length + ColumnsOf(preparation).Sum(question => question.Length))..].ToArray()
             .Chunk(length).Select(answer => PatientsQuestion.Read(answer)).ToList();
-        // At a hub, two more counts follow the gaps: all patients, and those that the job can use.
-        if (counts.Skip(preparation.Inputs.Length).ToList() is [var all, var usable] && all.Patients > usable.Patients)
-            notes?.Add("Some patients are left out, because "
-                + $"they have no usable value in '{string.Join("' or '", preparation.Needed)}'.");
         var repeated = counts.ConvertAll(gaps => gaps.Rows - gaps.Patients);
         var inputs = preparation.Inputs.Select((input, k) => InputOf(input, summaries[input.Column],
                 rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), job.MinimumCount, notes))
@@ -134,28 +128,38 @@ public static class PreparationStatistics
         {
             if (own.Known < EnoughToDiffer)
                 continue;
-            var (others, spread) = (input.Centre!.Value, Math.Abs(input.Scale!.Value));
-            // The job's mean and deviation include this hospital. A large one would hide its own difference.
-            if ((double)records.Rows.Length / all is > 0 and < 0.95 and var share)
-            {
-                // Squares of large means would lose their digits. So compute with distances from the job's mean.
-                var (ownShift, shift) = (own.Mean - others, (others - own.Mean) * share / (1 - share));
-                var squares = spread * spread - share * (own.Deviation * own.Deviation + ownShift * ownShift);
-                spread = Math.Sqrt(Math.Max(squares / (1 - share) - shift * shift, 1e-6 * spread * spread));
-                others += shift;
-            }
-            // Columns of 0 and 1 are not scaled.
-            var isPooled = !hasNoise && input is not { Centre: 0, Scale: 1 };
-            if (own.Deviation <= Rounding * Math.Abs(own.Mean))
+            if (IsConstant(own))
                 yield return $"'{input.Column}' has the same value for all patients of this hospital.";
-            else if (isPooled && (Math.Abs(own.Mean - others) > Far * spread || own.Deviation > Far * spread
-                || IsOtherUnit(own.Mean / others, own.Deviation / spread)
-                || Math.Abs(own.Mean - others) > 2 * spread
-                    && IsSimilarUnit(own.Mean / others, own.Deviation / spread)))
+            else if (!hasNoise && LiesFar(input, own, (double)records.Rows.Length / all))
                 yield return $"The values of '{input.Column}' lie far from those of the other hospitals. "
                     + "Check their unit, and look for single values that are far too large.";
         }
     }
+
+    /// <summary>Whether one hospital's numbers lie far from those of the others.</summary>
+    /// <param name="input">With the mean and the deviation over all hospitals.</param>
+    /// <param name="share">This hospital's share of all records.</param>
+    internal static bool LiesFar(InputPlan input, ColumnSummary own, double share)
+    {
+        // Columns of 0 and 1 are not scaled.
+        if (input is { Centre: 0, Scale: 1 } || own.Known < EnoughToDiffer || IsConstant(own))
+            return false;
+        var (others, spread) = (input.Centre!.Value, Math.Abs(input.Scale!.Value));
+        // The job's mean and deviation include this hospital. A large one would hide its own difference.
+        if (share is > 0 and < 0.95)
+        {
+            // Squares of large means would lose their digits. So compute with distances from the job's mean.
+            var (ownShift, shift) = (own.Mean - others, (others - own.Mean) * share / (1 - share));
+            var squares = spread * spread - share * (own.Deviation * own.Deviation + ownShift * ownShift);
+            spread = Math.Sqrt(Math.Max(squares / (1 - share) - shift * shift, 1e-6 * spread * spread));
+            others += shift;
+        }
+        return Math.Abs(own.Mean - others) > Far * spread || own.Deviation > Far * spread
+            || IsOtherUnit(own.Mean / others, own.Deviation / spread)
+            || Math.Abs(own.Mean - others) > 2 * spread && IsSimilarUnit(own.Mean / others, own.Deviation / spread);
+    }
+
+    private static bool IsConstant(ColumnSummary numbers) => numbers.Deviation <= Rounding * Math.Abs(numbers.Mean);
 
     // Another unit changes the mean and the deviation by the same factor. Other patients seldom do. The deviation
     // of the others is only an estimate if this hospital has the larger numbers.
@@ -241,7 +245,7 @@ public static class PreparationStatistics
         var isCategory = input.Kind == ColumnKind.Category;
         var isConstant = isCategory
             ? summary.Words.Count(one => one.Patients > 0) == 1
-            : summary.Deviation <= Rounding * Math.Abs(summary.Mean);
+            : IsConstant(summary);
         if (isConstant && gaps >= EnoughPatients)
             return ("has one value for some patients, and is empty for the others",
                 $" {ColumnChecks.TickAdvice(input.Column)}");
@@ -251,6 +255,9 @@ public static class PreparationStatistics
             return ("has the same value for all patients", "");
         if (isCategory && summary.Words.Count(one => one.Patients >= minimumCount) < 2)
             return ($"has no two values with at least {minimumCount} patients each", " Group the rare values.");
+        // The coefficient would tell the outcome of these patients, and the mean their number.
+        if (summary.IsBinary && summary.SmallerSide < minimumCount)
+            return ($"has the same value for all but fewer than {minimumCount} patients", "");
         return null;
     }
 

@@ -34,7 +34,7 @@ public sealed class PrepareInputs(JobPlan job) : IAnalysis
                 "The job has noise, but does not say how to scale its inputs.", "job.inputs", "Give public constants."));
         if (job.Model.IsDecided)
             return new SumStep("prepare", job, new Questionnaire([new PatientsQuestion(Preparation.Of(job.Model))]));
-        return new SumStep("prepare", job, PreparationStatistics.Before(job, countsLeftOut: true));
+        return new SumStep("prepare", job, PreparationStatistics.Before(job));
     }
 
     public State Fold(State state, OpenSum sum)
@@ -69,6 +69,6 @@ public sealed class PrepareInputs(JobPlan job) : IAnalysis
 }
 
 /// <summary>The finding of <see cref="PrepareInputs"/>. Its first three values are those of the plan.</summary>
-/// <param name="Notes">One sentence for each column that is left out, and one for patients.</param>
+/// <param name="Notes">One sentence for each column that is left out.</param>
 public sealed record PreparedInputs(
     ImmutableArray<string> Meaning, long Patients, long DistinctPatients, ImmutableArray<string> Notes);

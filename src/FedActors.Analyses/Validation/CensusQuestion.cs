@@ -16,24 +16,36 @@ internal sealed class CensusQuestion : ITableQuestion
     private readonly bool _isOfProgram;
     private readonly int _counts;
 
-    public CensusQuestion(JobPlan plan)
+    /// <inheritdoc cref="ColumnDoubts(JobPlan, JobPlan)"/>
+    public CensusQuestion(JobPlan job, JobPlan plan)
     {
         _preparation = Preparation.Of(plan.Model);
         _isOfProgram = plan.Model.IsUnknownProgram;
         HasEvents = plan.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
         Reasons = [.. ListReasons()];
-        _counts = ReasonsAt + Reasons.Count;
+        _counts = PatientsWithLostRowsAt + Reasons.Count;
         foreach (var input in ListColumns())
         {
             Columns.Add(new ColumnTally(input, _counts, 2 * Columns.Count));
             _counts += Columns[^1].Counts;
         }
+        Doubts = new ColumnDoubts(job, plan);
+        _counts += Doubts.Length;
     }
+
+    /// <summary>Their counts are the last ones of the tally.</summary>
+    public ColumnDoubts Doubts { get; }
 
     public bool HasEvents { get; }
 
     /// <summary>Why patients can be left out. The first reason is the filter; the last stands for all others.</summary>
     public List<string> Reasons { get; }
+
+    /// <summary>For each reason: the rows that are left out although their patient stays.</summary>
+    public int LostRowsAt => ReasonsAt + Reasons.Count;
+
+    /// <summary>For each reason: the patients of these rows.</summary>
+    public int PatientsWithLostRowsAt => LostRowsAt + Reasons.Count;
 
     /// <summary>The first one is the outcome, or the time of survival.</summary>
     public List<ColumnTally> Columns { get; } = [];
@@ -45,14 +57,14 @@ internal sealed class CensusQuestion : ITableQuestion
     public Tally CreateTally() => Tally.Create(_counts, 2 * Columns.Count);
 
     public Readiness Check(JobPatients patients) =>
-        new(PreparedTable.Missing(ListColumns().Select(input => input.Column), patients.Train.Table), 1);
+        new(PreparedTable.Missing(ListNeededColumns(), patients.Train.Table), 1);
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
         var tally = CreateTally();
-        var leftOut = new Dictionary<string, int> { [Reasons[0]] = patients.Excluded };
-        var used = patients.Train.Usable(_preparation, leftOut);
-        var heldOut = patients.Test.Usable(_preparation, leftOut);
+        tally.Counts[ReasonsAt] = patients.Excluded;
+        var used = KeepUsable(patients.Train, tally);
+        var heldOut = KeepUsable(patients.Test, tally);
         tally.Counts[UsedAt] = used.Count;
         tally.Counts[HeldOutAt] = heldOut.Count;
         tally.Counts[RowsAt] = used.Rows.Length;
@@ -62,16 +74,34 @@ internal sealed class CensusQuestion : ITableQuestion
             tally.Counts[EventsAt] = events.Count;
             tally.Counts[EventRowsAt] = events.Rows.Length;
         }
-        foreach (var (reason, count) in leftOut)
-        {
-            var place = Reasons.FindIndex(known => known.Equals(reason, StringComparison.OrdinalIgnoreCase));
-            tally.Counts[ReasonsAt + (place < 0 ? Reasons.Count - 1 : place)] += count;
-        }
         var values = new double[used.Rows.Length];
         foreach (var column in Columns)
             column.Count(used, values, tally);
+        Doubts.Count(used, heldOut, tally.Counts.AsSpan(^Doubts.Length));
         tally.Write(answer.Span);
         return ValueTask.CompletedTask;
+    }
+
+    // Counts the patients and rows that it does not keep.
+    private Records KeepUsable(Records records, Tally tally)
+    {
+        var leftOut = new Dictionary<string, int>();
+        var lostRows = new List<(int Patient, string Reason)>();
+        var usable = records.Usable(_preparation, leftOut, lostRows: lostRows);
+        foreach (var (reason, count) in leftOut)
+            tally.Counts[ReasonsAt + FindReason(reason)] += count;
+        foreach (var rows in lostRows.GroupBy(row => FindReason(row.Reason), row => row.Patient))
+        {
+            tally.Counts[LostRowsAt + rows.Key] += rows.Count();
+            tally.Counts[PatientsWithLostRowsAt + rows.Key] += rows.Distinct().Count();
+        }
+        return usable;
+    }
+
+    private int FindReason(string reason)
+    {
+        var place = Reasons.FindIndex(known => known.Equals(reason, StringComparison.OrdinalIgnoreCase));
+        return place < 0 ? Reasons.Count - 1 : place;
     }
 
     // These are the words of Records.Usable.
@@ -85,6 +115,9 @@ internal sealed class CensusQuestion : ITableQuestion
             yield return $"no value in '{input.Column}'";
         yield return "no valid time of observation";
     }
+
+    private IEnumerable<string> ListNeededColumns() =>
+        _isOfProgram ? _preparation.Target.Columns : _preparation.ListColumns();
 
     private IEnumerable<InputPlan> ListColumns()
     {

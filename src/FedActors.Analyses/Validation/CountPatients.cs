@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 
@@ -7,7 +8,7 @@ namespace FedActors.Analyses.Validation;
 
 /// <summary>One sum without noise gives the true numbers of patients and events, and the table of patients.</summary>
 /// <param name="planIn">The job with its inputs decided.</param>
-public sealed class CountPatients(Func<State, JobPlan> planIn) : IAnalysis
+public sealed class CountPatients(JobPlan job, Func<State, JobPlan> planIn) : IAnalysis
 {
     private readonly ConditionalWeakTable<JobPlan, CensusQuestion> _questions = [];
 
@@ -41,10 +42,18 @@ public sealed class CountPatients(Func<State, JobPlan> planIn) : IAnalysis
         if (counts[CensusQuestion.RowsAt] > patients.Used)
             patients = patients with { Rows = counts[CensusQuestion.RowsAt] };
         result = result with { Patients = patients };
+        // The job itself asks for the first reason, its filter.
+        var reasons = question.Reasons.Where((_, k) => k > 0 && counts[CensusQuestion.ReasonsAt + k] > 0).ToList();
+        if (reasons.Count > 0)
+            result = result.Warn(
+                FaultNumber.InputsChanged, $"The training left out some patients: {string.Join("; ", reasons)}.");
+        foreach (var sentence in DescribeLostRows(question, counts, small))
+            result = result.Warn(FaultNumber.RowsLeftOut, sentence);
         if (planIn(state).Model.Outcome == OutcomeKind.Binary)
             result = result.AddToModel("threshold", census.Threshold);
         if (small.IsSmall(census.Used))
             return result;
+        result = question.Doubts.Warn(result, counts[^question.Doubts.Length..]);
         if (planIn(state).Training.Robust is not null)
             result = result.Explain("The robust rule protects only the model. A hospital can forge other figures.");
         if (question.InputsLeftOut > 0)
@@ -54,7 +63,22 @@ public sealed class CountPatients(Func<State, JobPlan> planIn) : IAnalysis
             "patients", ["column", "value", "unit", "patients", "share", "mean", "deviation"], [.. rows]));
     }
 
-    private CensusQuestion Ask(State state) => _questions.GetValue(planIn(state), plan => new CensusQuestion(plan));
+    private static IEnumerable<string> DescribeLostRows(CensusQuestion question, double[] counts, SmallCounts small)
+    {
+        foreach (var (k, reason) in question.Reasons.Index())
+        {
+            var patients = counts[question.PatientsWithLostRowsAt + k];
+            if (patients == 0)
+                continue;
+            var rows = small.IsSmall(patients)
+                ? $"rows of fewer than {small.Minimum}"
+                : FormattableString.Invariant($"{counts[question.LostRowsAt + k]:#,0} rows of {patients:#,0}");
+            yield return $"The training left out {rows} patients: {reason}. Their other rows count, but an event in a "
+                + "lost row does not. This can bias the result, so correct these rows in the query.";
+        }
+    }
+
+    private CensusQuestion Ask(State state) => _questions.GetValue(planIn(state), plan => new(job, plan));
 }
 
 /// <summary>The finding of <see cref="CountPatients"/>.</summary>

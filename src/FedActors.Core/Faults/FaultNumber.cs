@@ -107,6 +107,8 @@ public enum FaultNumber
     ColumnDoubtful = 4086,
     CountBelowPolicy = 4087,
     ConvergenceUnknown = 4088,
+    RowsLeftOut = 4093,
+    ValuesFilledIn = 4094,
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,
