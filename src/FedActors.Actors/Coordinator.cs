@@ -149,7 +149,10 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
 
     private void Load(RoundRecord last, Action<State> then) => Load(last.Findings, findings =>
         Load(last.Model, weights =>
-            then(new State(Findings.Parse(findings), GlobalModel.Unread(weights, last.Model)) { Sums = last.Id.Round })));
+        {
+            var model = GlobalModel.Unread(weights, last.Model);
+            then(new State(Findings.Parse(findings), model) { Sums = last.Id.Round });
+        }));
 
     private void Load(Digest name, Action<byte[]> then)
     {

@@ -87,6 +87,7 @@ public sealed class GroupedProgramTests
         File.WriteAllText(federation.Office.PathOf("hub", "small.conf"), $$"""
             job {
               name = small, target = y, patients = 24
+              dataset = ward, {{SmallFederation.Dictionary}}
               model { kind = external, trainer = tiny, start = start.safetensors }
               training.rounds = 1
               privacy { mode = {{mode}}, epsilon = 2 {{groups}} }

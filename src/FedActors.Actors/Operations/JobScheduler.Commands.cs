@@ -125,7 +125,8 @@ public sealed partial class JobScheduler
     // Applies an operator's command to a job.
     private void OfJob(
         string job, Func<string, DateTimeOffset, Decision<SchedulerEvent>> decide, string fix, Action<string> then) =>
-        IfKnown(job, () => Decide(decide(job, _hub.Clock.GetUtcNow()), job, FaultNumber.JobIsOver, fix, () => then(job)));
+        IfKnown(job, () =>
+            Decide(decide(job, _hub.Clock.GetUtcNow()), job, FaultNumber.JobIsOver, fix, () => then(job)));
 
     private void IfKnown(string job, Action then)
     {

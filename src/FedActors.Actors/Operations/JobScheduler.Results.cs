@@ -68,7 +68,8 @@ public sealed partial class JobScheduler
     {
         var meaning = string.Join('\n', plan.Model.Meaning);
         var now = _hub.Clock.GetUtcNow();
-        Record([new SchedulerEvent.JobPrepared(now, plan.Name, meaning, plan.Patients, plan.DistinctPatients)], then);
+        var prepared = new SchedulerEvent.JobPrepared(now, plan.Name, meaning, plan.Patients, plan.DistinctPatients);
+        Record([prepared], then);
     }
 
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its inputs.

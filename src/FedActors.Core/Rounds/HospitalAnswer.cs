@@ -31,7 +31,8 @@ public sealed record HospitalAnswer(HospitalRound Round, IJobData Data, IQuestio
         }
     }
 
-    private async ValueTask<RoundOutcome> ReleaseAsync(RoundPrivacy privacy, Memory<byte> encoded, CancellationToken stop)
+    private async ValueTask<RoundOutcome> ReleaseAsync(
+        RoundPrivacy privacy, Memory<byte> encoded, CancellationToken stop)
     {
         if (Round.Charge(privacy) is { } refusal)
             return new RoundOutcome(HasFailed: false, Cause: null, refusal);

@@ -160,7 +160,8 @@ public static class JobPrivacy
     {
         if (plan.Privacy.Mode == PrivacyMode.Off)
             return [];
-        Fault[] faults = [.. OfPrivacy(plan.Privacy), .. OfRest(plan, cohort), .. plan.IsSum ? OfSum(plan) : OfTraining(plan)];
+        var ofStep = plan.IsSum ? OfSum(plan) : OfTraining(plan);
+        Fault[] faults = [.. OfPrivacy(plan.Privacy), .. OfRest(plan, cohort), .. ofStep];
         // Noise and grid can be computed only if there are no other faults.
         return [.. (faults.Length > 0 ? faults : OfGrid(plan, cohort))
             .Select(fault => fault with { Where = $"{file}: job.privacy.{fault.Where}" })];

@@ -22,15 +22,15 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
         var plan = planIn(before);
         var layout = plan.Model.Layout;
         var strategy = AggregationStrategies.Create(plan, layout);
-        if (before.Weights.IsEmpty)
-            return before with { Weights = NextGlobalModel.First(strategy, layout.Start(plan.Seed).AsSpan(), layout.Element) };
         // A large model has no room for a copy.
-        if (strategy.FirstState(layout.Length).Length == 0)
+        if (!before.Weights.IsEmpty && strategy.FirstState(layout.Length).Length == 0)
             return before;
-        return before with { Weights = NextGlobalModel.First(strategy, before.Weights.As(layout).Parameters, layout.Element) };
+        var start = before.Weights.IsEmpty ? layout.Start(plan.Seed).AsSpan() : before.Weights.As(layout).Parameters;
+        return before with { Weights = NextGlobalModel.First(strategy, start, layout.Element) };
     }
 
-    public Step? NextStep(State state) => IsOver(state, state.Sums) ? null : new TrainingStep(planIn(state), state.Sums + 1);
+    public Step? NextStep(State state) =>
+        IsOver(state, state.Sums) ? null : new TrainingStep(planIn(state), state.Sums + 1);
 
     public State Fold(State state, OpenSum sum)
     {
@@ -40,7 +40,8 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
         var strategy = AggregationStrategies.Create(plan, layout);
         var next = NextGlobalModel.Of(strategy, model, sum.Decoded, isOfPrograms: plan.Model.Kind == ModelKind.External);
         // The hospitals have evaluated the model that the round started from.
-        if (plan.Evaluation.Selects && FederatedEvaluation.Of(plan, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
+        if (plan.Evaluation.Selects
+            && FederatedEvaluation.Of(plan, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
         {
             var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
             state = state.With(selection.After(state.Sums, metrics.Of(plan.Evaluation.Metric), model, plan.Evaluation));
