@@ -4,15 +4,12 @@ using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Analyses.Export;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Data.Programs;
-using FedActors.Data.Queries;
 using FedActors.Reports;
-using FedActors.Simulation;
 using FedActors.Simulation.Results;
 using static FedActors.Cli.CommandOptions;
 

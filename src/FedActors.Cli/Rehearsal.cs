@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Simulation.Rehearsals;
 

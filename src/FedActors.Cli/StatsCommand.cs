@@ -1,12 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text;
 using System.Text.Json;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Analyses.Describe;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
 using FedActors.Reports;

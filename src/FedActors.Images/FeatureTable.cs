@@ -2,7 +2,6 @@ using DuckDB.NET.Data;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using FedActors.Data.Queries;
 
 namespace FedActors.Images;
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using DuckDB.NET.Data;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
-using FedActors.Data.Queries;
 
 namespace FedActors.Images;
 

@@ -6,7 +6,6 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
-using FedActors.Data.Queries;
 using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;

@@ -4,7 +4,6 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
-using FedActors.Data.Queries;
 using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;

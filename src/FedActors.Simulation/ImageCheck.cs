@@ -2,7 +2,6 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Data.Programs;
-using FedActors.Data.Queries;
 
 namespace FedActors.Simulation;
 

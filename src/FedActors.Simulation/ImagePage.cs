@@ -4,7 +4,6 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Data.Queries;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 

@@ -14,7 +14,6 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
-using FedActors.Data.Queries;
 using Microsoft.Extensions.Logging;
 
 namespace FedActors.Simulation;

@@ -8,7 +8,6 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
-using FedActors.Data.Queries;
 using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;

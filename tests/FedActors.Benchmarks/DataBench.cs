@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 using DuckDB.NET.Data;
 using FedActors.Analyses.Describe;
 using FedActors.Core.Faults;

@@ -4,7 +4,6 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
-using FedActors.Data.Queries;
 
 namespace FedActors.Benchmarks;
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Cli;
 using FedActors.CommandLine;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Site;
-using FedActors.Cli;
 using FedActors.CommandLine;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;

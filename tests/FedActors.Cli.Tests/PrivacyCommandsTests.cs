@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using FedActors.Cli;
 using FedActors.CommandLine;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;

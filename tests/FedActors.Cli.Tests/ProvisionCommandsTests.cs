@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using FedActors.Cli;
 using FedActors.CommandLine;
 using Microsoft.Extensions.Time.Testing;
 

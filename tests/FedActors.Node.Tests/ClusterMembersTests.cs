@@ -12,7 +12,6 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Data;
-using FedActors.Hosting;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Hosting.Tests;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
@@ -13,7 +12,6 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
-using FedActors.Hosting;
 using FedActors.Simulation;
 using Microsoft.Data.Sqlite;
 

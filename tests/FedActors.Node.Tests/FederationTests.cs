@@ -1,13 +1,11 @@
 using System.Runtime.Versioning;
 using Akka.Actor;
-using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
-using FedActors.Hosting;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Time.Testing;
 

@@ -4,7 +4,6 @@ using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Core.Rounds;
-using FedActors.Hosting;
 using NUnit.Framework.Interfaces;
 
 namespace FedActors.Hosting.Tests;

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using FedActors.Actors.Configuration;
 using FedActors.Data;
-using FedActors.Hosting;
 
 namespace FedActors.Hosting.Tests;
 

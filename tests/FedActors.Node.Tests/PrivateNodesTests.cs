@@ -5,7 +5,6 @@ using FedActors.Actors.Site;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
-using FedActors.Hosting;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Hosting.Tests;

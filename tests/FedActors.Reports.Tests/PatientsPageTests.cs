@@ -1,9 +1,7 @@
 using System.Text.RegularExpressions;
-using FedActors.Actors.Configuration;
 using FedActors.Analyses.Describe;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
-using FedActors.Reports;
 
 namespace FedActors.Reports.Tests;
 

@@ -1,4 +1,3 @@
-using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;

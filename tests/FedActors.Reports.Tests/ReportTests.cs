@@ -6,7 +6,6 @@ using System.Xml.Linq;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
-using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 
 namespace FedActors.Reports.Tests;

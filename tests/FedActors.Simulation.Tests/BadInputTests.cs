@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
-using FedActors.Simulation;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,7 +1,6 @@
 using FedActors.Analyses.Export;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Simulation;
 
 namespace FedActors.Simulation.Tests;
 

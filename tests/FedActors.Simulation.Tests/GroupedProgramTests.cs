@@ -3,7 +3,6 @@ using Akka.Actor;
 using FedActors.Actors.Operations;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Simulation;
 
 namespace FedActors.Simulation.Tests;
 

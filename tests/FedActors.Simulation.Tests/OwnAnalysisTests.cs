@@ -1,4 +1,3 @@
-using Akka.Actor;
 using FedActors.Actors;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
@@ -11,7 +10,6 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
-using FedActors.Simulation;
 
 namespace FedActors.Simulation.Tests;
 

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Simulation;
 using static FedActors.Simulation.Tests.MadeUpWards;
 
 namespace FedActors.Simulation.Tests;

@@ -7,7 +7,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Simulation;
 
 namespace FedActors.Simulation.Tests;
 

@@ -4,7 +4,6 @@ using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Studies;
-using FedActors.Simulation;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,5 +1,4 @@
 using FedActors.Core.Faults;
-using FedActors.Simulation;
 using static FedActors.Simulation.Tests.MadeUpWards;
 
 namespace FedActors.Simulation.Tests;

@@ -1,5 +1,4 @@
 using FedActors.Reports.Comparisons;
-using FedActors.Simulation;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Data;
 using System.Data.Common;
-using System.Text.Json;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;

@@ -10,7 +10,6 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Analyses.Describe;
 

@@ -7,7 +7,6 @@ using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Export;

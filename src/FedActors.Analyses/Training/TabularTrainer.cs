@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using FedActors.Analyses.Describe;
@@ -38,8 +37,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
     private IModel? _model;
     private ElementType _element;
     private bool _averagesRows;
-    private Action<string>? _log;                                               // null in a simulation
-    private string _query = "";
+    private readonly Action<string>? _log;                                      // null in a simulation
+    private readonly string _query = "";
 
     /// <param name="records">The patients that the hospital trains on.</param>
     /// <param name="heldOut">The patients that it evaluates on. If there are none, it uses the training

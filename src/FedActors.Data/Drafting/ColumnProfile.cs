@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
-using FedActors.Data.Queries;
 
 namespace FedActors.Data.Drafting;
 

@@ -9,7 +9,6 @@ using System.Text;
 using Apache.Arrow;
 using Apache.Arrow.Types;
 using DuckDB.NET.Data;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using Column = FedActors.Analyses.Tables.Column;

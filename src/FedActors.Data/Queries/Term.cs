@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Tables;
 
 namespace FedActors.Data.Queries;
 

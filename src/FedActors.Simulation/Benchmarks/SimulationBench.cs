@@ -6,7 +6,6 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
-using FedActors.Data.Queries;
 
 namespace FedActors.Simulation.Benchmarks;
 

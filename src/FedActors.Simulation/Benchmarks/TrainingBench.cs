@@ -8,7 +8,6 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
-using FedActors.Data.Queries;
 
 namespace FedActors.Simulation.Benchmarks;
 

@@ -1,4 +1,3 @@
-using FedActors.Actors.Tests.Data;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 

@@ -1,5 +1,4 @@
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Tests.Data;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;

@@ -3,10 +3,8 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
 using FedActors.Data;
-using FedActors.Data.Queries;
 using NUnit.Framework.Constraints;
 
 namespace FedActors.Actors.Tests.Data;

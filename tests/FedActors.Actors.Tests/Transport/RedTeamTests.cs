@@ -9,7 +9,6 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.Transport;
 using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;

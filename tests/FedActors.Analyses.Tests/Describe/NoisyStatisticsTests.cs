@@ -2,8 +2,6 @@ using System.Collections.Immutable;
 using CsCheck;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 

@@ -3,7 +3,6 @@ using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
-using FedActors.Data.Queries;
 
 namespace FedActors.Analyses.Tests.Export;
 

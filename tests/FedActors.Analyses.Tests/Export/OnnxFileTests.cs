@@ -1,7 +1,6 @@
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
-using FedActors.Data.Queries;
 using Microsoft.ML.OnnxRuntime;
 using Microsoft.ML.OnnxRuntime.Tensors;
 

@@ -4,7 +4,6 @@ using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Data.Queries;
 
 namespace FedActors.Analyses.Tests.Export;
 

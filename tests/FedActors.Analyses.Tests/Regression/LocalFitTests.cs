@@ -1,7 +1,6 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Tests.Regression;

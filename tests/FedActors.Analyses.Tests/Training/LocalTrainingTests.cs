@@ -1,8 +1,6 @@
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -245,14 +243,6 @@ public class LocalTrainingTests
 
         public void Predict(ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers) =>
             model.Predict(parameters, patients, answers);
-    }
-
-    private static PatientTable WithConstantColumn(PatientTable patients)
-    {
-        double[] values = [.. Enumerable.Range(0, patients.Rows).SelectMany(row => patients.Row(row).ToArray())];
-        for (var row = 0; row < patients.Rows; row++)
-            values[row * Features] = 2;
-        return new PatientTable(patients.FeatureNames, values, patients.Labels.ToArray());
     }
 
     private static TrainingPlan FedAvg(int steps, int? batch, double l2) =>

@@ -1,4 +1,3 @@
-using FedActors.Analyses.Models;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;

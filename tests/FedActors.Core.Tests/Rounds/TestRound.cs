@@ -4,7 +4,6 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
-using FedActors.Core.Tests.Privacy;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Core.Tests.Rounds;

@@ -11,9 +11,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Data;
 using FedActors.Data.Programs;
-using FedActors.Data.Queries;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Data.Tests.Programs;

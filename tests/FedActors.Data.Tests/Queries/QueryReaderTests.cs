@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Data.Queries;
 
 namespace FedActors.Data.Tests.Queries;

@@ -1,6 +1,4 @@
-using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;

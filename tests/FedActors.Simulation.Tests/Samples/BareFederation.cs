@@ -6,7 +6,6 @@ using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
-using FedActors.Simulation;
 
 namespace FedActors.Simulation.Tests.Samples;
 

@@ -2,10 +2,8 @@ using System.Globalization;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
-using FedActors.Simulation;
 
 namespace FedActors.Simulation.Tests.Samples;
 

@@ -1,6 +1,5 @@
 using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
-using FedActors.Simulation;
 
 namespace FedActors.Simulation.Tests.Samples;
 

@@ -1,7 +1,6 @@
 using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
-using FedActors.Simulation;
 using MathNet.Numerics.Random;
 using MathNet.Numerics.Statistics;
 

@@ -1,7 +1,6 @@
 using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Numerics;
-using FedActors.Simulation;
 
 namespace FedActors.Simulation.Tests.Samples;
 

@@ -1,10 +1,8 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
-using FedActors.Simulation;
 using MathNet.Numerics.Statistics;
 
 namespace FedActors.Simulation.Tests.Samples;

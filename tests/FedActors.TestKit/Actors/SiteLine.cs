@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using FedActors.Actors;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
