@@ -231,7 +231,8 @@ public sealed class SimulateTests
     [Test]
     public void A_finished_run_is_repeated_if_the_job_asks_for_more_rounds()
     {
-        Fedactors.RunHere("simulate", Job, "--rounds", "3", "--out", Out("short"));
+        // In this process, SQLite's pool would keep the deleted journal open.
+        Fedactors.Run("simulate", Job, "--rounds", "3", "--out", Out("short"));
         var more = Fedactors.RunHere("simulate", Job, "--rounds", "6", "--out", Out("short"));
         Fedactors.RunHere("simulate", Job, "--rounds", "6", "--out", Out("long"));
 
@@ -345,7 +346,7 @@ public sealed class SimulateTests
     public void A_finished_run_and_a_table_of_the_user_beside_it_are_not_overwritten()
     {
         string[] command = ["simulate", Job, "--rounds", "2", "--fresh", "--out", Out()];
-        Fedactors.RunHere(command);
+        Fedactors.Run(command);
         Assert.That(Fedactors.RunHere("stats", Job, "--out", Out()).Error, Does.Contain("FA-3003"));
         var table = Path.Combine(Out(), "patients.csv");
         File.WriteAllText(table, "age\n70\n");

@@ -281,7 +281,7 @@ public sealed class FederationTests : IAsyncDisposable
 
         await EndsWithTheModelOf(job, hub);
         Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
-            Is.EqualTo(3L));
+            Is.EqualTo(3L + SmallFederation.FinalRounds));
         Assert.That(File.Exists(_federation.Office.PathOf("hub", "state", "state.db")), Is.False);
     }
 

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
+using FedActors.Analyses.Describe;
 using FedActors.Analyses.Validation;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;

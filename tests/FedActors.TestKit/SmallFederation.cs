@@ -30,6 +30,9 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 {
     public static readonly string[] Hospitals = ["berlin", "madrid", "paris"];
 
+    /// <summary>The rounds after the training of a job without noise: check, patients, and evaluate twice.</summary>
+    public const int FinalRounds = 4;
+
     /// <summary>The settings that name a hospital's policy and ledger.</summary>
     public const string PrivacySection = "privacy { policy = policy.conf, ledger = ward.ledger }";
 

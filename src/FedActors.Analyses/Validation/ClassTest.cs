@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Describe;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Studies;
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using FedActors.Analyses.Describe;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using FedActors.Analyses.Describe;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Describe;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Studies;
 

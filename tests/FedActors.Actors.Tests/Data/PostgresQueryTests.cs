@@ -152,8 +152,8 @@ public sealed class PostgresQueryTests
     {
         var table = Read("SELECT n / 2 AS person_id, 8515 + n % 2 AS race_concept_id FROM generate_series(1, 200) n");
         Assert.That(HospitalChecks.RepeatedIds(table), Has.One.Contain("\"person_id\" AS patient"));
-        Assert.That(Cohort.Of(table, new("own"), new([1]), "query").Notes,
-            Has.One.Contain("race_concept_id::text"));
+        Assert.That(NumberChecks.Doubt(table.Find("race_concept_id")!, table.Rows),
+            Does.Contain("race_concept_id::text"));
     }
 
     [Test]

@@ -297,9 +297,8 @@ public sealed class ProcessFederation(
         return (acknowledged, lost);
     }
 
-    /// <summary>The commits of a finished regression without noise. Four more follow its training: check, patients,
-    /// and evaluate twice.</summary>
-    public int CountTrainingCommits() => Count("round-committed/1") - 4;
+    /// <summary>The committed rounds of training, for a finished job without noise.</summary>
+    public int CountTrainingCommits() => Count("round-committed/1") - SmallFederation.FinalRounds;
 
     /// <summary>Counts the events with this manifest in a site's journal.</summary>
     public int Count(string manifest, string site = "hub") => Rows(site).Count(row => row.Manifest == manifest);
