@@ -150,7 +150,7 @@ public sealed class PostgresQueryTests
     [Test]
     public void A_node_names_ids_and_codes_of_OMOP_that_the_query_returns_as_numbers()
     {
-        var table = Read("SELECT n / 2 AS person_id, 8515 + n % 2 AS race_concept_id FROM generate_series(1, 200) n");
+        var table = Read("SELECT n / 2 AS person_id, 8515 + n % 3 AS race_concept_id FROM generate_series(1, 200) n");
         Assert.That(HospitalChecks.RepeatedIds(table), Has.One.Contain("\"person_id\" AS patient"));
         Assert.That(NumberChecks.Doubt(table.Find("race_concept_id")!, table.Rows),
             Does.Contain("race_concept_id::text"));
