@@ -153,7 +153,7 @@ public sealed class PostgresQueryTests
         var table = Read("SELECT n / 2 AS person_id, 8515 + n % 3 AS race_concept_id FROM generate_series(1, 200) n");
         Assert.That(HospitalChecks.RepeatedIds(table), Has.One.Contain("\"person_id\" AS patient"));
         Assert.That(NumberChecks.Doubt(table.Find("race_concept_id")!, table.Rows),
-            Does.Contain("race_concept_id::text"));
+            Does.Contain("declare it as a category"));
     }
 
     [Test]
