@@ -148,7 +148,7 @@ public sealed class StudyTests
     }
 
     [Test]
-    public void A_finished_run_gets_its_comparison_later_and_new_figures_for_other_test_patients()
+    public void A_finished_run_gets_its_comparison_later_and_is_not_reused_for_other_held_out_patients()
     {
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job, File.ReadAllText(job).Replace(" AS ill", " AS ill, range >= 150 AS held_out", StringComparison.Ordinal));
@@ -160,8 +160,9 @@ public sealed class StudyTests
         Assert.That((double?)Summary("")["pooled"]!["auroc"], Is.GreaterThan(0.5));
 
         File.WriteAllText(job, File.ReadAllText(job).Replace($"range({Patients})", "range(200)", StringComparison.Ordinal));
-        Simulate();
-        Assert.That(((int)Summary("")["test"]!["n"]!, (string?)Summary("")["modelSha256"]), Is.EqualTo((50, model)));
+        // The hospitals have evaluated the model on these patients, so the journal belongs to other data.
+        Assert.That(Simulate().Error, Does.Contain("FA-3003").And.Contain("--fresh"));
+        Assert.That((string?)Summary("")["modelSha256"], Is.EqualTo(model));
     }
 
     [Test]
