@@ -37,7 +37,18 @@ public static class AnalysisCatalog
         if (job is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off })
             yield return new CoxBaseline(inputs.PlanIn);
         yield return job.Privacy.Mode == PrivacyMode.Off
-            ? new Sequence(new CountPatients(job, inputs.PlanIn), new EvaluateModel(inputs.PlanIn))
+            ? new Sequence(ListExactTests(job, inputs.PlanIn))
             : new EvaluateWithNoise(job, inputs.PlanIn);
+    }
+
+    private static IEnumerable<IAnalysis> ListExactTests(JobPlan job, Func<State, JobPlan> planIn)
+    {
+        var hasOwnMetrics = !job.Evaluation.Metrics.IsEmpty;
+        yield return new CountPatients(job, planIn);
+        // For a job with neither, EvaluateModel says why nothing was tested.
+        if (job.Model.Outcome != OutcomeKind.Nothing || !hasOwnMetrics)
+            yield return new EvaluateModel(planIn);
+        if (hasOwnMetrics)
+            yield return new EvaluateOwnMetrics(planIn);
     }
 }

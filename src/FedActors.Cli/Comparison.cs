@@ -44,7 +44,7 @@ internal static class Comparison
     {
         var (summary, words) = (outcome.Summary, outcome.Words);
         var outcomeKind = summary.Federated.Outcome;
-        var columns = ComparisonColumns.Of(outcomeKind, words, summary.Test);
+        var columns = ComparisonColumns.Of(summary.Federated, words, summary.Test);
         console.WriteLine(
             $"On {summary.HeldOutText(words)}{summary.Test.Shares(outcomeKind, words)}:");
 
@@ -60,7 +60,8 @@ internal static class Comparison
                 table, alone.Length > LongestList ? $"Mean of all {alone.Length:#,0}" : "Mean of the above",
                 summary.Alone.Mean);
             table.AddEmptyRow();
-            AddRow(table, "Mean of the hospitals' predictions", summary.Ensemble);
+            if (summary.HasEnsemble)
+                AddRow(table, "Mean of the hospitals' predictions", summary.Ensemble);
         }
         AddRow(table, "Federated model", summary.Federated, new Style(decoration: Decoration.Bold));
         if (summary.IsCompared)
@@ -99,17 +100,21 @@ internal static class Comparison
     {
         foreach (var reason in summary.NotCompared())
             yield return reason;
-        var main = ComparisonColumns.MetricsOf(summary.Federated.Outcome)[0];
-        if (ResultText.Between(summary.Federated.MainInterval, value => ResultText.Of(main, value))
-            is { Length: > 0 } between)
-            yield return $"95 % interval of the federated model's {MetricInfo.Of(main).Name}: {between}.";
-        if (summary.Federated.Outcome == OutcomeKind.Binary)
+        var federated = summary.Federated;
+        foreach (var metric in federated.ListLeading())
+        {
+            var between = ResultText.Between(federated.FindInterval(metric), value => ResultText.Of(metric, value));
+            if (between.Length > 0)
+                yield return $"95 % interval of the federated model's {MetricInfo.Of(metric).Name}: {between}.";
+        }
+        var isBinary = federated.Missed is not null;
+        var explained = isBinary ? federated.Own.Select(own => own.Metric) : ComparisonColumns.MetricsOf(federated);
+        foreach (var figure in explained.Select(MetricInfo.Of))
+            yield return $"{figure.Name}: {figure.Meaning}";
+        if (isBinary)
             yield return "AUROC: 1 means that every positive case ranks above every negative case; 0.5 means chance. "
                 + "The other metrics count a probability of at least "
                 + $"{ResultText.Choice(summary.Threshold ?? 0.5)} as positive.";
-        else
-            foreach (var figure in ComparisonColumns.MetricsOf(summary.Federated.Outcome).Select(MetricInfo.Of))
-                yield return $"{figure.Name}: {figure.Meaning}";
     }
 
     private static IEnumerable<string> PrivacyOf(PrivacySummary privacy)

@@ -1,4 +1,6 @@
 using System.Globalization;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation;
@@ -81,18 +83,18 @@ internal sealed class RoundProgress : IRunObserver
             var left = _isExactFit ? "" : ResultText.Duration(TimeLeft(totalRounds - line.Round));
             if (_live is null)
             {
+                var figure = _figure.Length == 0 ? "" : $"{_figure} {ResultText.Number(line.Main)}, ";
                 _terminal.ProgressText.WriteLine(string.Create(CultureInfo.InvariantCulture,
                     $"round {round}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; loss "
-                        + $"{ResultText.Number(line.Loss)}, "
-                    + $"{_figure} {ResultText.Number(line.Main)}, epsilon {epsilon}, sent {sent}"
+                        + $"{ResultText.Number(line.Loss)}, {figure}epsilon {epsilon}, sent {sent}"
                     + $"{(_isExactFit ? "" : $", {left} left")}{Without(line)}{ByHospitals(line)}"));
                 return;
             }
             _rows.Enqueue(
             [
                 round, $"{line.Included.Length:#,0}", Out(line), ResultText.Number(line.Loss),
-                ResultText.Number(line.Main),
-                line.ByHospitals is { } figures ? ResultText.Number(figures.Main) : "", epsilon, sent, left,
+                _figure.Length == 0 ? "" : ResultText.Number(line.Main),
+                line.ByHospitals is { } figures ? DescribeMain(figures) : "", epsilon, sent, left,
             ]);
             if (_rows.Count > RowsShown)
                 _rows.Dequeue();
@@ -139,10 +141,25 @@ internal sealed class RoundProgress : IRunObserver
         }
     }
 
-    private string ByHospitals(RoundLine line) => line.ByHospitals is not { } figures
+    private static string ByHospitals(RoundLine line) => line.ByHospitals is not { } figures
         ? ""
-        : string.Create(CultureInfo.InvariantCulture,
-            $"; {_figure} measured by the hospitals for round {line.Round - 1:#,0}: {ResultText.Number(figures.Main)}");
+        : string.Concat(figures.ListLeading().Select(metric =>
+            $"; {MetricInfo.Of(metric).Name} measured by the hospitals for round {line.Round - 1:#,0}: "
+                + Describe(figures, metric)));
+
+    // A program's table has no column that names the metric.
+    private string DescribeMain(Metrics figures)
+    {
+        var main = figures.List()[0];
+        return _figure.Length > 0 ? Describe(figures, main) : $"{MetricInfo.Of(main).Name} {Describe(figures, main)}";
+    }
+
+    private static string Describe(Metrics figures, Metric metric)
+    {
+        var value = ResultText.Number(figures.Of(metric));
+        var ends = ResultText.Between(figures.FindInterval(metric), end => ResultText.Number(end));
+        return ends.Length > 0 ? $"{value} ({ends})" : value;
+    }
 
     private static string Out(RoundLine line) => line.Dropped.Length switch
     {

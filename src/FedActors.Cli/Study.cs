@@ -155,7 +155,7 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
     private void Print(IAnsiConsole console, List<Row> rows)
     {
         var metrics = rows.SelectMany(row => row.Runs)
-            .SelectMany(run => ComparisonColumns.MetricsOf(run.Federated.Outcome)).Distinct().ToList();
+            .SelectMany(run => ComparisonColumns.MetricsOf(run.Federated)).Distinct().ToList();
         var table = new Table().Border(TableBorder.Simple).AddColumns("Setting", "Model", "Runs");
         foreach (var metric in metrics)
             table.AddColumn(new TableColumn(MetricInfo.Of(metric).Name).RightAligned());
@@ -196,10 +196,10 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
         foreach (var (model, runs) in row.Models)
         {
             var figures = document[model] = new JsonObject();
-            foreach (var metric in ComparisonColumns.MetricsOf(row.Runs[0].Federated.Outcome))
+            foreach (var metric in ComparisonColumns.MetricsOf(row.Runs[0].Federated))
             {
                 var (mean, interval) = IntervalOf(metric, runs);
-                figures[EnumText.Of(metric)] = new JsonObject
+                figures[metric.Name] = new JsonObject
                 {
                     ["mean"] = mean,
                     ["interval"] = interval is var (low, high) ? new JsonArray(low, high) : null,
@@ -227,7 +227,6 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
         var variance = values.Sum(value => (value - mean) * (value - mean)) / (values.Length - 1.0);
         var error = Math.Sqrt(variance * (1.0 / values.Length + (Folds > 1 ? 1.0 / (Folds - 1) : 0)));
         var half = StudentT.InvCDF(0, 1, values.Length - 1, 0.975) * error;
-        var lowest = metric == Metric.RSquared ? double.NegativeInfinity : 0;
-        return (mean, (Math.Max(lowest, mean - half), Math.Min(MetricInfo.Of(metric).Largest, mean + half)));
+        return (mean, (Math.Max(metric.Minimum, mean - half), Math.Min(metric.Maximum, mean + half)));
     }
 }

@@ -27,7 +27,17 @@ public abstract class ModelSection : ComponentBase
 
     protected OutcomeKind Outcome => View.Model.Outcome;
 
-    protected Metric MainMetric => ModelRules.MetricsOf(Outcome)[0];
+    /// <summary>The figures that lead the report. A simulation may have test patients that no hospital has.</summary>
+    protected TestedMetrics? Leading => UsesSimulation ? Summary!.Federated : Result.Metrics;
+
+    protected bool UsesSimulation => Summary is { Federated.Failed: null, Patients.HeldOut: > 0 };
+
+    /// <summary>The metrics that the report explains, the main one first.</summary>
+    protected IReadOnlyList<Metric> Shown => field ??= (Leading ?? Summary?.Federated) is { Main: not null } figures
+        ? ComparisonColumns.MetricsOf(figures)
+        : ModelRules.MetricsOf(Outcome).Remove(Metric.PartialLogLoss);
+
+    protected Metric MainMetric => Shown.Count > 0 ? Shown[0] : Metric.Auto;
 
     protected string MainName => MetricInfo.Of(MainMetric).Name;
 
@@ -35,7 +45,7 @@ public abstract class ModelSection : ComponentBase
         Result.Patients?.Rows is not null || Summary?.Patients.Rows > Summary?.Patients.Total;
 
     /// <summary>A model answers once for each record, so its tests count records.</summary>
-    protected string Tested => HasSeveralRecords ? "records" : Words.Case;
+    protected string Tested => HasSeveralRecords && Outcome != OutcomeKind.Nothing ? "records" : Words.Case;
 
     protected string FormatMain(double value) => ResultText.Brief(MainMetric, value);
 
@@ -44,6 +54,6 @@ public abstract class ModelSection : ComponentBase
     {
         var values = models.SelectMany(IEnumerable<double> (one) =>
             [one.Of(MainMetric), one.MainInterval?.Low ?? double.NaN, one.MainInterval?.High ?? double.NaN]);
-        return Axis.Around("", values, 0, MetricInfo.Of(MainMetric).Largest, ticks: 2);
+        return Axis.Around("", values, MainMetric.Minimum, MainMetric.Maximum, ticks: 2);
     }
 }

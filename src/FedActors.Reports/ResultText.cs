@@ -22,7 +22,7 @@ public static class ResultText
     {
         if (MetricInfo.Of(metric).IsPercent)
             return Percent(value);
-        return metric == Metric.Rmse ? Short(value) : Score(value);
+        return HasUnit(metric) ? Short(value) : Score(value);
     }
 
     /// <summary>Four decimals.</summary>
@@ -77,7 +77,7 @@ public static class ResultText
     public static string Of(Metric metric, double value) =>
         MetricInfo.Of(metric).IsPercent ? Percent(value)
             // The target decides the size of an error.
-            : metric == Metric.Rmse && Math.Abs(value) is < 0.1 or >= 1000 ? Short(value, 4)
+            : HasUnit(metric) && Math.Abs(value) is < 0.1 or >= 1000 ? Short(value, 4)
             : Number(value);
 
     /// <summary>A count. A mean of counts has one decimal.</summary>
@@ -115,6 +115,9 @@ public static class ResultText
             _ => $"{(int)whole.TotalHours} h {whole.Minutes:00} min",
         };
     }
+
+    private static bool HasUnit(Metric metric) =>
+        metric == Metric.Rmse || metric.Maximum - metric.Minimum is < 0.1 or (> 10 and < double.PositiveInfinity);
 
     private static string Formatted(double? value, string format) =>
         value is { } number && double.IsFinite(number) ? number.ToString(format, CultureInfo.InvariantCulture) : None;

@@ -65,11 +65,11 @@ public sealed record Baselines(
                 new AloneModel(one.Hospital, one.Train.Units, alone[h].Parameters, alone[h].Metrics)
                 {
                     Failed = alone[h].Failed,
-                    Answers = alone[h].Answers,
+                    Trial = alone[h].Metrics is null ? null : Trial.Divide(data, alone[h].Answers),
                 })],
             without.Length > 0
                 ? null
-                : ComparedMetrics.Of(data.Test, MeanOf([.. alone.Select(one => one.Answers)]), threshold))
+                : ComparedMetrics.Of(data.Test.Pair(MeanOf([.. alone.Select(one => one.Answers)])), threshold))
         {
             PooledFailed = pooled.Failed,
             EnsembleFailed = without.Length == 0 ? ""
@@ -85,7 +85,7 @@ public sealed record Baselines(
             var parameters = LocalFit.Run(model, patients, plan);
             var answers = new double[test.Rows * model.Layout.Outputs];
             model.Predict(parameters, test, answers);
-            var metrics = ComparedMetrics.Of(test, answers, threshold);
+            var metrics = ComparedMetrics.Of(test.Pair(answers), threshold);
             return new Fitted([.. parameters], answers, metrics, "");
         }
         catch (FaultException e)
@@ -119,8 +119,8 @@ public sealed record Baselines(
 public sealed record AloneModel(
     HospitalId Hospital, int TrainedOn, ImmutableArray<double> Parameters, ComparedMetrics? Metrics)
 {
-    /// <summary>The predictions for <see cref="FederatedData.Test"/>; empty if there is no model.</summary>
-    public ReadOnlyMemory<double> Answers { get; init; }
+    /// <summary>Null if there is no model.</summary>
+    public Trial? Trial { get; init; }
 
     /// <summary>Why there is no model; empty if there is one.</summary>
     public string Failed { get; init; } = "";

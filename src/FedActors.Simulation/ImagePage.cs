@@ -42,7 +42,7 @@ public static class ImagePage
         if (gallery.IsEmpty)
             throw new FaultException(new Fault(FaultNumber.DataFileMissing, "No image can be shown.", "--report",
                 "Name the folder of the images with a second --data. The model must predict yes and no, or classes."));
-        var metrics = ComparedMetrics.Of(patients, given, threshold);
+        var metrics = ComparedMetrics.Of(patients.Pair(given), threshold)!;
         return Pages.Render(new OwnImages(model.Job, known.Target.Name, metrics, gallery));
     }
 }

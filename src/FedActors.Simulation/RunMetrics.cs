@@ -16,20 +16,19 @@ namespace FedActors.Simulation;
 internal static class RunMetrics
 {
     private const string Untested =
-        "The program sent no predictions, so nobody knows how good the model is. "
+        "The program sent no predictions and no declared metric, so nobody knows how good the model is. "
             + "docs/trainers.md shows how to send them.";
 
     /// <summary>The content of <c>summary.json</c>, without warnings.</summary>
-    /// <param name="answers">The federated model's predictions for the test patients; null if there are none.</param>
+    /// <param name="trial">The federated model on the test patients.</param>
     public static RunSummary SummaryOf(
-        SimulatedJob job, TrainedModel file, Predictions? answers, double threshold,
+        SimulatedJob job, TrainedModel file, Trial trial, double threshold,
         ImmutableArray<RoundRecord> records,
         JobProtocol.JobFinished model, Baselines baselines, SimulatedPrivacy privacy)
     {
         var (plan, data) = (job.Plan, job.Data);
-        var federated = answers is null
-            ? ComparedMetrics.Of(null, data.Test.Rows, Untested) with { ByHospital = [] }
-            : MetricsOf(data, answers, baselines, threshold);
+        var federated = MetricsOf(data, trial, baselines, threshold);
+        var truth = trial.All.Truth.Rows > 0 ? trial.All.Truth : data.Test.Outcomes;
         var difference = baselines.Pooled is null
             ? double.NaN
             : file.Parameters.Zip(baselines.PooledParameters, (a, b) => Math.Abs(a - b)).Max();
@@ -58,7 +57,7 @@ internal static class RunMetrics
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
             ParticipationOf(hospitals, records),
             model.Model.ToString(),
-            new TestSummary(data.Test.Rows, data.Test.Positives),
+            new TestSummary(truth.Rows, truth.Labels.Count(1.0)),
             PeakMemoryMb(),
             (model.Result.KeptRound ?? records.Length),
             StoppedEarly: !plan.IsExactFit && records.Length < plan.LastRound,
@@ -66,8 +65,8 @@ internal static class RunMetrics
         {
             Patients = PatientsOf(job, file.Preparation),
             Threshold = plan.Model.Outcome == OutcomeKind.Binary ? threshold : null,
-            AtSpecificity = answers is not null && federated.Auroc >= 0
-                ? AtSpecificity(answers, plan.Evaluation.Specificity)
+            AtSpecificity = federated.Auroc >= 0
+                ? AtSpecificity(trial.All, plan.Evaluation.Specificity)
                 : null,
         };
     }
@@ -108,28 +107,23 @@ internal static class RunMetrics
                 + "of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.";
     }
 
-    private static ComparedMetrics MetricsOf(
-        FederatedData data, Predictions answers, Baselines baselines, double threshold)
+    private static ComparedMetrics MetricsOf(FederatedData data, Trial trial, Baselines baselines, double threshold)
     {
-        // The hospitals' tests come first among all tests, in the order of the hospitals.
-        var (byHospital, tested) = (ImmutableArray.CreateBuilder<ComparedMetrics>(), 0);
-        foreach (var (one, alone) in data.Hospitals.Zip(baselines.Alone))
+        if (ComparedMetrics.Of(trial.All, threshold) is not { } all)
+            return ComparedMetrics.Of(null, data.Test.Rows, Untested) with { ByHospital = [] };
+        var byHospital = new List<ComparedMetrics>();
+        foreach (var (at, one) in data.Hospitals.Index().Where(one => one.Item.Test.Rows > 0))
         {
-            if (one.Test.Rows == 0)
+            if (ComparedMetrics.Of(trial.AtHospital(at), threshold) is not { } federated)
                 continue;
-            var own = (tested * answers.Outputs)..((tested + one.Test.Rows) * answers.Outputs);
-            var federated = ComparedMetrics.Of(one.Test, answers.Answers[own], threshold);
+            var alone = baselines.Alone[at].Trial?.AtHospital(at);
             byHospital.Add(federated with
             {
                 Hospital = $"{one.Hospital}",
-                OwnModel = alone.Answers.IsEmpty ? null : ComparedMetrics.Of(one.Test, alone.Answers[own], threshold),
+                OwnModel = alone is null ? null : ComparedMetrics.Of(alone, threshold),
             });
-            tested += one.Test.Rows;
         }
-        return ComparedMetrics.Of(data.Test, answers.Answers, threshold) with
-        {
-            ByHospital = byHospital.ToImmutable(),
-        };
+        return all with { ByHospital = byHospital };
     }
 
     private static PatientsSummary PatientsOf(SimulatedJob job, Preparation preparation)

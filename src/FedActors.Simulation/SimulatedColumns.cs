@@ -107,7 +107,7 @@ internal sealed class SimulatedColumns
     {
         var draft = DictionaryDraft.Propose(table);
         var target = _wanted.Target;
-        if (_job.Model.IsUnknownProgram || draft.Find(target.Name) is not { } guessed)
+        if (draft.Find(target.Name) is not { } guessed)
             return draft;
         var entry = target.Kind switch
         {

@@ -124,32 +124,35 @@ public static class SimulationRun
         results.WriteResult(result);
         if (comparing is { IsCompleted: false })
             observer.Note("The model is saved. The models for the comparison are not ready yet.");
-        // A program may send no predictions. Then there is nothing to compare.
-        var predicted = await comparison.PredictAsync(file.Parameters, cancel);
-        var answers = predicted.IsEmpty ? null : new Predictions(predicted, data.Test.Outcomes);
-        var compares = options.Compares && answers is not null;
+        var trial = await comparison.TestAsync(file.Parameters, cancel);
+        var answers = trial.All.Truth.Rows == 0 ? null : trial.All;
+        // A program may send neither predictions nor metrics. Then there is nothing to compare.
+        var compares = options.Compares && (answers is not null || trial.All.Own.Any(sums => sums.Patients > 0));
         if (compares && comparing is null)
             observer.Note("The model is saved. "
                 + $"For the comparison, the program trains {data.Hospitals.Length + 1} other models.");
         var others = compares
             ? await (comparing ?? comparison.TrainOthersAsync(cancel)).WaitAsync(cancel)
             : Baselines.LeftOut(data);
-        var summary = RunMetrics.SummaryOf(job, file, answers, threshold, records, model, others, privacy);
+        var summary = RunMetrics.SummaryOf(job, file, trial, threshold, records, model, others, privacy);
         var remarks = summary.Federated.Contradicting(summary.Alone.ByHospital).Union(SwappedTargets(job, file))
             .Select(hospital => $"{hospital}: {HospitalChecks.SwappedTarget}").ToList();
         if (answers is not null && double.IsNaN(summary.Federated.Main ?? double.NaN))
-            remarks.Add($"The {MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name} cannot be computed, "
+            remarks.Add($"The {NameMainMetric(plan)} cannot be computed, "
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.");
-        if (plan.Evaluation.Keep == KeptModel.Best)
-            remarks.Add($"The job keeps the model of round {model!.Result.KeptRound ?? records.Length:#,0} of "
-                + $"{records.Length:#,0}. The hospitals chose it on their test patients, "
-                + "so its figures are somewhat too good.");
+        if (result.KeptRound is { } kept)
+            remarks.Add($"The job keeps the model of round {kept:#,0} of {records.Length:#,0}.");
+        if (!trial.All.Undeclared.IsEmpty)
+            remarks.Add("The job does not declare these metrics of the program, so they stay at the hospitals: "
+                + $"{PeerText.Safe(string.Join(", ", trial.All.Undeclared))}. Declare them in evaluation.metrics.");
         summary = summary with { Warnings = [.. result.Warnings.Select(one => $"{one}"), .. remarks] };
         summary = summary with { TestSha256 = tested, SetupSha256 = setup, PlanSha256 = $"{PlanHash.Of(job.Plan)}" };
         foreach (var warning in result.Warnings.Where(one => !told.Contains(one.Text)))
             observer.Note($"{warning}");
         remarks.ForEach(observer.Note);
-        var gallery = answers is null ? null : new ImageGallery(answers, plan.Model.Classes, threshold);
+        var gallery = answers is null || plan.Model.IsUnknownProgram
+            ? null
+            : new ImageGallery(answers, plan.Model.Classes, threshold);
         var tests = Records.All(data.TestRecords);
         if (gallery is not null && tests.Table.Files is { } files)
         {
@@ -160,16 +163,14 @@ public static class SimulationRun
         var simulation = new SimulationView(summary, lines, [.. data.Hospitals.Select(CountsOf)], CommandOf(options))
         {
             Images = gallery,
+            Pictures = trial.Pictures,
             Notes = [.. job.Notes.Except(result.Warnings.Select(warning => warning.Text)), .. remarks],
             Characteristics = Characteristics.Of(
                 job.Cohort, file.Preparation, ResultText.Capital(words.Case), ResultText.Capital(story.Plural)),
         };
-        var knowsMore = result.Metrics is null || job.Cohort.OfNoHospital.Count > 0;
+        var knowsMore = result.Metrics is null or { Outcome: OutcomeKind.Nothing } || job.Cohort.OfNoHospital.Count > 0;
         if (answers is not null && knowsMore && summary.Patients.HeldOut > 0)
-        {
-            var heldOut = answers with { Patients = data.Test.UnitOfRow };
-            simulation = simulation with { Test = ModelTest.Run(plan, heldOut, threshold) };
-        }
+            simulation = simulation with { Test = ModelTest.Run(plan, answers, threshold) };
         results.WriteReport(new ModelView(result, file.Model, story, simulation));
         return new RunOutcome(summary, [.. lines], words, folder.Path, finishedBefore, committedBefore);
 
@@ -188,7 +189,7 @@ public static class SimulationRun
                     lines.AddRange(RoundRecord.ListIterations(started.Committed).Select(NextLine));
                     observer.Started(new RunHeader(
                         plan.Name, Names.Of(plan.Training.Algorithm), job.Roster.Length, plan.LastRound,
-                        committedBefore, folder.Path, MetricInfo.Of(ModelRules.MetricsOf(plan.Model.Outcome)[0]).Name)
+                        committedBefore, folder.Path, job.Program is null ? NameMainMetric(plan) : "")
                     {
                         IsExactFit = plan.IsExactFit,
                     });
@@ -227,6 +228,8 @@ public static class SimulationRun
             }
         }
     }
+
+    private static string NameMainMetric(JobPlan plan) => MetricInfo.Of(plan.ListMetrics()[0]).Name;
 
     // A hospital's node makes the same check.
     private static IEnumerable<string> SwappedTargets(SimulatedJob job, TrainedModel trained) =>

@@ -37,7 +37,7 @@ public sealed class ModelTestTests
         var result = Test(new Predictions(shares, Outcomes.Class(labels, 3)));
 
         AssertAgree(result.Metrics!.MacroAuroc, result.Metrics.MacroAurocInterval,
-            RatioEstimate.MacroAuroc(shares, labels, 3, []), 2e-4);
+            RatioEstimate.MacroAuroc(shares, Outcomes.Class(labels, 3), []), 2e-4);
         Assert.That(result.FindTable("confusion")!.Rows[0].Values.Sum(), Is.EqualTo(labels.Count(label => label == 0)));
     }
 

@@ -211,7 +211,7 @@ public sealed class InProcessFederationTests
         var records = await Run(plan, sites);
 
         // The next round's record evaluates the kept model. It must match a direct evaluation on all patients.
-        var sign = MetricInfo.Of(plan.Evaluation.Metric).IsHigherBetter ? 1 : -1;
+        var sign = plan.Evaluation.Metric.IsHigherBetter ? 1 : -1;
         var best = records.MaxBy(record => sign * record.ByHospitals!.Of(plan.Evaluation.Metric))!.Id.Round - 1;
         Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
         var counted = records[best].ByHospitals!;

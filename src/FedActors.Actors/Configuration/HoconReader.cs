@@ -93,6 +93,9 @@ public sealed class HoconReader
     /// <summary>Whether the key holds a section, and not a value.</summary>
     public bool HasSection(string key) => Has(key) && _values[key].IsObject();
 
+    /// <summary>Whether the key holds a list.</summary>
+    public bool HasList(string key) => Has(key) && IsList(_values[key]);
+
     public string Text(string key, string? otherwise = null)
     {
         if (!Find(key, otherwise is not null, out var value))

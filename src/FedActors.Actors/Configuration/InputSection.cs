@@ -9,7 +9,7 @@ namespace FedActors.Actors.Configuration;
 internal static class InputSection
 {
     /// <param name="job">The job's section.</param>
-    public static Preparation Read(HoconReader job, ModelKind kind) => new(Inputs(job), Target(job, kind));
+    public static Preparation Read(HoconReader job, ModelPlan model) => new(Inputs(job), Target(job, model));
 
     // A list names the inputs. A section also says how to prepare them. A list of sections does so in its order.
     private static ImmutableArray<InputPlan> Inputs(HoconReader job)
@@ -40,8 +40,13 @@ internal static class InputSection
         };
     }
 
-    private static TargetPlan Target(HoconReader job, ModelKind kind)
+    private static TargetPlan Target(HoconReader job, ModelPlan model)
     {
+        var kind = model.Kind;
+        if (model.IsUnknownProgram && !job.Has("target"))
+            return new TargetPlan { Kind = OutcomeKind.Nothing };
+        if (model.IsUnknownProgram && job.HasList("target"))
+            return ReadLabels(job);
         if (kind == ModelKind.None && job.Has("by"))
         {
             if (job.Has("target"))
@@ -52,11 +57,8 @@ internal static class InputSection
         if (kind == ModelKind.None && !job.Has("target"))
             return new TargetPlan();
         var outcomes = kind == ModelKind.None ? [] : ModelTraits.Of(kind).Outcomes;
-        // The hospitals have no statistics of a program's target, so the job says what it is.
-        var target = new TargetPlan
-        {
-            Kind = outcomes.Length == 1 || kind == ModelKind.External ? outcomes[0] : null,
-        };
+        // A declared network learns yes or no. For other models with a choice, the dictionary decides.
+        var target = new TargetPlan { Kind = outcomes.Length == 1 || model.Network.Length > 0 ? outcomes[0] : null };
         if (!job.HasSection("target"))
         {
             if (kind == ModelKind.Cox && job.Has("target"))
@@ -79,6 +81,13 @@ internal static class InputSection
             target = target with { Kind = OutcomeKind.Real, Centre = target.Centre ?? 0 };
         return target;
     }
+
+    private static TargetPlan ReadLabels(HoconReader job) => job.Texts("target") switch
+    {
+        [] => new TargetPlan { Kind = OutcomeKind.Nothing },
+        [var column] => new TargetPlan { Column = column },
+        var columns => new TargetPlan { Kind = OutcomeKind.Labels, Classes = [.. columns] },
+    };
 
     // Text reports a missing key.
     private static string ColumnOf(HoconReader reader, string key) => reader.Has(key)

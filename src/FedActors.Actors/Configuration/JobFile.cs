@@ -244,20 +244,16 @@ public sealed class JobFile
             Cohort = ReadAll<CohortPlan>(job.Section("cohort")),
             SecureAggregation = secure,
             Privacy = PrivacySection.Read(job.Section("privacy")),
-            Evaluation = ReadAll<EvaluationPlan>(job.Section("evaluation")),
+            Evaluation = EvaluationSection.Read(job.Section("evaluation")),
         };
         var name = plan.Name;
         CheckName(job, name);
         if (plan.StartFrom is { } earlier && (earlier == name || !HospitalId.IsPlain(earlier)))
             job.Report(FaultNumber.ValueOutOfRange, $"'{earlier}' is not the name of another job.",
                 "start-from", "Give the name of the earlier job whose model is the starting point.");
-        // If a built-in model can learn several outcomes, the target's column decides the default metric later.
-        if (plan.Evaluation.Metric == Metric.Auto
-            && (plan.Model.Kind == ModelKind.External || ModelTraits.Of(plan.Model.Kind).Outcomes.Length == 1))
-        {
-            var metric = ModelRules.MetricsOf(plan.Model.Outcome)[0];
-            plan = plan with { Evaluation = plan.Evaluation with { Metric = metric } };
-        }
+        // If a model can learn several outcomes, the target's column decides the default metric later.
+        if (plan.Model.Network.Length > 0 || ModelTraits.Of(plan.Model.Kind).Outcomes.Length == 1)
+            plan = plan.ChooseMetric();
         Finish(job, plan, faults);
         return plan.Model.IsDecided ? plan with { Training = training.For(plan.Model) } : plan;
     }
@@ -271,13 +267,13 @@ public sealed class JobFile
             Dictionary = ReadDictionary(job, faults),
             Cohort = ReadAll<CohortPlan>(job.Section("cohort")),
             SecureAggregation = secure,
-            Evaluation = ReadAll<EvaluationPlan>(job.Section("evaluation")),
+            Evaluation = EvaluationSection.Read(job.Section("evaluation")),
         };
         CheckName(job, plan.Name);
         var noModel = new ModelPlan(ModelKind.None, []);
         plan = plan.ForSum(length: 0) with
         {
-            Model = InputSection.Read(job, ModelKind.None).In(noModel) with { Outcome = OutcomeKind.Nothing },
+            Model = InputSection.Read(job, noModel).In(noModel) with { Outcome = OutcomeKind.Nothing },
             Privacy = PrivacySection.Read(job.Section("privacy")),
             StartFrom = null,
         };
@@ -372,7 +368,7 @@ public sealed class JobFile
         // The target cannot be checked without the model's kind.
         return (reader.IsFaulty("kind") && (job.Has("inputs") || job.Has("target"))
             ? plan
-            : InputSection.Read(job, kind).In(plan), start);
+            : InputSection.Read(job, plan).In(plan), start);
     }
 
     // Without a file, the start weights follow from the seed.

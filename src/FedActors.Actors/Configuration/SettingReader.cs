@@ -59,6 +59,9 @@ internal static class SettingReader
             return reader.Text(key);
         if (type == typeof(TimeSpan))
             return reader.Duration(key, TimeSpan.FromSeconds(setting.Minimum), TimeSpan.FromSeconds(setting.Maximum));
+        // EvaluationSection reads both, because one key can name an entry of the other.
+        if (type == typeof(Metric) || type == typeof(ImmutableArray<Metric>))
+            return null;
         if (type == typeof(ImmutableArray<string>))
             return reader.Texts(key).ToImmutableArray();
         if (type == typeof(ImmutableArray<HospitalId>))

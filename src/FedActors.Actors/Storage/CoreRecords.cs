@@ -68,7 +68,7 @@ internal static class CoreRecords
         Part<RoundId>("Job", "Round", "Attempt"),
         Plan<JobPlan>(), Plan<ModelPlan>(), Plan<TrainingPlan>(), Plan<ServerPlan>(), Plan<RobustPlan>(),
         Plan<CohortPlan>(), Plan<SecureAggregationPlan>(), Plan<PrivacyPlan>(), Plan<EvaluationPlan>(),
-        Plan<DeclaredColumn>(),
+        Plan<DeclaredColumn>(), Plan<Metric>(),
         Part<RoundSpec>(
             "Training", "Round", "Attempt", "Roster", "Model", "Task", "PreviousSum", "Cohort", "Ring", "Thresholds",
             "Graph", "Noise", "Deadlines"),

@@ -52,7 +52,8 @@ internal static class JournalSchema
         Part<Metrics>(
             "Auroc", "MacroAuroc", "AurocError", "Accuracy", "LogLoss", "Sensitivity", "Specificity",
             "CalibrationError", "Rmse", "RmseError", "RSquared", "RSquaredError", "CIndex", "PartialLogLoss",
-            "Hospitals", "N", "Missed", "FalseAlarms", "Beyond", "Events", "Positives"),
+            "Hospitals", "N", "Missed", "FalseAlarms", "Beyond", "Events", "Positives", "Own"),
+        Part<OwnMetric>("Metric", "Mean", "Low", "High", "Patients"),
 
         // A journal stores a message only as a part of an event.
         .. CoreRecords.Lines.Select(line => line with { Manifest = "" }),

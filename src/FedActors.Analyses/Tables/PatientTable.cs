@@ -90,6 +90,9 @@ public sealed class PatientTable
     /// <summary>The number of rows with label 1: those with the condition or with an event.</summary>
     public int Positives => Labels.Count(1.0);
 
+    /// <summary>A model's answers for these rows, with their outcomes and patients.</summary>
+    public Predictions Pair(ReadOnlyMemory<double> answers) => new(answers, Outcomes) { Patients = UnitOfRow };
+
     /// <summary>The number of patients. Privacy protects patients, not rows. The number of rows is the same, unless
     /// patients have several rows.</summary>
     public int Units => _unitStarts is null ? Rows : _unitStarts.Length - 1;

@@ -244,8 +244,18 @@ public static class PreparedTable
         _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),
     };
 
-    private static Outcomes OutcomesOf(TargetPlan target, Records records, string where)
+    /// <summary>The target of these records, as the model sees it.</summary>
+    /// <exception cref="FaultException">FA-2004, FA-2005: a value of the target cannot be used.</exception>
+    public static Outcomes OutcomesOf(TargetPlan target, Records records, string where)
     {
+        if (target.Kind == OutcomeKind.Nothing)
+            return Outcomes.None(records.Rows.Length);
+        if (target.Kind == OutcomeKind.Labels)
+        {
+            var columns = target.Columns.Select(name => records.Table.Find(name)!).ToList();
+            return Outcomes.SeveralLabels(
+                [.. records.Rows.SelectMany(row => columns.Select(label => label.Number(row)))], columns.Count);
+        }
         var column = records.Table.Find(target.Column.Length > 0 ? target.Column : target.Event)!;
         var labels = new double[records.Rows.Length];
         var (rows, places) = (records.InTableOrder.Rows, records.InTableOrder.Places);

@@ -124,6 +124,8 @@ internal sealed class CensusQuestion : ITableQuestion
         var target = _preparation.Target;
         if (target.Time.Length > 0)
             yield return new InputPlan(target.Time);
+        foreach (var label in target.Kind == OutcomeKind.Labels ? target.Columns : [])
+            yield return new InputPlan(label);
         if (target.Kind == OutcomeKind.Class)
             yield return new InputPlan(target.Name) { Kind = ColumnKind.Category, Values = target.Classes };
         else if (target.Name.Length > 0)

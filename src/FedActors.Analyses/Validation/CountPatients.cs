@@ -59,6 +59,8 @@ public sealed class CountPatients(JobPlan job, Func<State, JobPlan> planIn) : IA
             result = result.Explain("The robust rule protects only the model. A hospital can forge other figures.");
         if (question.InputsLeftOut > 0)
             result = result.Explain($"The table of patients has only the first {CensusQuestion.MostInputs} inputs.");
+        if (question.Columns.Count == 0)
+            return result;
         var rows = question.Columns.SelectMany(column => column.ListRows(census.Tally, census.Used, small));
         return result.Add(new ResultTable(
             "patients", ["column", "value", "unit", "patients", "share", "mean", "deviation"], [.. rows]));

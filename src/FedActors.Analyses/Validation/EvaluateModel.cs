@@ -27,9 +27,10 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         var tally = question.CreateTally().Read(sum.Totals.AsSpan()[TestQuestion.TallyAt..]);
         var patients = sum.Totals[TestQuestion.PatientsAt];
         var failures = sum.Totals[TestQuestion.FailuresAt];
+        var sums = new TestSums(patients, failures, sum.Totals[TestQuestion.OtherOutcomesAt], tally.Counts, null);
         if (question.Histogram is null)
-            return state.With(new TestSums(patients, failures, tally.Counts, Measures: null));
-        return state.With(new TestSums(patients, failures, question.Histogram, tally));
+            return state.With(sums);
+        return state.With(sums with { Histogram = question.Histogram, Measures = tally });
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -38,7 +39,7 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         if (plan.Evaluation.Horizon is { } time && state.Find<Baseline>() is { } baseline && time > baseline.Horizon)
             result = result.Warn(FaultNumber.ModelDoubtful, baseline.ExplainShorterHorizon(time));
         if (FindObstacle(state) is { } obstacle)
-            return result.Warn(FaultNumber.NotEvaluated, $"The hospitals did not test the final model. {obstacle}");
+            return result.Warn(FaultNumber.NotEvaluated, $"The hospitals did not test {NameTested(plan)}. {obstacle}");
         var question = Ask(state);
         var sums = state.Find<TestSums>()!;
         result = question.Test.Publish(sums.Histogram, sums.Measures!, result);
@@ -48,11 +49,27 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         result = result with { Evaluation = new TestedPatients(question.UsesHeldOut, sums.Patients) };
         if (!question.UsesHeldOut)
             result = result.Warn(FaultNumber.MetricsTooGood, $"No hospital holds patients out. {TestedOnTraining}");
-        else if (plan.Evaluation.Selects)
-            result = result.Warn(FaultNumber.MetricsTooGood,
-                "The held-out patients also chose the model, so its metrics are somewhat too good.");
+        if (sums.OtherOutcomes > 0)
+            result = result.Warn(FaultNumber.ModelDoubtful, "The outcomes that the program sent are not the values of "
+                + $"the target, at {sums.OtherOutcomes} hospitals. The metrics describe the program's outcomes.");
         return WarnOfBias(result, metrics, sums.Patients);
     }
+
+    /// <summary>Why the hospitals cannot test the final model in any way; null if they can.</summary>
+    internal static string? FindObstacle(JobPlan plan)
+    {
+        if (!plan.Evaluation.ByHospitals)
+            return "The job has evaluation.by-hospitals = off.";
+        if (!plan.Training.LocalLayers.IsEmpty)
+            return "Each hospital has its own layers, so there is no single model.";
+        return plan.ListMetrics().IsEmpty ? "The job has no target, and declares nothing in evaluation.metrics." : null;
+    }
+
+    internal static string DescribeFailures(double hospitals) =>
+        $"Hospitals that could not apply it: {hospitals}. The training diverged, or a program failed.";
+
+    private static string NameTested(JobPlan plan) =>
+        plan.Evaluation.Metrics.IsEmpty ? "the final model" : "the final model against the target";
 
     /// <summary>Warns if all risks are too high or too low. The AUROC does not show that.</summary>
     /// <param name="blur">How far noise and ranges of risk can move the two risks apart; 0 for exact sums.</param>
@@ -73,16 +90,14 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         var plan = planIn(state);
         var census = state.Find<Census>()!;
         var sums = state.Find<TestSums>();
-        if (!plan.Evaluation.ByHospitals)
-            return "The job has evaluation.by-hospitals = off.";
-        if (!plan.Training.LocalLayers.IsEmpty)
-            return "Each hospital has its own layers, so there is no single model.";
+        if (FindObstacle(plan) is { } obstacle)
+            return obstacle;
         if (sums?.Failures > 0)
-            return $"Hospitals that could not apply it: {sums.Failures}. The training diverged, or a program failed.";
+            return DescribeFailures(sums.Failures);
         if (plan.Model.Kind == ModelKind.External && (census.HeldOut == 0 || sums?.Patients == 0))
             return "No program sent predictions for held-out patients.";
         var patients = sums?.Patients ?? (census.HeldOut > 0 ? census.HeldOut : census.Used);
-        var fewest = Math.Max(plan.MinimumCount, plan.Evaluation.MinimumPatients);
+        var fewest = FederatedEvaluation.FindFewestPatients(plan);
         return patients < fewest ? $"They have fewer than {fewest:#,0} test patients." : null;
     }
 
@@ -95,6 +110,8 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
     }
 
     /// <param name="Failures">The hospitals that could not apply the model.</param>
+    /// <param name="OtherOutcomes">The hospitals whose program sent other outcomes than the target's.</param>
     /// <param name="Measures">Null before the second sum.</param>
-    private sealed record TestSums(double Patients, double Failures, double[] Histogram, Tally? Measures);
+    private sealed record TestSums(
+        double Patients, double Failures, double OtherOutcomes, double[] Histogram, Tally? Measures);
 }

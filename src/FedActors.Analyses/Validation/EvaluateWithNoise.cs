@@ -26,6 +26,9 @@ public sealed class EvaluateWithNoise(JobPlan job, Func<State, JobPlan> planIn) 
 
     public JobResult Finish(State state, JobResult result)
     {
+        if (!job.Evaluation.Metrics.IsEmpty)
+            result = result.Warn(FaultNumber.NotEvaluated,
+                "The job has noise, so the metrics of the hospitals' program stay at each hospital.");
         if (state.Find<NoisyRisks>() is not { } found)
             return result.Explain("The training got the whole privacy budget. So the hospitals neither counted their "
                 + "patients nor tested the model. The key privacy.evaluation-share pays for both.");

@@ -40,6 +40,7 @@ public abstract class ModelTest
     {
         OutcomeKind.Binary => new BinaryTest(outcome.Mean, threshold, plan.Evaluation.Specificity),
         OutcomeKind.Class => new ClassTest(plan.Model.Classes),
+        OutcomeKind.Labels => new LabelTest(plan.Model.Classes),
         OutcomeKind.Real => new NumberTest(outcome, Preparation.Of(plan.Model).Target),
         OutcomeKind.Survival => new SurvivalTest(outcome),
         var other => throw new ArgumentOutOfRangeException(nameof(plan), other, "This outcome has no predictions."),

@@ -1,11 +1,7 @@
-using System.Runtime.CompilerServices;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
 
 namespace FedActors.Analyses.Validation;
 
@@ -15,10 +11,7 @@ namespace FedActors.Analyses.Validation;
 internal sealed record TestQuestion(
     JobPlan Plan, GlobalModel Weights, ModelTest Test, bool UsesHeldOut, double[]? Histogram) : ITableQuestion
 {
-    public const int PatientsAt = 0, FailuresAt = 1, TallyAt = 2;
-
-    // A program may need a long time for its predictions. Both sums use the same ones.
-    private static readonly ConditionalWeakTable<JobPatients, Predicted> Known = [];
+    public const int PatientsAt = 0, FailuresAt = 1, OtherOutcomesAt = 2, TallyAt = 3;
 
     public int Length => TallyAt + CreateTally().Length;
 
@@ -28,13 +21,7 @@ internal sealed record TestQuestion(
     {
         if ((UsesHeldOut ? patients.Test : patients.Train).Usable(Preparation.Of(Plan.Model)).Count == 0)
             return;
-        if (!Known.TryGetValue(patients, out var known) || known.Plan != PlanHash.Of(Plan)
-            || known.Weights != Weights.Hash)
-        {
-            known = new Predicted(PlanHash.Of(Plan), Weights.Hash, await PredictAsync(patients.Trainer, stop));
-            Known.AddOrUpdate(patients, known);
-        }
-        if (known.Rows is not { } rows)
+        if (await FinalPredictions.GetAsync(patients, Plan, Weights, stop) is not { } rows)
         {
             answer.Span[FailuresAt] = 1;
             return;
@@ -45,24 +32,7 @@ internal sealed record TestQuestion(
         else
             Test.Measure(rows, Histogram, tally);
         answer.Span[PatientsAt] = rows.PatientsOf(rows.Truth.Rows);
+        answer.Span[OtherOutcomesAt] = rows.Match == OutcomeMatch.OtherValues ? 1 : 0;
         tally.Write(answer.Span[TallyAt..]);
     }
-
-    // Null if the model has diverged or its program fails. The job then ends with a warning, and keeps its model.
-    private async ValueTask<Predictions?> PredictAsync(ITrainer trainer, CancellationToken stop)
-    {
-        try
-        {
-            if ((await trainer.PrepareAsync(Plan, stop)).Fault is not null)
-                return null;
-            var rows = await trainer.PredictAsync(Weights.As(Plan.Model.Layout).ParameterBytes(), stop);
-            return Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
-        }
-        catch (FaultException)
-        {
-            return null;
-        }
-    }
-
-    private sealed record Predicted(Digest Plan, Digest Weights, Predictions? Rows);
 }

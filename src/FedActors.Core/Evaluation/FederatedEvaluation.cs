@@ -3,12 +3,13 @@
 //      follow the update in the same secure sum. So the hub sees the metrics over all patients, but not those of one
 //      hospital.
 //  Layout:   the number of hospitals that counted, then the counts for the model's outcome:
-//            BinaryCounts, ClassCounts, RealCounts, SurvivalCounts. These count records.
-//            The last count is the number of records that repeat a patient.
+//            BinaryCounts, ClassCounts, LabelCounts, RealCounts, SurvivalCounts. These count records.
+//            Then the MetricSums of each declared metric. The last count is the number of records that repeat a patient.
 //  Error:    none for counts. For sums of reals, each hospital rounds its own sum to 2^-FractionBits. So a mean over N
 //            patients of h hospitals is off by at most h/(2N) of such steps.
 //  Proof:    FederatedEvaluation.md
 
+using System.Collections.Immutable;
 using System.Numerics;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
@@ -23,7 +24,8 @@ public static class FederatedEvaluation
     private const int MostFractionBits = 24;
 
     /// <summary>How many counts a hospital sends for the plan's model.</summary>
-    public static int Counts(JobPlan plan) => CountsOf(plan).Length + 1;
+    public static int Counts(JobPlan plan) =>
+        CountsOf(plan).Length + MetricSums.Length * plan.Evaluation.Metrics.Length + 1;
 
     /// <summary>Sums of reals are in steps of 2^-this. Below 0 if the ring has no room for them.</summary>
     public static int FractionBits(JobPlan plan, FixedPointCode code) => FractionBits(CountsOf(plan), code);
@@ -51,7 +53,9 @@ public static class FederatedEvaluation
         // If the counts of two jobs whose caps differ by one differed by one patient, they would reveal that patient.
         var cases = predictions.Truth.Rows;
         var counted = cases <= code.WeightCap ? cases : 1 << BitOperations.Log2((uint)code.WeightCap);
-        counting.Count(predictions.First(counted), predictions.Truth, bits, counts[..^1]);
+        counting.Count(predictions.First(counted), predictions.Truth, bits, counts[..counting.Length]);
+        foreach (var (k, sums) in predictions.Own.Index())
+            sums.Write(counts[(counting.Length + k * MetricSums.Length)..]);
         counts[^1] = counted - predictions.PatientsOf(counted);
         // The encoder would refuse such a count, and a refusal tells the hub something about the patients.
         foreach (var count in counts)
@@ -75,8 +79,34 @@ public static class FederatedEvaluation
         var isPossible = counts[0] >= 0 && counts[0] <= code.Parties && repeats >= 0;
         if (counts.Length != Counts(plan) || !isPossible)
             return null;
-        var figures = counting.Of(counts[..^1], FractionBits(counting, code));
-        return figures?.N - repeats >= plan.Evaluation.MinimumPatients ? figures : null;
+        var figures = counting.Of(counts[..counting.Length], FractionBits(counting, code));
+        if (figures?.N - repeats < plan.Evaluation.MinimumPatients)
+            figures = null;
+        return AddOwn(figures, ReadOwn(plan, counts[counting.Length..]), FindFewestPatients(plan));
+    }
+
+    /// <summary>The least number of patients behind a published mean.</summary>
+    public static int FindFewestPatients(JobPlan plan) => Math.Max(plan.MinimumCount, plan.Evaluation.MinimumPatients);
+
+    /// <summary>The sums of the plan's declared metrics.</summary>
+    /// <param name="counts">Begins with the totals of each metric.</param>
+    public static ImmutableArray<MetricSums> ReadOwn(JobPlan plan, ReadOnlySpan<long> counts)
+    {
+        var all = ImmutableArray.CreateBuilder<MetricSums>();
+        foreach (var metric in plan.Evaluation.Metrics)
+            all.Add(MetricSums.Read(metric, counts[(all.Count * MetricSums.Length)..]));
+        return all.ToImmutable();
+    }
+
+    /// <summary>The figures with the declared metrics that have enough patients; null if there is no metric at all.
+    /// </summary>
+    /// <param name="figures">From predictions; null if there are none.</param>
+    public static Metrics? AddOwn(Metrics? figures, ImmutableArray<MetricSums> own, int fewestPatients)
+    {
+        ImmutableArray<OwnMetric> means = [.. own.Select(sums => sums.Estimate(fewestPatients)).OfType<OwnMetric>()];
+        if (means.IsEmpty)
+            return figures;
+        return (figures ?? new Metrics { N = own.Max(sums => sums.Tested) }) with { Own = means };
     }
 
     private static int FractionBits(OutcomeCounts counts, FixedPointCode code) =>
@@ -86,6 +116,8 @@ public static class FederatedEvaluation
     {
         OutcomeKind.Binary => new BinaryCounts(),
         OutcomeKind.Class => new ClassCounts(plan.Model.Classes.Length),
+        OutcomeKind.Labels => new LabelCounts(plan.Model.Classes.Length),
+        OutcomeKind.Nothing => new LabelCounts(labels: 0),
         OutcomeKind.Real => new RealCounts(plan.Model.Unit),
         OutcomeKind.Survival => new SurvivalCounts(plan.SecureAggregation.WeightCap),
         _ => throw new ArgumentOutOfRangeException(nameof(plan), plan.Model.Outcome, "No such outcome."),

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using FedActors.Core.Jobs;
 
@@ -81,34 +82,82 @@ public record Metrics
     [JsonIgnore]
     public long? Positives { get; init; }
 
+    /// <summary>The metrics that the job declares, as far as they have a value. One of them hides a metric above that
+    /// has its name.</summary>
+    [JsonPropertyOrder(5)]
+    public ImmutableArray<OwnMetric> Own { get; init; } = [];
+
     /// <summary>What the model predicts. Follows from the values that it has.</summary>
     [JsonIgnore]
-    public OutcomeKind Outcome =>
-        CIndex is not null ? OutcomeKind.Survival
-        : Rmse is not null ? OutcomeKind.Real
-        : MacroAuroc is not null ? OutcomeKind.Class
-        : OutcomeKind.Binary;
+    public OutcomeKind Outcome => this switch
+    {
+        { CIndex: not null } => OutcomeKind.Survival,
+        { Rmse: not null } => OutcomeKind.Real,
+        { MacroAuroc: not null } => OutcomeKind.Class,
+        { Auroc: null, Own.IsEmpty: false } => OutcomeKind.Nothing,
+        _ => OutcomeKind.Binary,
+    };
 
-    /// <summary>The first metric of the model's outcome.</summary>
+    /// <summary>The first declared metric, or else the first metric of the model's outcome.</summary>
     [JsonIgnore]
-    public double? Main => MacroAuroc ?? Rmse ?? CIndex ?? Auroc;
+    public double? Main => Own is [var first, ..] ? first.Mean : MacroAuroc ?? Rmse ?? CIndex ?? Auroc;
+
+    // A file has each declared metric under its name too, like the others. Only Own is read again.
+    [JsonInclude]
+    [JsonExtensionData]
+    internal Dictionary<string, object?> OwnByName
+    {
+        get
+        {
+            var keys = new Dictionary<string, object?>();
+            foreach (var own in Own)
+            {
+                keys[own.Metric.Name] = own.Mean;
+                if (own.FindInterval() is { } interval)
+                    keys[$"{own.Metric.Name}Interval"] = interval;
+            }
+            return keys;
+        }
+        init { }
+    }
+
+    /// <summary>The declared metrics, then those of the model's outcome. The first one is <see cref="Main"/>.</summary>
+    public ImmutableArray<Metric> List() =>
+        [.. Own.Select(own => own.Metric).Concat(ModelRules.MetricsOf(Outcome)).DistinctBy(metric => metric.Name)];
+
+    /// <summary>The metrics for one line of progress: the declared ones, and the first one of the outcome.</summary>
+    public ImmutableArray<Metric> ListLeading() => [.. List().Take(Own.Length + 1)];
 
     /// <summary>The value of a metric; NaN if there is none.</summary>
-    public double Of(Metric metric) => metric switch
+    public double Of(Metric metric) => FindOwn(metric)?.Mean ?? metric.Name switch
     {
-        Metric.Auroc => Auroc,
-        Metric.Accuracy => Accuracy,
-        Metric.LogLoss => LogLoss,
-        Metric.Sensitivity => Sensitivity,
-        Metric.Specificity => Specificity,
-        Metric.MacroAuroc => MacroAuroc,
-        Metric.Rmse => Rmse,
-        Metric.RSquared => RSquared,
-        Metric.CIndex => CIndex,
-        Metric.PartialLogLoss => PartialLogLoss,
-        Metric.Auto => null,
-        _ => throw new ArgumentOutOfRangeException(nameof(metric), metric, "No such metric."),
+        "auroc" => Auroc,
+        "accuracy" => Accuracy,
+        "log-loss" => LogLoss,
+        "sensitivity" => Sensitivity,
+        "specificity" => Specificity,
+        "macro-auroc" => MacroAuroc,
+        "rmse" => Rmse,
+        "r-squared" => RSquared,
+        "c-index" => CIndex,
+        "partial-log-loss" => PartialLogLoss,
+        _ => null,
     } ?? double.NaN;
+
+    /// <summary>The 95 % interval of a metric; null if there is none.</summary>
+    public virtual Interval? FindInterval(Metric metric) => FindOwn(metric)?.FindInterval();
+
+    /// <summary>The key of a metric in JSON documents: <c>logLoss</c>. A declared metric keeps its name.</summary>
+    public string NameKey(Metric metric)
+    {
+        if (FindOwn(metric) is not null)
+            return metric.Name;
+        var words = metric.Name.Split('-');
+        return words[0] + string.Concat(words.Skip(1).Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
+    }
+
+    /// <summary>The declared metric of this name; null if there is none.</summary>
+    public OwnMetric? FindOwn(Metric metric) => Own.FirstOrDefault(own => own.Metric.Name == metric.Name);
 
     /// <summary>The mean of each value of models evaluated on the same cases; NaN if one of them is.</summary>
     /// <exception cref="ArgumentException">No metrics, or different numbers of cases.</exception>
@@ -131,6 +180,12 @@ public record Metrics
             Missed = all.Average(one => one.Missed),
             FalseAlarms = all.Average(one => one.FalseAlarms),
             Events = all.Average(one => one.Events),
+            Own = [.. all.First().Own.Select(own => own with
+            {
+                Mean = all.Average(one => one.Of(own.Metric)),
+                Low = double.NaN,
+                High = double.NaN,
+            })],
         };
     }
 }

@@ -31,6 +31,8 @@ public static class ModelEvaluation
         {
             OutcomeKind.Binary => BinaryEvaluation.Of(answers, outcomes.Labels, threshold),
             OutcomeKind.Class => OfClasses(answers, outcomes.Labels, outcomes.Classes),
+            OutcomeKind.Labels => LabelCounts.Average(
+                [.. Enumerable.Range(0, outcomes.Classes).Select(k => Of(predictions.SelectLabel(k)))]),
             OutcomeKind.Real => OfNumbers(answers, outcomes.Labels, outcomes.Unit),
             OutcomeKind.Survival => new Metrics
             {

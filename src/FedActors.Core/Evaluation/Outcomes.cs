@@ -38,6 +38,15 @@ public sealed class Outcomes
             : throw new ArgumentException("A label is not the number of a class.", nameof(labels));
     }
 
+    /// <param name="labels">Row after row, 0 or 1 for each label. Owned from now on.</param>
+    /// <param name="count">The number of labels in a row.</param>
+    /// <exception cref="ArgumentException">A label is neither 0 nor 1.</exception>
+    public static Outcomes SeveralLabels(double[] labels, int count) =>
+        new(OutcomeKind.Labels, count, 1, Bits(labels, nameof(labels)), [], []);
+
+    /// <summary>For rows without a target.</summary>
+    public static Outcomes None(int rows) => new(OutcomeKind.Nothing, 1, 1, new double[rows], [], []);
+
     /// <param name="labels">All finite. Owned from now on.</param>
     /// <param name="unit">The size of a label of 1 in the original units. Errors are reported in these
     /// units.</param>
@@ -74,15 +83,19 @@ public sealed class Outcomes
 
     public OutcomeKind Kind { get; }
 
-    /// <summary>The number of classes: 2 if binary, 1 if there are no classes.</summary>
+    /// <summary>The number of classes or labels: 2 if binary, 1 if there are no classes.</summary>
     public int Classes { get; }
 
     /// <summary>For numbers: the size of a label of 1 in the original units. Else 1.</summary>
     public double Unit { get; }
 
-    public int Rows => _labels.Length;
+    public int Rows => Kind == OutcomeKind.Labels ? _labels.Length / Classes : _labels.Length;
 
-    /// <summary>The labels: 0 or 1, the index of the class, a number, or 1 for an event.</summary>
+    /// <summary>Whether a row belongs to class <paramref name="k"/>, or has that label.</summary>
+    public bool Has(int row, int k) => Kind == OutcomeKind.Labels ? _labels[row * Classes + k] == 1 : _labels[row] == k;
+
+    /// <summary>The labels: 0 or 1, the index of the class, a number, or 1 for an event. Several labels stand
+    /// row after row.</summary>
     public ReadOnlySpan<double> Labels => _labels;
 
     /// <summary>Survival only; else empty.</summary>

@@ -53,18 +53,17 @@ public static class RatioEstimate
 
     /// <summary>The mean of the AUROCs of each class against the others. A class without rows is left out.</summary>
     /// <param name="probabilities">For each row, one for each class.</param>
-    /// <param name="labels">The class of each row, from 0.</param>
+    /// <param name="truth">Of classes, or of several labels.</param>
     /// <inheritdoc cref="Share"/>
-    public static Estimate MacroAuroc(
-        ReadOnlySpan<double> probabilities, ReadOnlySpan<double> labels, int classes, ReadOnlySpan<int> patients)
+    public static Estimate MacroAuroc(ReadOnlySpan<double> probabilities, Outcomes truth, ReadOnlySpan<int> patients)
     {
-        var rows = labels.Length;
+        var (rows, classes) = (truth.Rows, truth.Classes);
         var (scores, ones, parts) = (new double[rows], new double[rows], new double[rows]);
         var (counted, smallest) = (0, rows);
         for (var k = 0; k < classes; k++)
         {
             for (var i = 0; i < rows; i++)
-                (scores[i], ones[i]) = (probabilities[i * classes + k], labels[i] == k ? 1 : 0);
+                (scores[i], ones[i]) = (probabilities[i * classes + k], truth.Has(i, k) ? 1 : 0);
             var (right, pairs) = PairsOf(scores, ones);
             var (area, all) = (right.Sum() / pairs.Sum(), pairs.Sum());
             if (all == 0)
@@ -76,7 +75,7 @@ public static class RatioEstimate
         }
         Array.Fill(ones, counted);
         // A small class makes only its own part of the mean unsure.
-        return OfPairs(parts, ones, patients, smallest * (counted - 1));
+        return OfPairs(parts, ones, patients, smallest * Math.Max(1, counted - 1));
     }
 
     /// <summary>The C-index, as <see cref="ModelEvaluation"/> defines it.</summary>

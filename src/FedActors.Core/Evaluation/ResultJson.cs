@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -36,9 +37,22 @@ public static class ResultJson
         {
             foreach (var property in type.Properties.Where(property => property.IsSetNullable))
                 property.IsRequired = false;
-        });
+        }).WithAddedModifier(PreferOwnMetrics);
         options.MakeReadOnly();
         return options;
+    }
+
+    // A declared metric takes the keys of a built-in one with its name. Without declared metrics, there is no list.
+    private static void PreferOwnMetrics(JsonTypeInfo type)
+    {
+        if (!type.Type.IsAssignableTo(typeof(Metrics)))
+            return;
+        foreach (var property in type.Properties.Where(property => !property.IsExtensionData))
+        {
+            var name = property.Name.Replace("Interval", "", StringComparison.Ordinal);
+            property.ShouldSerialize = (metrics, value) => value is not (null or ImmutableArray<OwnMetric> and [])
+                && !((Metrics)metrics).Own.Any(own => own.Metric.Name == name);
+        }
     }
 
     // [low, high]

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Evaluation;
 
@@ -43,7 +44,21 @@ public record TestedMetrics : Metrics
     [JsonPropertyOrder(1)]
     public Interval? CIndexInterval { get; init; }
 
-    /// <summary>The interval of the first metric of the model's outcome; null if it has none.</summary>
+    /// <summary>The interval of <see cref="Metrics.Main"/>; null if it has none.</summary>
     [JsonIgnore]
-    public Interval? MainInterval => AurocInterval ?? MacroAurocInterval ?? CIndexInterval ?? RmseInterval;
+    public Interval? MainInterval => FindInterval(List()[0]);
+
+    /// <inheritdoc />
+    public override Interval? FindInterval(Metric metric) => metric.Name switch
+    {
+        _ when FindOwn(metric) is { } own => own.FindInterval(),
+        "auroc" => AurocInterval,
+        "macro-auroc" => MacroAurocInterval,
+        "accuracy" => AccuracyInterval,
+        "sensitivity" => SensitivityInterval,
+        "specificity" => SpecificityInterval,
+        "rmse" => RmseInterval,
+        "c-index" => CIndexInterval,
+        _ => null,
+    };
 }

@@ -109,6 +109,7 @@ public enum FaultNumber
     ConvergenceUnknown = 4088,
     RowsLeftOut = 4093,
     ValuesFilledIn = 4094,
+    MetricIncomplete = 4095,
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,

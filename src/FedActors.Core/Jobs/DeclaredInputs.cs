@@ -21,6 +21,8 @@ public static class DeclaredInputs
         foreach (var input in wanted.Inputs.Where(input => input.Column != InputPlan.AllColumns))
             dictionary.Require(input.Column, where);
         // A program prepares its inputs itself.
+        if (job.Model.IsUnknownProgram)
+            return job.With(wanted with { Target = BindProgram(job, wanted.Target, dictionary, $"{file}: job.target") });
         if (job.Model.Kind == ModelKind.External)
             return job;
         var inputs = ListInputs(wanted, dictionary, where)
@@ -82,6 +84,26 @@ public static class DeclaredInputs
         };
     }
 
+    private static TargetPlan BindProgram(JobPlan job, TargetPlan target, DataDictionary dictionary, string where)
+    {
+        var columns = target.Columns.Select(column => dictionary.Find(column)!).ToList();
+        if (columns.Find(column => column.Type == ColumnType.File) is { } files)
+            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed, $"The target '{files.Name}' names files.",
+                where, "Remove the target, because a program gets all files. Declare its metrics in evaluation.metrics."));
+        if (target.Kind == OutcomeKind.Labels)
+        {
+            columns.ForEach(column => RequireBoolean(column, where));
+            return target;
+        }
+        target = BindTarget(job, target, dictionary, where);
+        if (target.Kind != OutcomeKind.Real || target.Scale is not null)
+            return target;
+        // The program predicts in the units of the column. Only the hospitals' counts need a scale.
+        var least = columns[0].Minimum ?? 0;
+        var most = columns[0].Maximum ?? least;
+        return target with { Centre = least / 2 + most / 2, Scale = most > least ? most / 2 - least / 2 : 1 };
+    }
+
     private static TargetPlan BindTarget(JobPlan job, TargetPlan target, DataDictionary dictionary, string where)
     {
         if (target.Columns.IsEmpty)
@@ -99,13 +121,19 @@ public static class DeclaredInputs
             target = target with { Classes = ListClasses(target, declared, where) };
         else if (kind == OutcomeKind.Real)
             RequireNumber(declared, where);
-        else if (declared is not ({ Type: ColumnType.Boolean } or { Minimum: 0, Maximum: 1 }))
+        else
+            RequireBoolean(declared, where);
+        return job.Model.Kind == ModelKind.None ? target : target with { Kind = kind };
+    }
+
+    private static void RequireBoolean(DeclaredColumn declared, string where)
+    {
+        if (declared is not ({ Type: ColumnType.Boolean } or { Minimum: 0, Maximum: 1 }))
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
                 $"The target '{declared.Name}' has other values than true and false, or 1 and 0: "
                     + $"it is a {EnumText.Of(declared.Type)}.",
                 where, "Say in the query what is true, and declare the column as a boolean: "
                     + $"SELECT * REPLACE (\"{declared.Name}\" = VALUE AS \"{declared.Name}\")."));
-        return job.Model.Kind == ModelKind.None ? target : target with { Kind = kind };
     }
 
     private static void RequireNumber(DeclaredColumn declared, string where)

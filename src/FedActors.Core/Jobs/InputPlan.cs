@@ -139,9 +139,10 @@ public sealed record TargetPlan
         + "patient. Left out: all rows are at risk from the beginning.", Example = "entry", Of = ModelKind.Cox)]
     public string? Start { get; init; }
 
-    /// <summary>Null until the target's column is known. Only a perceptron has a choice.</summary>
+    /// <summary>Null until the target's column is known. Only perceptrons and programs have a choice.</summary>
     public OutcomeKind? Kind { get; init; }
 
+    /// <summary>For <see cref="OutcomeKind.Labels"/>: the column of each label.</summary>
     [Setting("Names of the classes, in the order of their numbers.", Example = "[early, late]")]
     public ImmutableArray<string> Classes { get; init; } = [];
 
@@ -164,6 +165,7 @@ public sealed record TargetPlan
     [JsonIgnore]
     public ImmutableArray<string> Columns => this switch
     {
+        { Kind: OutcomeKind.Labels } => Classes,
         { Column.Length: > 0 } => [Column],
         { Time: "", Event: "" } => [],
         { Start: null } => [Time, Event],
@@ -175,7 +177,7 @@ public sealed record TargetPlan
     public bool IsDecided => Kind switch
     {
         null => false,
-        OutcomeKind.Class => !Classes.IsEmpty,
+        OutcomeKind.Class or OutcomeKind.Labels => !Classes.IsEmpty,
         OutcomeKind.Real => Centre is not null && Scale is not null,
         OutcomeKind.Binary or OutcomeKind.Survival or OutcomeKind.Nothing => true,
         // A hub can send an unknown kind. A hospital refuses a job that is not decided.

@@ -75,15 +75,17 @@ public sealed record JobPlan(
     public JobPlan With(Preparation preparation)
     {
         var model = preparation.In(Model);
-        return this with
-        {
-            Model = model,
-            Training = Training.For(model),
-            Evaluation = Evaluation.Metric == Metric.Auto
-                ? Evaluation with { Metric = ModelRules.MetricsOf(model.Outcome)[0] }
-                : Evaluation,
-        };
+        return (this with { Model = model, Training = Training.For(model) }).ChooseMetric();
     }
+
+    /// <summary>The plan with its first metric, if the job leaves the choice open.</summary>
+    public JobPlan ChooseMetric() => Evaluation.Metric == Metric.Auto && ListMetrics() is [var first, ..]
+        ? this with { Evaluation = Evaluation with { Metric = first } }
+        : this;
+
+    /// <summary>The metrics that the job declares, then those of its target.</summary>
+    public ImmutableArray<Metric> ListMetrics() =>
+        [.. Evaluation.Metrics.Concat(ModelRules.MetricsOf(Model.Outcome)).DistinctBy(metric => metric.Name)];
 
     /// <summary>The rules of a round that adds one answer of each hospital. No setting of training applies.</summary>
     /// <param name="length">The count of numbers in an answer.</param>
@@ -196,22 +198,6 @@ public sealed record SecureAggregationPlan(
         Default = "60s", Minimum = 0.1, Maximum = SettingAttribute.Day)]
     TimeSpan PhaseDeadline);
 
-/// <summary>The metrics that can judge a model. Auto is the first metric for the model's outcome.</summary>
-public enum Metric
-{
-    Auto = 0,
-    Auroc = 1,
-    Accuracy = 2,
-    LogLoss = 3,
-    Sensitivity = 4,
-    Specificity = 5,
-    MacroAuroc = 6,
-    Rmse = 7,
-    RSquared = 8,
-    CIndex = 9,
-    PartialLogLoss = 10,
-}
-
 /// <summary>Which model is the result of a job.</summary>
 public enum KeptModel { Last = 1, Best = 2 }
 
@@ -220,9 +206,9 @@ public sealed record EvaluationPlan(
         Default = "5", Minimum = 1, Maximum = 1_000_000)]
     int Every,
     [Setting("The metric that tables and plots show, and by which the best model is chosen. For yes or no: auroc, "
-        + "accuracy, log-loss, sensitivity, specificity. For classes: macro-auroc, accuracy, log-loss. For a number: "
-        + "rmse, r-squared. For survival: c-index, partial-log-loss (stratified by hospital). auto chooses the first "
-        + "metric in the list for the job's target.", Default = "auto")]
+        + "accuracy, log-loss, sensitivity, specificity. For classes and labels: macro-auroc, accuracy, log-loss. For a "
+        + "number: rmse, r-squared. For survival: c-index, partial-log-loss (stratified by hospital). Or a name in "
+        + "metrics. auto chooses the first name in metrics, or else the first metric for the job's target.", Default = "auto")]
     Metric Metric,
     [Setting("Hospitals also evaluate the model on their own patients, inside the secure sum. A hospital uses its "
         + "test patients. If it has none, it uses its training patients. They evaluate the models that rounds "
@@ -260,6 +246,11 @@ public sealed record EvaluationPlan(
     [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
         + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
     public double HeldOut { get; init; } = UsualHeldOut;
+
+    [Setting("Metrics that the hospitals' own program computes for each held-out patient. Each has a range, and says "
+        + "whether higher or lower is better. The result gives their means. See docs/trainers.md.",
+        Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]
+    public ImmutableArray<Metric> Metrics { get; init; } = [];
 
     /// <summary>Whether the hospitals' evaluations decide which model is kept or when the job stops.</summary>
     public bool Selects => Keep == KeptModel.Best || Patience > 0;

@@ -33,7 +33,9 @@ public sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasH
         ModelKind.Cox => new([OutcomeKind.Survival], HasHessian: true, IsAdditive: false),
         ModelKind.Mlp =>
             new([OutcomeKind.Binary, OutcomeKind.Class, OutcomeKind.Real], HasHessian: false, IsAdditive: true),
-        ModelKind.External => new([OutcomeKind.Binary, OutcomeKind.Real], HasHessian: false, IsAdditive: true),
+        ModelKind.External => new(
+            [OutcomeKind.Binary, OutcomeKind.Class, OutcomeKind.Labels, OutcomeKind.Real, OutcomeKind.Nothing],
+            HasHessian: false, IsAdditive: true),
         ModelKind.None => new([OutcomeKind.Nothing], HasHessian: false, IsAdditive: true),
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "Unknown kind of model."),
     };
@@ -49,10 +51,10 @@ public sealed record ModelPlan(
     ModelKind Kind,
     ImmutableArray<string> Features)
 {
-    /// <summary>What the model learns. Only a perceptron has a choice.</summary>
+    /// <summary>What the model learns. Only perceptrons and programs have a choice.</summary>
     public OutcomeKind Outcome { get; init; } = OutcomeKind.Binary;
 
-    /// <summary>Names of the classes, in the order of their numbers. Empty if the outcome is not a class.</summary>
+    /// <summary>Names of the classes or labels, in the order of their numbers. Empty for other outcomes.</summary>
     public ImmutableArray<string> Classes { get; init; } = [];
 
     [Setting("mlp only: neurons of each hidden layer, 1 to 65536 each. Left out: one layer of 16. [] makes a linear "

@@ -14,10 +14,10 @@ public static class ModelRules
     public static ImmutableArray<Metric> MetricsOf(OutcomeKind outcome) => outcome switch
     {
         OutcomeKind.Binary => [Metric.Auroc, Metric.Accuracy, Metric.LogLoss, Metric.Sensitivity, Metric.Specificity],
-        OutcomeKind.Class => [Metric.MacroAuroc, Metric.Accuracy, Metric.LogLoss],
+        OutcomeKind.Class or OutcomeKind.Labels => [Metric.MacroAuroc, Metric.Accuracy, Metric.LogLoss],
         OutcomeKind.Real => [Metric.Rmse, Metric.RSquared],
         OutcomeKind.Survival => [Metric.CIndex, Metric.PartialLogLoss],
-        OutcomeKind.Nothing => [Metric.Auto],
+        OutcomeKind.Nothing => [],
         _ => throw new ArgumentOutOfRangeException(nameof(outcome), outcome, "Unknown kind of outcome."),
     };
 
@@ -34,12 +34,8 @@ public static class ModelRules
                 $"{file}: job.model.kind", "Choose another model, or another target.");
             yield break;
         }
-        var metrics = MetricsOf(plan.Model.Outcome);
-        if (plan.Evaluation.Metric != Metric.Auto && !metrics.Contains(plan.Evaluation.Metric))
-            yield return new Fault(FaultNumber.MetricNotOfModel,
-                $"A model with a {EnumText.Of(plan.Model.Outcome)} target has no metric "
-                    + $"{EnumText.Of(plan.Evaluation.Metric)}.",
-                $"{file}: job.evaluation.metric", $"Choose one of: {Listed(metrics)}.");
+        if (plan.Evaluation.Metric != Metric.Auto && !plan.ListMetrics().Contains(plan.Evaluation.Metric))
+            yield return RefuseMetric(plan, $"{file}: job.evaluation.metric");
         if (plan.Evaluation.Horizon is not null && plan.Model.Kind is not (ModelKind.Cox or ModelKind.None))
             yield return new Fault(FaultNumber.NotAllowedTogether,
                 $"Only cox predicts a risk until a time. The model is {EnumText.Of(plan.Model.Kind)}.",
@@ -58,6 +54,17 @@ public static class ModelRules
             $"An update of this model has more than {LongestUpdate:#,0} numbers.", $"{file}: job.model",
             "Use fewer inputs, or smaller hidden layers.")
         : null;
+
+    private static Fault RefuseMetric(JobPlan plan, string where)
+    {
+        var model = plan.Model.Outcome == OutcomeKind.Nothing
+            ? "A model without a target"
+            : $"A model with a {EnumText.Of(plan.Model.Outcome)} target";
+        var names = string.Join(", ", plan.ListMetrics().Select(metric => metric.Name));
+        var fix = names.Length > 0 ? $"Choose one of: {names}." : "Name a target, or declare it in evaluation.metrics.";
+        return new Fault(
+            FaultNumber.MetricNotOfModel, $"{model} has no metric {plan.Evaluation.Metric.Name}.", where, fix);
+    }
 
     private static bool IsTooLong(JobPlan plan)
     {

@@ -16,6 +16,9 @@ public enum OutcomeKind
     /// 0).</summary>
     Survival = 4,
 
-    /// <summary>Statistics predict nothing.</summary>
+    /// <summary>The job has no target: it describes patients, or a program reads its truth from files.</summary>
     Nothing = 5,
+
+    /// <summary>Several labels of 1 or 0. Any number of them can be 1.</summary>
+    Labels = 6,
 }

@@ -23,6 +23,7 @@ public static class PlanRules
     /// <exception cref="JsonException">The model's network or preparation cannot be read.</exception>
     public static IEnumerable<Fault> Conflicts(JobPlan plan) =>
         OfTraining(plan.Training, plan.Model.Kind).Concat(OfSums(plan)).Concat(OfColumns(plan.Model))
+            .Concat(CheckMetrics(plan))
             .Concat(NetworkOf(plan).SelectMany(network => OfNetwork(network, plan.Start is not null)));
 
     private static string? Objection(JobPlan plan)
@@ -72,10 +73,11 @@ public static class PlanRules
             return "an input has an unknown kind, transform or rule for missing values";
         var (target, prepared) = (preparation.Target, preparation.In(model));
         var isSurvival = model.Outcome == OutcomeKind.Survival;
+        var hasOneColumn = model.Outcome is OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real;
         return preparation.Inputs.SelectMany(input => input.Values).Concat(target.Classes).Any(word => word is null)
             ? "a category has a value without a name"
-            : (target.Column.Length == 0, target.Time.Length > 0, target.Event.Length > 0)
-                != (isSurvival, isSurvival, isSurvival)
+            : (target.Column.Length > 0, target.Time.Length > 0, target.Event.Length > 0)
+                != (hasOneColumn, isSurvival, isSurvival)
             ? "the columns of the target do not fit its kind"
             : prepared.Outcome != model.Outcome || !prepared.Classes.SequenceEqual(model.Classes)
                 || prepared.Features.Length != model.Features.Length
@@ -136,6 +138,21 @@ public static class PlanRules
             yield return new Fault(FaultNumber.NotAllowedTogether,
                 "Statistics protect patients with noise that the hospitals share.",
                 "privacy.mode", "Set mode = patient-distributed, or off for exact sums.");
+    }
+
+    private static IEnumerable<Fault> CheckMetrics(JobPlan plan)
+    {
+        const string Key = "evaluation.metrics";
+        var metrics = plan.Evaluation.Metrics;
+        if (!metrics.IsEmpty && !plan.Model.IsUnknownProgram)
+            yield return new Fault(FaultNumber.NotAllowedTogether, "Only the hospitals' own program computes metrics.",
+                Key, "Remove them, or set model.kind = external.");
+        if (metrics.Length > Metric.MostDeclared || metrics.DistinctBy(metric => metric.Name).Count() < metrics.Length)
+            yield return new Fault(FaultNumber.ValueOutOfRange,
+                $"A job can declare {Metric.MostDeclared} metrics, each of them once.", Key, "Remove some metrics.");
+        foreach (var objection in metrics.Select(metric => metric.CheckDeclaration()).OfType<string>())
+            yield return new Fault(FaultNumber.ValueOutOfRange, objection, Key,
+                "Write, for example: dice { minimum = 0, maximum = 1, better = higher }.");
     }
 
     // A hospital reads each column in one way. With two ways, one patient's word could change how others are read.

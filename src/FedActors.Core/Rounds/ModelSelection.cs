@@ -1,5 +1,4 @@
 using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Rounds;
@@ -28,7 +27,7 @@ public sealed record ModelSelection(int Round, double Value, int Worse, byte[] W
     {
         if (double.IsNaN(value))
             return this;
-        var isBetter = MetricInfo.Of(plan.Metric).IsHigherBetter ? value > Value : value < Value;
+        var isBetter = plan.Metric.IsHigherBetter ? value > Value : value < Value;
         if (!isBetter && !double.IsNaN(Value))
             return this with { Worse = Worse + 1 };
         return new ModelSelection(round, value, Worse: 0, plan.Keep == KeptModel.Best ? [.. model.ToBytes()] : []);

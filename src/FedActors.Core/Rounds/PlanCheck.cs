@@ -40,6 +40,10 @@ public static class PlanCheck
                 $"{file}: job.evaluation.{(plan.Evaluation.Keep == KeptModel.Best ? "keep" : "patience")}",
                 "Set evaluation.by-hospitals = on with secure-aggregation on, privacy off and no local layers, "
                     + "or keep = last and patience = off.");
+        if (plan.Evaluation.Selects && plan.ListMetrics().IsEmpty)
+            yield return new Fault(FaultNumber.NotAllowedTogether,
+                "To keep the best model or to stop early, a job needs a metric.", $"{file}: job.evaluation.metrics",
+                "Declare a metric that the program sends, or name a target.");
         foreach (var fault in LayerFaults(plan, file))
             yield return fault;
         if (plan.Training.Robust is { } robust && robust.LeastUpdates is var least

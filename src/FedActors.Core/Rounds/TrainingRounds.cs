@@ -1,5 +1,6 @@
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 
@@ -53,11 +54,22 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
         return state with { Weights = next, Loss = loss };
     }
 
-    public JobResult Finish(State state, JobResult result) => result with
+    public JobResult Finish(State state, JobResult result) => WarnOfSelection(state, result) with
     {
         ModelSha256 = $"{state.Weights.Hash}",
         KeptRound = state.Find<ModelSelection>() is { KeepsBest: true } best ? best.Round : null,
     };
+
+    private JobResult WarnOfSelection(State state, JobResult result)
+    {
+        if (!job.Evaluation.Selects)
+            return result;
+        if (state.Find<ModelSelection>() is { Round: > 0 } or { Worse: > 0 })
+            return result.Warn(FaultNumber.MetricsTooGood,
+                "The hospitals' test patients also chose the model, so its metrics are somewhat too good.");
+        return result.Warn(FaultNumber.NotEvaluated, "The hospitals measured no trained model during the training. So "
+            + "the job could neither choose a model nor stop early, and it keeps the last model.");
+    }
 
     private bool IsOver(State state, int rounds) =>
         rounds >= job.LastRound || state.Find<ModelSelection>()?.IsExhausted(job.Evaluation) == true;

@@ -195,10 +195,7 @@ public sealed class PatientFolder
     }
 
     /// <summary>The rows to evaluate on.</summary>
-    internal int HeldOutRows => _heldOut.Rows.Length;
-
-    /// <summary>The patient of each of these rows.</summary>
-    internal int[] HeldOutPatients => _heldOut.Patients;
+    internal Records HeldOut => _heldOut;
 
     /// <summary>
     /// Writes the patients. Files that are already there stay, because a program may be reading them.

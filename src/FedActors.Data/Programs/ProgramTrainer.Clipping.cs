@@ -5,6 +5,7 @@
 
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -23,7 +24,11 @@ internal sealed record PatientTask(int[][] Rows, double? Clip)
 /// <summary>An image as a network sees it. Only its hospital, or a simulation, may have it.</summary>
 /// <param name="Image">A PNG file.</param>
 /// <param name="Marked">The same image with the parts in colour that speak for the outcome; a PNG file.</param>
-public sealed record SeenImage(byte[] Image, byte[] Marked);
+public sealed record SeenImage(byte[] Image, byte[] Marked)
+{
+    /// <summary>What a hospital's own program says about its picture. Such a picture has no marked twin.</summary>
+    public string Caption { get; init; } = "";
+}
 
 public sealed partial class ProgramTrainer : IClipsPatients
 {
@@ -56,6 +61,13 @@ public sealed partial class ProgramTrainer : IClipsPatients
         var only = new PatientTask([.. heldOut.Select(row => new[] { _patients.TrainedRows + row })], Clip: null);
         return await RunAsync(new TrainingTask(_job!, 0, model, 0), only, files => files.ReadImages(), stop);
     }
+
+    /// <summary>Tests a model, and asks the program for pictures of held-out patients. Only a simulation calls this.
+    /// </summary>
+    public Task<(Predictions Predictions, IReadOnlyList<SeenImage> Pictures)> TestAndDrawAsync(
+        ReadOnlyMemory<byte> model, CancellationToken stop) => RunAsync(
+        new TrainingTask(_job!, 0, model, 0), new PatientTask([], Clip: null),
+        files => (files.ReadPredictions(_job!, _patients), files.ReadImages()), stop);
 
     // What the program must know of a job that declares its network; null for a program that knows it itself.
     private static object? PlanOf(JobPlan job) => job.Model.Network.Length == 0 ? null : new

@@ -185,10 +185,10 @@ public sealed partial class ProgramTrainer : ITrainer
         var job = _job ?? throw new InvalidOperationException("The trainer was not prepared for a job.");
         if (_last is not { } last || last.Model.Target != MemoryOf(model))
             return await RunAsync(
-                new TrainingTask(job, 0, model, 0), null, files => files.ReadPredictions(job.Model, _patients), stop);
+                new TrainingTask(job, 0, model, 0), null, files => files.ReadPredictions(job, _patients), stop);
         try
         {
-            return last.Files.ReadPredictions(job.Model, _patients);
+            return last.Files.ReadPredictions(job, _patients);
         }
         catch (FormatException e)
         {
@@ -372,7 +372,7 @@ public sealed partial class ProgramTrainer : ITrainer
         $"The result of the training program '{_program.Name}' does not fit. " + (_patients.MayQuote
             ? e.Message
             : "Its weights have other names or shapes than the model, or are not finite, "
-                + "or its predictions do not fit."),
+                + "or its predictions or metrics do not fit the job."),
         _program.Where, "'fedactors simulate' says what does not fit."));
 
     private async Task WorkAsync(
@@ -393,6 +393,7 @@ public sealed partial class ProgramTrainer : ITrainer
             seed = (uint)task.Seed,
             folder = $"{ProgramProcess.Tasks}/{id}",
             result = $"{ProgramProcess.Results}/{id}",
+            classes = task.Job.Model.Classes,
             plan = PlanOf(task.Job),
             clip = only?.Clip,
             show = only is { Clip: null },

@@ -1,6 +1,6 @@
 //  The files of a task
 //      tasks/ID: weights.safetensors and data/ from the node. The program can only read them.
-//      results:  ID.safetensors, ID.predictions.safetensors and, as the last, ID.json from the program.
+//      results:  ID.safetensors, the program's test of the model and, as the last, ID.json from the program.
 //      A finished task survives a restart of the node and of the program.
 //  Trust:    the program can put anything into results, also links and pipes. So the node writes nothing there, opens
 //            only regular files, and there is no folder on the way that the program could replace.
@@ -24,8 +24,10 @@ internal sealed record TaskFiles(string Root, string Id)
     private const string Rows = "rows.json";
     private const string Result = ".safetensors";
     private const string Tested = ".predictions.safetensors";
+    private const string Measured = ".metrics.safetensors";
     private const string Images = ".images.json";
     private const string Done = ".json";
+    private const int MostImageBytes = 32 << 20;
 
     /// <summary>The task's folder.</summary>
     private string Folder => Path.Combine(Root, ProgramProcess.Tasks, Id);
@@ -95,65 +97,34 @@ internal sealed record TaskFiles(string Root, string Id)
         return TensorPrimitives.IsFiniteAll<double>(sum) ? true : throw new FormatException("The sum is not finite.");
     }
 
-    /// <summary>Reads images for people.</summary>
+    /// <summary>Reads images for people. There are none if the program drew none.</summary>
+    /// <exception cref="FormatException">An image is not a PNG file, or the images are too large.</exception>
     public IReadOnlyList<SeenImage> ReadImages()
     {
+        if (!File.Exists(ResultOf(Images)))
+            return [];
         using var file = Open(Images);
-        return JsonSerializer.Deserialize<SeenImage[]>(file, JsonSerializerOptions.Web)
-            ?? throw new FormatException("There are no images.");
+        if (file.Length > MostImageBytes)
+            throw new FormatException($"The pictures take more than {MostImageBytes >> 20} MB.");
+        var images = JsonSerializer.Deserialize<SeenImage?[]>(file, JsonSerializerOptions.Web) ?? [];
+        if (!Array.TrueForAll(images, image => image is { Image: [] or [0x89, (byte)'P', (byte)'N', (byte)'G', ..] }))
+            throw new FormatException("A picture is not a PNG file.");
+        return images!;
     }
 
-    /// <summary>
-    /// The predictions of the task's model for held-out patients. There are none if the program sent none.
-    /// </summary>
-    /// <exception cref="FormatException">The predictions do not fit the model.</exception>
-    public Predictions ReadPredictions(ModelPlan model, PatientFolder patients)
+    /// <summary>What the program found for the task's model on held-out patients. It may have sent nothing.</summary>
+    /// <exception cref="FormatException">The predictions or metrics do not fit the job.</exception>
+    public Predictions ReadPredictions(JobPlan job, PatientFolder patients)
     {
-        var (answers, truth) = ((double[])[], (double[])[]);
-        if (File.Exists(ResultOf(Tested)))
-        {
-            using var file = Open(Tested);
-            var layout = Safetensors.Open(file).Layout;
-            // Check before allocating. A declared network leaves out the images that it cannot read.
-            if (layout.Length > 2 * patients.HeldOutRows
-                || layout.Length < 2 * patients.HeldOutRows && model.IsUnknownProgram)
-                throw new FormatException(
-                    $"There are {layout.Length / 2:#,0} predictions, "
-                    + $"but {patients.HeldOutRows:#,0} rows have held_out = 1.");
-            var numbers = new double[layout.Length];
-            if (layout.Element != ElementType.Float64 || layout.Tensors.Length != 2)
-                throw new FormatException("The predictions have another form.");
-            Safetensors.Read(file, layout, MemoryMarshal.AsBytes(numbers.AsSpan()));
-            (answers, truth) = (NumbersOf("predictions"), NumbersOf("outcomes"));
-
-            double[] NumbersOf(string name) =>
-                layout.Tensors.FirstOrDefault(tensor => tensor.Name == name) is { } tensor
-                    ? numbers[tensor.Offset..(tensor.Offset + tensor.Length)]
-                    : throw new FormatException($"There are no {name}.");
-        }
-        if (!Array.TrueForAll(answers, double.IsFinite)
-            || model.Layout.Outcome == OutcomeKind.Binary && answers.Any(answer => answer is < 0 or > 1))
-            throw new FormatException(
-                "A prediction is not finite, or not a probability between 0 and 1. Does the script need a sigmoid?");
-        try
-        {
-            return new Predictions(answers, model.Layout.Outcome == OutcomeKind.Binary
-                ? Outcomes.Binary(truth)
-                : Outcomes.Real(truth, model.Unit))
-            {
-                Patients = patients.HeldOutPatients,
-            };
-        }
-        catch (ArgumentException e)
-        {
-            throw new FormatException(e.Message);
-        }
+        using var predictions = File.Exists(ResultOf(Tested)) ? Open(Tested) : null;
+        using var metrics = File.Exists(ResultOf(Measured)) ? Open(Measured) : null;
+        return new ProgramTest(job, patients.HeldOut).Read(predictions, metrics);
     }
 
     /// <summary>Deletes the task and its result.</summary>
     public async Task DeleteAsync()
     {
-        foreach (var ending in (string[])[Done, Result, Tested, Images])
+        foreach (var ending in (string[])[Done, Result, Tested, Measured, Images])
         {
             // A program can put a folder there. The folder is deleted before the next program starts.
             if (!Directory.Exists(ResultOf(ending)) || new FileInfo(ResultOf(ending)).LinkTarget is not null)

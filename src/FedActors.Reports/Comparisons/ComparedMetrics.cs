@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 
@@ -47,21 +46,26 @@ public sealed record ComparedMetrics : TestedMetrics
     [JsonPropertyOrder(4)]
     public IReadOnlyList<ComparedMetrics>? ByHospital { get; init; }
 
-    /// <summary>Evaluates a model on all patients of a table.</summary>
-    /// <param name="answers">The model's predictions for the table's rows.</param>
+    /// <summary>Evaluates a model; null if there are neither predictions nor values of a declared metric.</summary>
     /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
     /// <exception cref="Core.Faults.FaultException">FA-4004: an answer is not finite.</exception>
-    public static ComparedMetrics Of(PatientTable patients, ReadOnlyMemory<double> answers, double threshold)
+    public static ComparedMetrics? Of(Predictions predictions, double threshold)
     {
-        var metrics = new ComparedMetrics(ModelEvaluation.Of(new Predictions(answers, patients.Outcomes), threshold));
-        var (scores, labels) = (answers.ToArray(), patients.Labels.ToArray());
-        int[] units = patients.Units == patients.Rows
-            ? []
-            : [.. Enumerable.Range(0, patients.Rows).Select(patients.UnitOf)];
+        var figures = predictions.Truth.Rows == 0 ? null : Evaluate(predictions, threshold);
+        var all = FederatedEvaluation.AddOwn(figures, predictions.Own, fewestPatients: 1);
+        return all is null ? null : all as ComparedMetrics ?? new ComparedMetrics(all);
+    }
+
+    private static ComparedMetrics Evaluate(Predictions predictions, double threshold)
+    {
+        var metrics = new ComparedMetrics(ModelEvaluation.Of(predictions, threshold));
+        var truth = predictions.Truth;
+        var (scores, labels) = (predictions.Answers.ToArray(), truth.Labels.ToArray());
+        var units = predictions.PatientsOf(truth.Rows) == truth.Rows ? [] : predictions.Patients.ToArray();
         Interval Share(Func<int, bool> isHit, Func<int, bool> isCase) => RatioEstimate.Share(
             [.. labels.Select((_, row) => isCase(row) && isHit(row) ? 1.0 : 0)],
             [.. labels.Select((_, row) => isCase(row) ? 1.0 : 0)], units).Interval;
-        switch (patients.Outcomes.Kind)
+        switch (truth.Kind)
         {
             case OutcomeKind.Binary:
                 return metrics with
@@ -72,14 +76,21 @@ public sealed record ComparedMetrics : TestedMetrics
                     SpecificityInterval = Share(row => scores[row] < threshold, row => labels[row] == 0),
                 };
             case OutcomeKind.Class:
-                var classes = patients.Outcomes.Classes;
+                var classes = truth.Classes;
                 return metrics with
                 {
-                    MacroAurocInterval = RatioEstimate.MacroAuroc(scores, labels, classes, units).Interval,
+                    MacroAurocInterval = RatioEstimate.MacroAuroc(scores, truth, units).Interval,
                     AccuracyInterval = Share(row => MostProbable(scores, row, classes) == labels[row], _ => true),
                 };
+            case OutcomeKind.Labels:
+                double[] shares = [.. Enumerable.Range(0, truth.Rows).Select(predictions.ShareRightLabels)];
+                return metrics with
+                {
+                    MacroAurocInterval = RatioEstimate.MacroAuroc(scores, truth, units).Interval,
+                    AccuracyInterval = RatioEstimate.Share(shares, [.. shares.Select(_ => 1.0)], units).Interval,
+                };
             case OutcomeKind.Real:
-                var unit = patients.Outcomes.Unit;
+                var unit = truth.Unit;
                 var squares = RatioEstimate.Mean(
                     [.. labels.Select((label, row) => Math.Pow(unit * (scores[row] - label), 2))], units).Interval;
                 return metrics with
@@ -89,10 +100,10 @@ public sealed record ComparedMetrics : TestedMetrics
             case OutcomeKind.Survival:
                 return metrics with
                 {
-                    CIndexInterval = RatioEstimate.CIndex(scores, patients.Outcomes, units).Interval,
+                    CIndexInterval = RatioEstimate.CIndex(scores, truth, units).Interval,
                 };
             default:
-                throw new InvalidOperationException($"Unknown kind of outcome: {patients.Outcomes.Kind}.");
+                throw new InvalidOperationException($"Unknown kind of outcome: {truth.Kind}.");
         }
     }
 

@@ -10,21 +10,23 @@ public static class ComparisonColumns
     /// <summary>
     /// For a binary model, the table counts errors. Doctors ask how many cases were missed, and out of how many.
     /// </summary>
+    /// <param name="federated">Decides which metrics there are.</param>
     public static ImmutableArray<(string Name, int? OutOf, Func<Metrics, string> Text)> Of(
-        OutcomeKind outcome, CaseWords words, TestSummary test) => outcome == OutcomeKind.Binary
-        ?
+        Metrics federated, CaseWords words, TestSummary test)
+    {
+        if (federated.Missed is null)
+            return [.. MetricsOf(federated).Select(ColumnOf)];
+        return
         [
-            ColumnOf(Metric.Auroc),
-            ColumnOf(Metric.Accuracy),
+            .. federated.List().Take(federated.Own.Length + 2).Select(ColumnOf),
             ($"{words.Plural} missed", test.Positives, metrics => ResultText.Count(metrics.Missed)),
             ("False alarms", test.N - test.Positives, metrics => ResultText.Count(metrics.FalseAlarms)),
-        ]
-        : [.. MetricsOf(outcome).Select(ColumnOf)];
+        ];
+    }
 
     /// <summary>The metrics of a model on held-out cases, the main one first. Only hospitals compute the partial
     /// log loss.</summary>
-    public static ImmutableArray<Metric> MetricsOf(OutcomeKind outcome) =>
-        ModelRules.MetricsOf(outcome).Remove(Metric.PartialLogLoss);
+    public static ImmutableArray<Metric> MetricsOf(Metrics figures) => figures.List().Remove(Metric.PartialLogLoss);
 
     private static (string Name, int? OutOf, Func<Metrics, string> Text) ColumnOf(Metric metric) =>
         (MetricInfo.Of(metric).Name, null, metrics => ResultText.Of(metric, metrics.Of(metric)));

@@ -90,6 +90,10 @@ public sealed record RunSummary(
     [JsonIgnore]
     public bool IsCompared => Pooled.Failed != NotAsked;
 
+    /// <summary>Whether the models gave predictions. Without them, there is no mean of the hospitals' models.</summary>
+    [JsonIgnore]
+    public bool HasEnsemble => Federated.Outcome != OutcomeKind.Nothing;
+
     /// <summary>One sentence for each reason why models for the comparison are missing.</summary>
     public IEnumerable<string> NotCompared()
     {
@@ -101,7 +105,7 @@ public sealed record RunSummary(
         (string Model, string? Failed)[] models =
         [
             .. Alone.ByHospital.Select(one => ($"{one.Hospital} alone", one.Failed)),
-            ("the mean of the hospitals' predictions", Ensemble.Failed),
+            ("the mean of the hospitals' predictions", HasEnsemble ? Ensemble.Failed : null),
             ("all data pooled", Pooled.Failed),
         ];
         foreach (var reason in models.Where(one => one.Failed is not null).GroupBy(one => one.Failed))

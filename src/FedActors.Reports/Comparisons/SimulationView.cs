@@ -16,8 +16,13 @@ public sealed record SimulationView(
 
     public ImageGallery? Images { get; init; }
 
+    public ImmutableArray<DrawnPicture> Pictures { get; init; } = [];
+
     public Characteristics? Characteristics { get; init; }
 }
+
+/// <summary>A picture that a hospital's own program drew in a simulation.</summary>
+public sealed record DrawnPicture(string Hospital, string Caption, byte[] Png);
 
 /// <param name="Patients">The number of patients that the hospital trained on.</param>
 /// <param name="Positives">The number of these patients with a record that has label 1.</param>

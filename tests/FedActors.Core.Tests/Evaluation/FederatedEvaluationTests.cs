@@ -39,12 +39,12 @@ public class FederatedEvaluationTests
     {
         foreach (var metric in ModelRules.MetricsOf(outcome))
         {
-            var error = metric switch
+            var error = metric.Name switch
             {
-                Metric.Auroc or Metric.MacroAuroc => figures.AurocError + 1e-12,
-                Metric.LogLoss => step,
-                Metric.Rmse => figures.RmseError + 1e-9,
-                Metric.RSquared => figures.RSquaredError + 1e-9,
+                "auroc" or "macro-auroc" => figures.AurocError + 1e-12,
+                "log-loss" => step,
+                "rmse" => figures.RmseError + 1e-9,
+                "r-squared" => figures.RSquaredError + 1e-9,
                 _ => 1e-15,
             };
             // Rounding can erase the variance of a few labels, so R² may be missing. No other metric may be lost.

@@ -32,7 +32,7 @@ public sealed class RatioEstimateTests
     public void The_error_of_a_macro_AUROC_of_two_classes_is_that_of_the_AUROC([Values] bool bySeveralRows)
     {
         double[] scores = [.. Sorted("marker").SelectMany(marker => (double[])[-marker, marker])];
-        AssertIs(RatioEstimate.MacroAuroc(scores, Sorted("sick"), classes: 2, bySeveralRows ? Patients : []),
+        AssertIs(RatioEstimate.MacroAuroc(scores, Outcomes.Class(Sorted("sick"), 2), bySeveralRows ? Patients : []),
             bySeveralRows ? "auroc by patient" : "auroc");
     }
 
@@ -50,7 +50,8 @@ public sealed class RatioEstimateTests
         var all = Without(-1);
         var jackknife = Math.Sqrt(Enumerable.Range(0, Rows).Sum(row => Math.Pow(Without(row) - all, 2)));
 
-        var estimate = RatioEstimate.MacroAuroc([.. scores.SelectMany(own => own)], labels, Classes, []);
+        var estimate =
+            RatioEstimate.MacroAuroc([.. scores.SelectMany(own => own)], Outcomes.Class(labels, Classes), []);
 
         Assert.That(estimate.Value, Is.EqualTo(all).Within(1e-12));
         Assert.That(estimate.StandardError, Is.EqualTo(jackknife).Within(3).Percent);

@@ -14,7 +14,7 @@ public class ModelRulesTests
 
     [Test]
     public void Every_model_has_metrics_for_what_it_learns_and_no_others(
-        [Values] ModelKind kind, [Values] Metric metric)
+        [Values] ModelKind kind, [ValueSource(typeof(Metric), nameof(Metric.BuiltIn))] Metric metric)
     {
         foreach (var outcome in ModelTraits.Of(kind).Outcomes)
         {

@@ -8,14 +8,15 @@ public class ModelSelectionTests
 {
     private static readonly EvaluationPlan Plan = new(1, Metric.Auroc, ByHospitals: true, Keep: KeptModel.Best);
 
-    [TestCase(Metric.Auroc, 2)]
-    [TestCase(Metric.RSquared, 2)]
-    [TestCase(Metric.CIndex, 2)]
-    [TestCase(Metric.LogLoss, 1)]
-    [TestCase(Metric.Rmse, 1)]
-    [TestCase(Metric.PartialLogLoss, 1)]
-    public void The_earliest_best_model_wins_and_an_undefined_metric_is_ignored(Metric metric, int round)
+    [TestCase("auroc", 2)]
+    [TestCase("r-squared", 2)]
+    [TestCase("c-index", 2)]
+    [TestCase("log-loss", 1)]
+    [TestCase("rmse", 1)]
+    [TestCase("partial-log-loss", 1)]
+    public void The_earliest_best_model_wins_and_an_undefined_metric_is_ignored(string name, int round)
     {
+        var metric = Metric.BuiltIn.Single(one => one.Name == name);
         var best = Select(Plan with { Metric = metric }, double.NaN, 0.5, 0.8, double.NaN, 0.8, 0.5);
 
         Assert.That(best.Round, Is.EqualTo(round));

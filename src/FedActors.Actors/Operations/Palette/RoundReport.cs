@@ -124,20 +124,32 @@ public static class RoundReport
 
     /// <summary>The hospitals' evaluation in a round; empty if they did not evaluate. They test the model that the
     /// round starts from.</summary>
-    public static string Evaluation(RoundRecord record) =>
-        record.ByHospitals is { Main: { } main } metrics && double.IsFinite(main)
-            ? $"{MetricInfo.Of(ModelRules.MetricsOf(metrics.Outcome)[0]).Name} {NumberText.Of(main, 4)} of "
-                + (record.Iteration == 1 ? "the start model" : $"round {record.Id.Round - 1}'s model")
-                + $" on {metrics.N} records"
-            : "";
+    public static string Evaluation(RoundRecord record)
+    {
+        if (record.ByHospitals is not { } metrics || Describe(metrics) is not { Length: > 0 } figures)
+            return "";
+        var model = record.Iteration == 1 ? "the start model" : $"round {record.Id.Round - 1}'s model";
+        return $"{figures} of {model} on {metrics.N} {(metrics.Outcome == OutcomeKind.Nothing ? "patients" : "records")}";
+    }
 
     /// <summary>The test of the final model, in a result that has metrics.</summary>
     public static string Evaluation(JobResult result)
     {
-        var name = MetricInfo.Of(ModelRules.MetricsOf(result.Metrics!.Outcome)[0]).Name;
         var (isHeldOut, patients) = result.Evaluation!;
-        return $"{name} {result.Metrics.Main:G4} of the final model on {patients} "
+        return $"{Describe(result.Metrics!)} of the final model on {patients} "
             + (isHeldOut ? "held-out patients" : "training patients");
+    }
+
+    private static string Describe(Metrics metrics)
+    {
+        var known = metrics.ListLeading().Where(metric => double.IsFinite(metrics.Of(metric)));
+        return string.Join(", ", known.Select(metric =>
+        {
+            var text = $"{MetricInfo.Of(metric).Name} {NumberText.Of(metrics.Of(metric), 4)}";
+            return metrics.FindOwn(metric)?.FindInterval() is var (low, high)
+                ? $"{text} ({NumberText.Of(low, 4)} to {NumberText.Of(high, 4)})"
+                : text;
+        }));
     }
 
     public static OperatorReply Show(RoundRecord record) => new(Document(record), string.Join('\n',
@@ -201,13 +213,19 @@ public static class RoundReport
         ["dropped"] = new JsonArray([.. open.Dropped.Select(Document)]),
     };
 
-    private static JsonObject Document(Metrics metrics) => new(ModelRules.MetricsOf(metrics.Outcome)
-        .Where(metric => double.IsFinite(metrics.Of(metric)))
-        .Select(metric => KeyValuePair.Create<string, JsonNode?>(
-            JsonNamingPolicy.CamelCase.ConvertName($"{metric}"), metrics.Of(metric))))
+    private static JsonObject Document(Metrics metrics)
     {
-        ["n"] = metrics.N,
-    };
+        var document = new JsonObject();
+        foreach (var metric in metrics.List().Where(metric => double.IsFinite(metrics.Of(metric))))
+        {
+            var key = metrics.NameKey(metric);
+            document[key] = metrics.Of(metric);
+            if (metrics.FindInterval(metric) is var (low, high))
+                document[$"{key}Interval"] = new JsonArray(low, high);
+        }
+        document["n"] = metrics.N;
+        return document;
+    }
 
     private static JsonObject Document(Dropout drop) => new()
     {

@@ -1,0 +1,146 @@
+//  What a program reports about the model that it received
+//      predictions and outcomes: one of each for each held-out row.
+//      metrics: one value for each held-out patient, or one mean.
+//  Order:    metrics use the program's own pairs of prediction and outcome, so their order cannot change an AUROC. Only
+//            an interval needs the patient of each row. So patients with several rows need the order of patients.csv.
+
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Data.Programs;
+
+/// <summary>Checks a program's test of a model against the job and the held-out rows.</summary>
+internal sealed class ProgramTest(JobPlan job, Records heldOut)
+{
+    // A program may compute in 16 bits.
+    private const double SumSlack = 0.02;
+
+    // A program may read the target in binary32.
+    private const double OutcomeSlack = 1e-4;
+
+    private readonly TargetPlan _target = Preparation.Of(job.Model).Target;
+    private readonly int _rows = heldOut.Rows.Length;
+    private readonly int _outputs = Math.Max(1, job.Model.Classes.Length);
+
+    private OutcomeKind Outcome => job.Model.Outcome;
+
+    /// <param name="predictions">Null if the program sent none.</param>
+    /// <param name="metrics">Null if the program sent none.</param>
+    /// <exception cref="FormatException">A file does not fit the job or the patients.</exception>
+    public Predictions Read(Stream? predictions, Stream? metrics)
+    {
+        var pairs = ReadTensors(predictions, 2L * _rows * _outputs, "predictions and outcomes");
+        var sent = ReadTensors(metrics, 4L * Metric.MostDeclared * (_rows + 1), "values of metrics");
+        var declared = job.Evaluation.Metrics;
+        return ReadPairs(pairs) with
+        {
+            Own = [.. declared.Select(metric => Add(metric, sent.GetValueOrDefault(metric.Name)))],
+            Undeclared = [.. sent.Keys.Except(declared.Select(metric => metric.Name))],
+        };
+    }
+
+    private Dictionary<string, Tensor> ReadTensors(Stream? file, long mostNumbers, string content)
+    {
+        if (file is null)
+            return [];
+        var layout = Safetensors.Open(file).Layout;
+        if (layout.Length > mostNumbers)
+            throw new FormatException(
+                $"There are {layout.Length:#,0} {content}, but only {_rows:#,0} rows have held_out = 1.");
+        if (layout.Element != ElementType.Float64)
+            throw new FormatException($"The {content} are not of the type F64.");
+        var numbers = new double[layout.Length];
+        Safetensors.Read(file, layout, MemoryMarshal.AsBytes(numbers.AsSpan()));
+        return layout.Tensors.ToDictionary(
+            one => one.Name, one => new Tensor(one.Shape, numbers[one.Offset..(one.Offset + one.Length)]));
+    }
+
+    private MetricSums Add(Metric metric, Tensor? sent) => sent switch
+    {
+        null => new MetricSums(metric, heldOut.Count),
+        { Shape: [] } => MetricSums.AddMean(metric, sent.Numbers[0], heldOut.Count),
+        _ when sent.Numbers.Length == heldOut.Count => MetricSums.AddValues(metric, sent.Numbers),
+        _ => throw new FormatException($"The metric '{metric.Name}' has {sent.Numbers.Length:#,0} values, but there "
+            + $"are {heldOut.Count:#,0} held-out patients, in {_rows:#,0} rows. Send one value for each patient."),
+    };
+
+    private Predictions ReadPairs(Dictionary<string, Tensor> pairs)
+    {
+        var answers = pairs.GetValueOrDefault("predictions")?.Numbers ?? [];
+        var outcomes = pairs.GetValueOrDefault("outcomes")?.Numbers ?? [];
+        if (Outcome == OutcomeKind.Nothing && answers.Length > 0)
+            throw new FormatException("There are predictions, but the job has no target. Name one, or send metrics.");
+        try
+        {
+            var truth = CreateOutcomes(outcomes);
+            // A declared network leaves out the images that it cannot read.
+            if (truth.Rows != _rows && pairs.Count > 0 && job.Model.IsUnknownProgram)
+                throw new FormatException(
+                    $"There are {truth.Rows:#,0} predictions, but {_rows:#,0} rows have held_out = 1.");
+            return new Predictions(CheckAnswers(answers, truth.Rows), truth)
+            {
+                Patients = heldOut.Patients,
+                Match = Compare(truth),
+            };
+        }
+        catch (ArgumentException e)
+        {
+            throw new FormatException(e.Message);
+        }
+    }
+
+    private Outcomes CreateOutcomes(double[] outcomes) => Outcome switch
+    {
+        OutcomeKind.Binary => Outcomes.Binary(outcomes),
+        OutcomeKind.Class => Outcomes.Class(outcomes, _outputs),
+        OutcomeKind.Labels => Outcomes.SeveralLabels(outcomes, _outputs),
+        OutcomeKind.Real => Outcomes.Real(Scale(outcomes), job.Model.Unit),
+        _ => Outcomes.None(0),
+    };
+
+    private double[] CheckAnswers(double[] answers, int rows)
+    {
+        if (!Array.TrueForAll(answers, double.IsFinite))
+            throw new FormatException("A prediction is not finite.");
+        if (Outcome == OutcomeKind.Real)
+            return Scale(answers);
+        if (Outcome == OutcomeKind.Class && answers.Length == rows)
+            answers = [.. answers.SelectMany(SpreadOverClasses)];
+        if (answers.Any(answer => answer is < 0 or > 1))
+            throw new FormatException(
+                "A prediction is not a probability between 0 and 1. Does the script need a sigmoid or a softmax?");
+        if (Outcome == OutcomeKind.Class && answers.Chunk(_outputs).Any(row => Math.Abs(row.Sum() - 1) > SumSlack))
+            throw new FormatException("The probabilities of a row's classes do not add up to 1.");
+        return answers;
+    }
+
+    // One number for a row names its class. Of two classes, it is the probability of the second.
+    private IEnumerable<double> SpreadOverClasses(double answer) => _outputs == 2
+        ? [1 - answer, answer]
+        : Enumerable.Range(0, _outputs).Select(k => k == answer ? 1.0 : 0);
+
+    private double[] Scale(double[] numbers) =>
+        Array.ConvertAll(numbers, number => (number - (_target.Centre ?? 0)) / job.Model.Unit);
+
+    private OutcomeMatch Compare(Outcomes sent)
+    {
+        if (sent.Rows == 0 || !job.Model.IsUnknownProgram)
+            return OutcomeMatch.SameRows;
+        var expected = PreparedTable.OutcomesOf(_target, heldOut, "job.target").Labels.ToArray();
+        var found = sent.Labels.ToArray();
+        if (AreEqual(expected, found))
+            return OutcomeMatch.SameRows;
+        if (heldOut.HasSeveralRows)
+            throw new FormatException("The outcomes are not those of the held-out rows, in the order of patients.csv. "
+                + "Patients with several rows need this order. Do not shuffle the held-out rows.");
+        return AreEqual(expected.Order(), found.Order()) ? OutcomeMatch.OtherOrder : OutcomeMatch.OtherValues;
+    }
+
+    private static bool AreEqual(IEnumerable<double> expected, IEnumerable<double> found) =>
+        expected.Zip(found, (one, other) => Math.Abs(one - other) <= OutcomeSlack).All(isEqual => isEqual);
+
+    private sealed record Tensor(ImmutableArray<int> Shape, double[] Numbers);
+}

@@ -1,0 +1,223 @@
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Data.Programs;
+using FedActors.Reports.Comparisons;
+
+namespace FedActors.Simulation;
+
+/// <summary>
+/// For models that a hospital's own program trains. The program trains each other model in as many rounds as the
+/// federation, on the patients of one hospital or of all. It tests each model at one hospital after the other. So the
+/// figures of a hospital do not depend on the order in which the program reports its patients.
+/// </summary>
+internal sealed class ProgramComparison(
+    SimulatedJob job, TrainerProgram program, double threshold, string folder) : IComparison
+{
+    // Nobody looks at more.
+    private const int MostPictures = 60;
+
+    private readonly Records _tests = Records.All(job.Data.TestRecords);
+
+    public PatientTable? TestPatients => null;
+
+    private bool IsNetwork => !job.Plan.Model.IsUnknownProgram;
+
+    public async Task<Baselines> TrainOthersAsync(CancellationToken cancel)
+    {
+        var hospitals = job.Data.Hospitals;
+        var models = new List<OtherModel>();
+        foreach (var (at, one) in hospitals.Index())
+            models.Add(await TrainAsync(one.Hospital.FileName, one.TrainRecords!, at, hospitals: 1, cancel));
+        var everybody = Records.All(hospitals.Select(one => one.TrainRecords!));
+        models.Add(await TrainAsync("all", everybody, home: 0, hospitals.Length, cancel));
+        await TestOthersAsync(models, cancel);
+
+        var pooled = models[^1];
+        ImmutableArray<AloneModel> alone = [.. hospitals.Zip(models, Describe)];
+        var obstacle = FindObstacleToEnsemble(alone);
+        var ensemble = obstacle is null ? MeasureEnsemble([.. alone.Select(one => one.Trial!.All)]) : null;
+        return new Baselines(pooled.Parameters, Measure(Join(pooled)), alone, ensemble)
+        {
+            PooledFailed = pooled.Failed,
+            EnsembleFailed = obstacle ?? "",
+        };
+    }
+
+    public async Task<Trial> TestAsync(ImmutableArray<double> parameters, CancellationToken cancel)
+    {
+        var model = new OtherModel(parameters);
+        var weights = ToBytes(parameters.AsSpan());
+        var pictures = new List<DrawnPicture>();
+        foreach (var site in ListSites())
+        {
+            await using var trainer = await OpenAsync(site, cancel);
+            if (IsNetwork || pictures.Count >= MostPictures)
+            {
+                model.Parts.Add(site, await trainer.PredictAsync(weights, cancel));
+                continue;
+            }
+            var (predictions, drawn) = await trainer.TestAndDrawAsync(weights, cancel);
+            model.Parts.Add(site, predictions);
+            pictures.AddRange(drawn.Select(one => new DrawnPicture(NameSite(site), one.Caption, one.Image)));
+        }
+        return Join(model)! with { Pictures = [.. pictures.Take(MostPictures)] };
+    }
+
+    public async Task<IReadOnlyList<SeenImage>> ShowAsync(
+        ImmutableArray<double> parameters, ImmutableArray<int> rows, CancellationToken cancel)
+    {
+        if (!IsNetwork || rows.IsEmpty)
+            return [];
+        await using var trainer = await OpenAsync(site: 0, cancel);
+        return await trainer.ShowAsync(ToBytes(parameters.AsSpan()), rows, cancel);
+    }
+
+    /// <param name="home">A script may expect held-out patients in every round. It gets those of this hospital.</param>
+    private async Task<OtherModel> TrainAsync(
+        string name, Records patients, int home, int hospitals, CancellationToken cancel)
+    {
+        var tests = IsNetwork ? new Records(_tests.Table, [], []) : job.Data.Hospitals[home].TestRecords!;
+        var plan = PlanFor(hospitals);
+        try
+        {
+            await using var trainer = await OpenAsync($"compare-{name}", patients, tests, cancel);
+            var model = (job.Start ?? plan.Model.Layout.Start(plan.Seed)).ToArray();
+            var change = new double[model.Length];
+            var update = new byte[plan.Model.Element.Size() * model.Length];
+            for (var round = 1; round <= plan.Training.Rounds; round++)
+            {
+                var task = new TrainingTask(plan, round, ToBytes(model), (ulong)(plan.Seed + round));
+                await trainer.TrainAsync(task, update, cancel);
+                plan.Model.Element.Read(update, change);
+                TensorPrimitives.Add(model, change, model);
+            }
+            return new OtherModel([.. model]);
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            return new OtherModel([]) { Failed = e.Message };
+        }
+    }
+
+    // One process of the program tests all models at a site.
+    private async Task TestOthersAsync(List<OtherModel> models, CancellationToken cancel)
+    {
+        foreach (var site in ListSites())
+        {
+            await using var trainer = await OpenAsync(site, cancel);
+            foreach (var model in models.Where(model => model.Failed.Length == 0))
+            {
+                try
+                {
+                    model.Parts.Add(site, await trainer.PredictAsync(ToBytes(model.Parameters.AsSpan()), cancel));
+                }
+                catch (FaultException e)
+                {
+                    model.Failed = e.Message;
+                }
+            }
+        }
+        foreach (var model in models.Where(model => model.Failed.Length == 0 && Measure(Join(model)) is null))
+            model.Failed = "The program measured nothing for this model.";
+    }
+
+    // A site is one of the parts of the test patients. A declared network keeps their order, so it tests all at once.
+    private IEnumerable<int> ListSites() => IsNetwork
+        ? [0]
+        : Enumerable.Range(0, job.Data.TestRecords.Length).Where(site => job.Data.TestRecords[site].Rows.Length > 0);
+
+    private string NameSite(int site) =>
+        site < job.Data.Hospitals.Length ? $"{job.Data.Hospitals[site].Hospital}" : "Other test patients";
+
+    // The program expects patients to train on too.
+    private Task<ProgramTrainer> OpenAsync(int site, CancellationToken cancel)
+    {
+        var hospital = job.Data.Hospitals[site < job.Data.Hospitals.Length ? site : 0];
+        var tests = IsNetwork ? _tests : job.Data.TestRecords[site];
+        return OpenAsync(site == 0 ? "test" : $"test-{site + 1}", hospital.TrainRecords!, tests, cancel);
+    }
+
+    private async Task<ProgramTrainer> OpenAsync(string name, Records patients, Records tests, CancellationToken cancel)
+    {
+        var trainer = new ProgramTrainer(program, job.FolderOf(patients, tests), Path.Combine(folder, name), _ => { });
+        if ((await trainer.PrepareAsync(job.Plan, cancel)).Fault is not { } fault)
+            return trainer;
+        await trainer.DisposeAsync();
+        throw new FaultException(fault);
+    }
+
+    private Trial? Join(OtherModel model)
+    {
+        if (model.Failed.Length > 0)
+            return null;
+        return IsNetwork
+            ? Trial.Divide(job.Data, model.Parts[0].Answers)
+            : new Trial(Predictions.Concat([.. model.Parts.Values]), hospital => model.Parts[hospital]);
+    }
+
+    private AloneModel Describe(HospitalData hospital, OtherModel model)
+    {
+        var trial = Join(model);
+        return new AloneModel(hospital.Hospital, hospital.Train.Units, model.Parameters, Measure(trial))
+        {
+            Failed = model.Failed,
+            Trial = trial,
+        };
+    }
+
+    private string? FindObstacleToEnsemble(ImmutableArray<AloneModel> alone)
+    {
+        if (alone.Any(one => one.Trial is null))
+            return "A hospital has no model of its own.";
+        if (alone.Any(one => one.Trial!.All.Truth.Rows != _tests.Rows.Length))
+            return "The program did not send a prediction for each test patient.";
+        if (alone.Any(one => one.Trial!.All.Match != OutcomeMatch.SameRows))
+            return "The program's outcomes are not those of patients.csv, row by row.";
+        return null;
+    }
+
+    private ComparedMetrics? MeasureEnsemble(List<Predictions> alone) =>
+        ComparedMetrics.Of(job.Data.Test.Pair(Baselines.MeanOf(alone.ConvertAll(one => one.Answers))), threshold);
+
+    private ComparedMetrics? Measure(Trial? trial) => trial is null ? null : ComparedMetrics.Of(trial.All, threshold);
+
+    // A network on all data takes as many steps as all hospitals together. With noise, the job's steps suit noisy sums
+    // only, so the other models take the usual steps.
+    private JobPlan PlanFor(int hospitals)
+    {
+        var (plan, training) = (job.Plan, job.Plan.Training);
+        if (!IsNetwork)
+            return plan;
+        if (plan.Privacy.Mode != PrivacyMode.Off)
+            training = training with
+            {
+                LocalSteps = NetworkPlan.UsualSteps,
+                BatchSize = NetworkPlan.UsualBatch,
+                LearningRate = NetworkPlan.UsualRate,
+            };
+        return plan with { Training = training with { LocalSteps = hospitals * training.LocalSteps } };
+    }
+
+    private byte[] ToBytes(ReadOnlySpan<double> parameters)
+    {
+        var bytes = new byte[job.Plan.Model.Element.Size() * parameters.Length];
+        job.Plan.Model.Element.Write(parameters, bytes);
+        return bytes;
+    }
+
+    private sealed class OtherModel(ImmutableArray<double> parameters)
+    {
+        public ImmutableArray<double> Parameters => parameters;
+
+        /// <summary>Why the model has no figures; empty if it has some.</summary>
+        public string Failed { get; set; } = "";
+
+        /// <summary>The test at each site.</summary>
+        public SortedDictionary<int, Predictions> Parts { get; } = [];
+    }
+}
