@@ -1,7 +1,10 @@
 from __future__ import annotations
 
+import atexit
 import os
+import shutil
 import sys
+import tempfile
 from pathlib import Path
 from typing import Dict, Optional
 
@@ -25,8 +28,11 @@ class Alone:
         if self._has_begun:
             return None
         self._has_begun = True
-        folder = Path(os.environ.get("FEDACTORS_DATA", "."))
-        return Task(safetensors.read(START), folder, round=1, seed=1, job="alone")
+        data = Path(os.environ.get("FEDACTORS_DATA", "."))
+        # A cache that lasted would hide changes of the script from its next run.
+        folder = Path(tempfile.mkdtemp(prefix="fedactors-"))
+        atexit.register(shutil.rmtree, folder, ignore_errors=True)
+        return Task(safetensors.read(START), data, round=1, seed=1, job="alone", settings={}, folder=folder)
 
     def progress(self, done: int, total: Optional[int]) -> None:
         pass

@@ -73,7 +73,15 @@ class Node:
                 self._is_open = False
                 continue
             self._number_type = next(iter(weights.values())).dtype
-            return Task(weights, folder / "data", task["round"], task["seed"], task["job"])
+            return Task(
+                weights,
+                data=self._folder / task["data"],
+                round=task["round"],
+                seed=task["seed"],
+                job=task["job"],
+                settings=task["settings"],
+                folder=self._folder / task["jobFolder"],
+            )
 
     def progress(self, done: int, total: Optional[int]) -> None:
         """The thread tells the node, at most once a second."""

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import dataclasses
 import math
 import os
 from pathlib import Path
@@ -34,7 +35,7 @@ class Program:
             task = self._node.next()
             if task is not None:
                 weights = self._layout.join(task.weights)
-                self._ready = Task(weights, task.data, task.round, task.seed, task.job)
+                self._ready = dataclasses.replace(task, weights=weights)
         return self._ready is not None
 
     def receive(self) -> Task:

@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Dict, Optional
+from typing import Dict, Optional, Union
 
 import numpy as np
 
@@ -15,8 +15,8 @@ class Task:
     """The model to start from, with the names, shapes and types that the script gave to ``init``."""
 
     data: Path
-    """A folder with this task's patients: ``patients.csv``, and the files that its column ``file`` names. Read it anew
-    for each task: the patients can differ."""
+    """A folder with this task's patients: ``patients.csv``, and the files and folders that its columns name. The path
+    is the same in every round. Read the table anew for each task: the patients can differ."""
 
     round: int
     """Rounds count from 1."""
@@ -26,6 +26,13 @@ class Task:
 
     job: str
     """The job's name."""
+
+    settings: Dict[str, Union[bool, int, float, str]]
+    """The job's ``model.settings``, with the keys as the job file writes them. Empty if the script runs alone."""
+
+    folder: Path
+    """A writable folder for caches, checkpoints and curves. It lasts for all rounds of this job, also across restarts.
+    It is temporary if the script runs alone, or if the job trains on groups of patients."""
 
 
 @dataclass(frozen=True)

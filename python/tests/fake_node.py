@@ -53,8 +53,9 @@ class FakeNode:
     def give(self, task: str, weights: Mapping[str, np.ndarray], dtype: Any = np.float32, round: int = 1) -> Path:
         """Gives a task, and returns its folder."""
         folder = self.folder / "tasks" / task
-        (folder / "data").mkdir(parents=True)
-        (folder / "data" / "patients.csv").write_text("age,sick,held_out\n50,1,0\n")
+        folder.mkdir(parents=True)
+        (self.folder / "data").mkdir(exist_ok=True)
+        (self.folder / "data" / "patients.csv").write_text("age,sick,held_out\n50,1,0\n")
         safetensors.write(folder / "weights.safetensors", weights, dtype)
         (self.folder / "results").mkdir(exist_ok=True)
         self.name(task, round)
@@ -62,8 +63,8 @@ class FakeNode:
 
     def name(self, task: str, round: int = 1) -> None:
         """Sends the message that names a task. Its files may be there or not."""
-        places = {"folder": f"tasks/{task}", "result": f"results/{task}"}
-        self.say(type="task", task=task, job="chest", round=round, seed=7, **places)
+        places = {"folder": f"tasks/{task}", "result": f"results/{task}", "data": "data", "jobFolder": "jobs/chest"}
+        self.say(type="task", task=task, job="chest", round=round, seed=7, settings={"learning-rate": 0.005}, **places)
 
     def close(self) -> None:
         """Ends like a node that was killed: the socket's file stays."""

@@ -69,6 +69,7 @@ class AloneTests(ScriptTest):
                 rounds += 1
                 fa.send(TRAINED, patients=3, loss=0.5, predictions=[0.1, 0.9], outcomes=[0, 1])
         self.assertEqual((rounds, task.round, task.data), (1, 1, Path("patients")))
+        self.assertEqual((task.settings, list(task.folder.iterdir())), ({}, []))
         self.assertIn("3 patients, loss 0.5000, 2 predictions", said.getvalue())
         start = safetensors.read("start.safetensors")
         self.assertEqual(list(start), ["layer.weight", "scale"], "integer tensors stay with the script")
@@ -159,6 +160,8 @@ class NodeTests(ScriptTest):
                 task = fa.receive()
                 self.assertEqual((task.job, task.round, task.seed), ("chest", 1, 7))
                 self.assertTrue((task.data / "patients.csv").exists())
+                self.assertEqual((task.data, task.folder), (self.folder / "data", self.folder / "jobs" / "chest"))
+                self.assertEqual(task.settings, {"learning-rate": 0.005})
                 self.assertEqual([task.weights[name].dtype for name in MODEL], [np.float32, np.float32, np.int64])
                 self.assertEqual([task.weights["scale"], task.weights["batches"]], [3, 5])
 
@@ -172,7 +175,7 @@ class NodeTests(ScriptTest):
                 self.assertEqual(weights["scale"].dtype, np.float64, "the type that the task had")
                 self.assertEqual(safetensors.read(results / "a.predictions.safetensors")["outcomes"], [1])
                 self.assertEqual(len(list(results.iterdir())), 3, "no file is left half written")
-                self.assertEqual({file.name for file in folder.iterdir()}, {"data", "weights.safetensors"})
+                self.assertEqual({file.name for file in folder.iterdir()}, {"weights.safetensors"})
 
                 node.say(type="committed", task="a")
                 node.give("b", FLOATS, round=2)

@@ -11,11 +11,12 @@ namespace FedActors.Torch;
 
 /// <summary>One task of the node.</summary>
 /// <param name="Folder">Contains the model and the patients.</param>
+/// <param name="Data">The folder with the patients.</param>
 /// <param name="Result">How the names of the result's files begin.</param>
 /// <param name="Clip">The largest norm of one patient's gradient, if the task is a sum of gradients; else null.</param>
 /// <param name="Shows">Whether people want to see what the network sees.</param>
 internal sealed record NodeTask(
-    string Id, int Round, ulong Seed, string Folder, string Result, StepPlan Plan, double? Clip = null,
+    string Id, int Round, ulong Seed, string Folder, string Data, string Result, StepPlan Plan, double? Clip = null,
     bool Shows = false);
 
 /// <summary>Gets tasks from the node and returns results.</summary>
@@ -213,7 +214,8 @@ internal sealed class Node : IDisposable
 
     private NodeTask TaskOf(JsonObject message) => new(
         (string)message["task"]!, (int)message["round"]!, (ulong)message["seed"]!,
-        Path.Combine(_folder, (string)message["folder"]!), Path.Combine(_folder, (string)message["result"]!),
+        Path.Combine(_folder, (string)message["folder"]!), Path.Combine(_folder, (string)message["data"]!),
+        Path.Combine(_folder, (string)message["result"]!),
         StepPlanOf(message["plan"]), (double?)message["clip"], (bool?)message["show"] ?? false);
 
     private static StepPlan StepPlanOf(JsonNode? plan) => plan is null

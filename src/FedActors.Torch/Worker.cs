@@ -47,8 +47,7 @@ internal sealed class Worker(Device device, Action<string> say)
         if (wanted != _knownFor)
             _known.Clear();
         _knownFor = wanted;
-        using var images =
-            new ImageTable(Path.Combine(task.Folder, "data"), plan.Network, plan.Target, _known, device, say);
+        using var images = new ImageTable(task.Data, plan.Network, plan.Target, _known, device, say);
         if (task.Clip is { } clip)
             Add(task, network, images, clip, onStep);
         else if (task.Shows)

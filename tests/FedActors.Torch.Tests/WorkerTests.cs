@@ -139,7 +139,7 @@ public sealed class WorkerTests
         new Worker(torch.CPU, _log.Add).Do(TaskOf(plan, round), _ => { });
 
     private NodeTask TaskOf(StepPlan plan, int round) =>
-        new("a", round, Seed: 5, _folder.Path, _folder.PathOf("result"), plan);
+        new("a", round, Seed: 5, _folder.Path, _folder.PathOf("data"), _folder.PathOf("result"), plan);
 
     private void WriteWeights(NetworkPlan plan)
     {

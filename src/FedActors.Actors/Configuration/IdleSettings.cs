@@ -64,11 +64,14 @@ public static class IdleSettings
     private static IEnumerable<Rule> ListForModel(JobPlan plan)
     {
         const string OwnSteps = "the hospitals' program chooses its own steps";
+        const string UseSettings = "move it into model.settings, which the script reads as task.settings";
         var model = plan.Model;
-        yield return new Rule(model.IsUnknownProgram, OwnSteps, "move it into the program",
+        yield return new Rule(model.IsUnknownProgram, OwnSteps, UseSettings,
             "training.learning-rate", "training.batch-size", "training.l2");
-        yield return new Rule(model.IsUnknownProgram && !plan.Privacy.Declared, OwnSteps, "move it into the program",
+        yield return new Rule(model.IsUnknownProgram && !plan.Privacy.Declared, OwnSteps, UseSettings,
             "training.local-steps");
+        yield return new Rule(model.Network.Length > 0, "the job itself describes the network and its training",
+            "use the keys of job.training", "model.settings");
         yield return new Rule(model.Kind != ModelKind.External, "FedActors trains this model itself",
             "set model.kind = external", "data.trainer");
         yield return new Rule(model is { Kind: ModelKind.Mlp, Hidden: [] }, "the network has no hidden layer",

@@ -365,6 +365,8 @@ public sealed class JobFile
         // Without the key hidden, a network has one hidden layer. hidden = [] makes a linear model.
         if (kind == ModelKind.Mlp && !reader.Has("hidden"))
             plan = plan with { Hidden = [16] };
+        if (kind == ModelKind.External)
+            plan = plan with { Settings = ProgramSettingsSection.Read(reader.Section("settings")) };
         Digest? start = null;
         if (kind == ModelKind.External)
             (plan, start) = reader.Has("network") ? ReadNetwork(reader, plan) : ReadStart(reader, plan);

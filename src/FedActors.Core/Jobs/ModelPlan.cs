@@ -90,6 +90,10 @@ public sealed record ModelPlan(
     /// </summary>
     public string Network { get; init; } = "";
 
+    /// <summary>The settings for the hospitals' program, as texts of <see cref="ProgramSetting"/>, sorted by
+    /// key.</summary>
+    public ImmutableArray<string> Settings { get; init; } = [];
+
     /// <summary>Whether a program of the hospitals trains the model, and nobody else knows what it does.</summary>
     public bool IsUnknownProgram => Kind == ModelKind.External && Network.Length == 0;
 

@@ -64,6 +64,8 @@ public static class PlanRules
     {
         if (!ModelTraits.Of(model.Kind).Outcomes.Contains(model.Outcome))
             return "the model cannot learn its kind of target";
+        if (!ProgramSetting.AreValid(model.Settings))
+            return "the program's settings are not a few numbers, booleans and short names";
         if (model.Kind == ModelKind.None || model.Meaning.IsEmpty)
             return null;
         var preparation = Preparation.Of(model);

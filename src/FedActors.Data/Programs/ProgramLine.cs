@@ -52,7 +52,7 @@ internal sealed class ProgramLine : IDisposable
     /// socket.</param>
     public ProgramLine(string folder, bool isLocal)
     {
-        _files = Path.Combine(folder, "lines");
+        _files = Path.Combine(folder, ProgramProcess.Lines);
         Directory.CreateDirectory(_files);
         _socket = Listen(Path.Combine(folder, "socket"));
         if (_socket is not null)

@@ -16,6 +16,9 @@ internal sealed class ProgramProcess
     /// <summary>Folders in the trainer's folder.</summary>
     public const string Program = "program", Tasks = "tasks", Results = "results", Data = "data", Scratch = "scratch";
 
+    /// <summary>The folder for messages as files.</summary>
+    public const string Lines = "lines";
+
     /// <summary>The program's output.</summary>
     public const string LogFile = "log.txt";
 
@@ -42,8 +45,8 @@ internal sealed class ProgramProcess
     /// <summary>The folder with the Python module <c>fedactors</c>.</summary>
     public static string PythonModules { get; } = Path.Combine(AppContext.BaseDirectory, "python");
 
-    /// <summary>The only folders of the trainer's folder that the program can write to.</summary>
-    public static string[] Writable { get; } = [Results, "lines"];
+    /// <summary>The folders of the trainer's folder that the program of each job can write to.</summary>
+    public static string[] Writable { get; } = [Results, Lines];
 
     public bool HasExited => _process.HasExited;
 
@@ -65,14 +68,15 @@ internal sealed class ProgramProcess
 
     /// <param name="command">The program's full path or its name among its own files, then its arguments.</param>
     /// <param name="folder">The trainer's folder.</param>
+    /// <param name="job">The job's lasting folder, relative to the trainer's folder.</param>
     /// <param name="gpus">The GPUs that the program now owns; null if it uses none.</param>
     public static ProgramProcess Start(
-        TrainerProgram program, IReadOnlyList<string> command, string folder, GpuLock? gpus)
+        TrainerProgram program, IReadOnlyList<string> command, string folder, string job, GpuLock? gpus)
     {
         foreach (var name in (string[])[.. Writable, Tasks, Scratch])
             Directory.CreateDirectory(Path.Combine(folder, name));
         var isInside = Sandbox.IsHere;
-        string[] line = [.. isInside ? Sandbox.Around(program, folder, command) : command];
+        string[] line = [.. isInside ? Sandbox.Around(program, folder, job, command) : command];
         var start = OperatingSystem.IsWindows() ? new ProcessStartInfo(line[0], line[1..])
             : OperatingSystem.IsLinux() ? new ProcessStartInfo("setsid", ["sh", "-c", Script, folder, .. line])
             : new ProcessStartInfo("sh", ["-c", Script, folder, .. line]);
@@ -92,6 +96,16 @@ internal sealed class ProgramProcess
         variables["CUDA_VISIBLE_DEVICES"] = gpus?.Visible ?? "";
         var process = gpus is null ? ChildProcess.Start(start) : gpus.Start(() => ChildProcess.Start(start));
         return new ProgramProcess(process, folder, gpus);
+    }
+
+    /// <summary>Moves the output of the last job to a place that the next job's program cannot read.</summary>
+    public static void HideLog(string folder)
+    {
+        var log = Path.Combine(folder, LogFile);
+        if (!File.Exists(log))
+            return;
+        var jobs = Directory.CreateDirectory(Path.Combine(folder, JobFolders.Jobs));
+        File.Move(log, Path.Combine(jobs.FullName, $"previous-{LogFile}"), overwrite: true);
     }
 
     /// <summary>The program that an earlier node started in this folder, if it still runs.</summary>

@@ -39,7 +39,15 @@ public sealed partial class ProgramTrainer : ITrainsGroups
         {
             // The hospital started the program for all groups. WhatIsNotEnforced() says so.
             (_patients, _table) = (patients, null);
-            await TrainAsync(task, update, stop);
+            await _jobs.DeleteAsync(task.Job);
+            try
+            {
+                await TrainAsync(task, update, stop);
+            }
+            finally
+            {
+                await _jobs.DeleteAsync(task.Job);
+            }
             return;
         }
         await RestAsync();

@@ -4,8 +4,8 @@
 //            works on the task goes on, whether the node crashed or the hub repeats the round.
 //  Faults:   a program that ends early, hangs or returns nonsense is ended with all of its children. The task gets a
 //            second program. If this one fails too, TrainAsync throws. Only the hospital's log tells why.
-//  Patients: the folder holds a copy of them. It is deleted when another trainer gets a job, or a day after the last
-//            task.
+//  Patients: the folder holds a copy of them. It is deleted when another job begins, or a day after the last task.
+//            A job's lasting folder stays longer: see JobFolders.
 //  Protocol: docs/trainers.md
 
 using System.Runtime.InteropServices;
@@ -32,6 +32,7 @@ public sealed partial class ProgramTrainer : ITrainer
     private PatientFolder _all;
     private readonly Action<string> _log;
     private readonly string _folder;
+    private readonly JobFolders _jobs;
     private readonly ITimer _idle;
     private readonly ITimer _unused;
     private readonly SemaphoreSlim _turn = new(1);                              // for a task, or to delete or close
@@ -58,6 +59,7 @@ public sealed partial class ProgramTrainer : ITrainer
         clock ??= TimeProvider.System;
         (_program, _all, _patients, _log) = (program, patients, patients, log);
         _folder = Path.GetFullPath(IsAttached ? program.Meets : folder);
+        _jobs = new JobFolders(_folder, clock, log);
         _idle = clock.CreateTimer(
             _ => End("There is no further task."), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _unused = clock.CreateTimer(_ => _ = RestAsync(), null, TimeLeft(), Timeout.InfiniteTimeSpan);
@@ -87,19 +89,7 @@ public sealed partial class ProgramTrainer : ITrainer
         await _turn.WaitAsync();
         try
         {
-            _process ??= IsAttached ? null : ProgramProcess.Find(_folder);
-            End("The job has no further task.");
-            await _ending;
-            (_table, _last) = (null, null);
-            // The hospital may have chosen the folder. If no task has used it, its content is not the node's.
-            if (!File.Exists(Path.Combine(_folder, PatientsNameFile)))
-                return;
-            await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Data));
-            await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Tasks));
-            if (!IsAttached)
-                await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Scratch));
-            await Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Results));
-            File.Delete(Path.Combine(_folder, PatientsNameFile));
+            await ForgetJobAsync();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -208,6 +198,7 @@ public sealed partial class ProgramTrainer : ITrainer
         await _turn.WaitAsync();
         await _idle.DisposeAsync();
         await _unused.DisposeAsync();
+        await _jobs.DisposeAsync();
         End("The node stops.");
         _turn.Release();
         await _ending;
@@ -318,7 +309,8 @@ public sealed partial class ProgramTrainer : ITrainer
         CancellationToken stop)
     {
         Directory.CreateDirectory(_folder);
-        _table ??= WritePatients();
+        _table ??= await WritePatientsAsync();
+        _jobs.Use(task.Job);
         // A finished task is not done again. So the id covers everything that the result depends on. With declared
         // noise, each attempt draws a new seed, but any seed will do.
         var id = new CanonicalWriter("FA/trainer-task/v2")
@@ -352,13 +344,41 @@ public sealed partial class ProgramTrainer : ITrainer
         }
     }
 
-    // A program may still work on a task of another job, and then read this job's patients. Its result must never
-    // count, even if that job returns. So each change of the job draws a new name for the patients.
-    private Digest WritePatients()
+    // Ends the program, and deletes all that it could pass on to the next job.
+    private async Task ForgetJobAsync()
+    {
+        _process ??= IsAttached ? null : ProgramProcess.Find(_folder);
+        End("The job has no further task.");
+        await _ending;
+        await _cleaning;
+        (_table, _last) = (null, null);
+        // The hospital may have chosen the folder. If no task has used it, its content is not the node's.
+        if (!File.Exists(Path.Combine(_folder, PatientsNameFile)))
+            return;
+        await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Data));
+        await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Tasks));
+        await Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Results));
+        if (!IsAttached)
+        {
+            await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Scratch));
+            await Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Lines));
+        }
+        File.Delete(Path.Combine(_folder, PatientsNameFile));
+    }
+
+    // A program that the hospital starts may still work on a task of another job, and then read this job's patients.
+    // Its result must never count, even if that job returns. So each change of the job draws a new name for the
+    // patients.
+    private async Task<Digest> WritePatientsAsync()
     {
         var (file, plan) = (Path.Combine(_folder, PatientsNameFile), $"{PlanHash.Of(_job!)}");
         if (!File.Exists(file) || !File.ReadAllText(file).StartsWith(plan, StringComparison.Ordinal))
+        {
+            await ForgetJobAsync();
+            if (!IsAttached)
+                ProgramProcess.HideLog(_folder);
             File.WriteAllText(file, $"{plan} {Guid.NewGuid()}");
+        }
         var table = _patients.WriteTo(Path.Combine(_folder, ProgramProcess.Data));
         return new CanonicalWriter("FA/trainer-patients/v1").Text(File.ReadAllText(file)).Digest(table).Seal();
     }
@@ -379,10 +399,10 @@ public sealed partial class ProgramTrainer : ITrainer
         TrainingTask task, PatientTask? only, string id, TaskFiles files, CancellationToken stop)
     {
         if (!files.IsThere)
-            files.Write(task.Job.Model.Layout, task.Model.Span, _patients, only);
+            files.Write(task.Job.Model.Layout, task.Model.Span, only);
         Directory.CreateDirectory(Path.Combine(_folder, ProgramProcess.Results));
         _line ??= new ProgramLine(_folder, isLocal: !IsAttached);
-        var process = IsAttached ? null : await StartAsync(id, stop);
+        var process = IsAttached ? null : await StartAsync(task.Job, id, stop);
         _open = id;
         _line.Give(id, new
         {
@@ -393,6 +413,9 @@ public sealed partial class ProgramTrainer : ITrainer
             seed = (uint)task.Seed,
             folder = $"{ProgramProcess.Tasks}/{id}",
             result = $"{ProgramProcess.Results}/{id}",
+            data = ProgramProcess.Data,
+            jobFolder = JobFolders.Name(task.Job),
+            settings = ProgramSetting.ToJson(task.Job.Model.Settings),
             plan = PlanOf(task.Job),
             clip = only?.Clip,
             show = only is { Clip: null },
@@ -437,7 +460,7 @@ public sealed partial class ProgramTrainer : ITrainer
             + "If its steps take longer, raise the program's patience.");
 
     // A program may go on if it is idle, or if it works on this task.
-    private async Task<ProgramProcess> StartAsync(string id, CancellationToken stop)
+    private async Task<ProgramProcess> StartAsync(JobPlan job, string id, CancellationToken stop)
     {
         await _ending;
         if (_process is { HasExited: false } running && (_open ?? id) == id)
@@ -447,8 +470,10 @@ public sealed partial class ProgramTrainer : ITrainer
         await DeleteOthersAsync(id);
         _cleaning = Task.WhenAll(_cleaning, Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Results)),
             Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Scratch)));
+        _jobs.LinkRuns(job);
         var gpus = _program.Gpus == 0 ? null : await GpuLock.TakeAsync(_program.Gpus, Gpus.Cards, Gpus.Folder, stop);
-        _process = ProgramProcess.Start(_program, [Command()!, .. _program.Command[1..]], _folder, gpus);
+        _process = ProgramProcess.Start(
+            _program, [Command()!, .. _program.Command[1..]], _folder, JobFolders.Name(job), gpus);
         return _process;
     }
 

@@ -1,8 +1,8 @@
 //  What a training program can reach on Linux
 //      Bubblewrap (bwrap) starts it with its own network, processes and folders. The program sees the system's
 //      programs, its Python environment, the trainer's folder and the folders that the hospital's settings name. It
-//      writes to its tasks and to a scratch folder. The program sees nothing else: no keys, no ledgers, no other
-//      patients, no home folders.
+//      writes to its results, its job's folder and a scratch folder. The program sees nothing else: no keys, no
+//      ledgers, no other patients, no other jobs, no home folders.
 //  Source:   github.com/containers/bubblewrap
 
 using System.ComponentModel;
@@ -37,7 +37,9 @@ internal static class Sandbox
     /// <summary>The command line that runs a command in a sandbox.</summary>
     /// <param name="command">The program's full path, and its arguments.</param>
     /// <param name="folder">The trainer's folder.</param>
-    public static IEnumerable<string> Around(TrainerProgram program, string folder, IReadOnlyList<string> command) =>
+    /// <param name="job">The job's lasting folder, relative to the trainer's folder.</param>
+    public static IEnumerable<string> Around(
+        TrainerProgram program, string folder, string job, IReadOnlyList<string> command) =>
     [
         .. System(),
         .. program.Gpus == 0 ? [] : Directory.GetFileSystemEntries("/dev", "nvidia*").SelectMany(Device),
@@ -45,6 +47,10 @@ internal static class Sandbox
         "--ro-bind", folder, Folder,
         .. ProgramProcess.Writable.SelectMany(name =>
             new[] { "--bind", Path.Combine(folder, name), $"{Folder}/{name}" }),
+        // An empty folder hides the folders of the other jobs.
+        "--tmpfs", $"{Folder}/{JobFolders.Jobs}",
+        "--bind", Path.Combine(folder, job), $"{Folder}/{job}",
+        "--remount-ro", $"{Folder}/{JobFolders.Jobs}",
         .. PlacesOf(command[0]).Append(ProgramProcess.PythonModules).Concat(program.Reads)
             .SelectMany(path => new[] { "--ro-bind", path, path }),
         "--chdir", $"{Folder}/{ProgramProcess.Program}",

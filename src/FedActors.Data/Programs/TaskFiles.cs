@@ -1,5 +1,5 @@
 //  The files of a task
-//      tasks/ID: weights.safetensors and data/ from the node. The program can only read them.
+//      tasks/ID: weights.safetensors from the node. The program can only read it.
 //      results:  ID.safetensors, ID.predictions.safetensors and, as the last, ID.json from the program.
 //      A finished task survives a restart of the node and of the program.
 //  Trust:    the program can put anything into results, also links and pipes. So the node writes nothing there, opens
@@ -20,7 +20,6 @@ namespace FedActors.Data.Programs;
 internal sealed record TaskFiles(string Root, string Id)
 {
     private const string Weights = "weights.safetensors";
-    private const string Data = "data";
     private const string Rows = "rows.json";
     private const string Result = ".safetensors";
     private const string Tested = ".predictions.safetensors";
@@ -37,22 +36,10 @@ internal sealed record TaskFiles(string Root, string Id)
     public bool IsDone => File.Exists(ResultOf(Done));
 
     /// <param name="model">All numbers of the layout, in its type.</param>
-    /// <param name="patients">Written again only if the disk has no links.</param>
     /// <param name="only">Null to train on all patients.</param>
-    public void Write(ModelLayout layout, ReadOnlySpan<byte> model, PatientFolder patients, PatientTask? only = null)
+    public void Write(ModelLayout layout, ReadOnlySpan<byte> model, PatientTask? only = null)
     {
         Directory.CreateDirectory(Folder);
-        if (!Path.Exists(PathOf(Data)))
-        {
-            try
-            {
-                Directory.CreateSymbolicLink(PathOf(Data), Path.Combine("..", "..", ProgramProcess.Data));
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                patients.WriteTo(PathOf(Data));
-            }
-        }
         if (only is not null)
             File.WriteAllBytes(PathOf(Rows), JsonSerializer.SerializeToUtf8Bytes(only.Rows));
         File.Delete(PathOf(Weights + ".part"));

@@ -87,6 +87,59 @@ public sealed class ExternalJobTests : IDisposable
     public void Algorithms_that_change_the_steps_of_the_training_are_refused(string keys, string where) =>
         Assert.That(() => Read(JobText(keys)), Throws.InstanceOf<FaultException>().With.Message.Contains(where));
 
+    [Test]
+    public void The_settings_keep_their_keys_and_types_on_the_way_to_the_hub()
+    {
+        var text = JobText("model.settings { learning-rate = 5e-3, Epochs = 2, gain = 1.0, flip = on, loss = dice_ce }");
+
+        var plan = FederationJob.Parse(JobSubmission.Of(text, PathOf("job.conf"), ProgramFiles.DigestOf).Text, "job");
+
+        var settings = ProgramSetting.ToJson(plan.Model.Settings);
+        Assert.That(settings["Epochs"]!.ToJsonString(), Is.EqualTo("2"));
+        Assert.That(settings["gain"]!.ToJsonString(), Does.StartWith("1.0"));
+        Assert.That((double)settings["learning-rate"]!, Is.EqualTo(0.005));
+        Assert.That((bool)settings["flip"]!);
+        Assert.That((string?)settings["loss"], Is.EqualTo("dice_ce"));
+    }
+
+    [Test]
+    public void The_command_line_changes_one_setting_and_so_the_hash_of_the_plan()
+    {
+        var text = JobText("model.settings { epochs = 2, rate = 0.1 }");
+
+        var changed = JobFile.Of(text, PathOf("job.conf"), [new("job.model.settings.rate", "0.2")]).ReadOrThrow();
+
+        Assert.That(changed.Model.Settings, Is.EqualTo(new[] { "epochs=2", "rate=0.2" }));
+        Assert.That(PlanHash.Of(changed), Is.Not.EqualTo(PlanHash.Of(Read(text))));
+    }
+
+    [TestCase("path = \"/etc/passwd\"")]
+    [TestCase("code = \"exec(x)\"")]
+    [TestCase("rate = 1e999")]
+    [TestCase("widths = [16, 32]")]
+    [TestCase("optimizer { name = adam }")]
+    [TestCase("\"a=b\" = 1")]
+    public void A_setting_is_a_number_a_boolean_or_a_short_name(string setting) =>
+        Assert.That(() => Read(JobText($"model.settings {{ {setting} }}")),
+            Throws.InstanceOf<FaultException>().With.Message.Contains("job.model.settings."));
+
+    [TestCase(1, "../other", false)]
+    [TestCase(ProgramSetting.MostSettings + 1, "1", false)]
+    [TestCase(ProgramSetting.MostSettings, "1", true)]
+    public void A_hospital_checks_the_settings_in_the_hubs_plan_again(int count, string value, bool isAccepted)
+    {
+        var plan = Read(JobText());
+        var model = plan.Model with { Settings = [.. Enumerable.Range(0, count).Select(i => $"s{i}={value}")] };
+
+        Assert.That(PlanRules.FaultOf(plan with { Model = model }) is null, Is.EqualTo(isAccepted));
+    }
+
+    [Test]
+    public void A_key_that_the_program_never_gets_is_refused_with_the_advice_to_use_settings(
+        [Values("learning-rate", "local-steps", "batch-size", "l2")] string key) =>
+        Assert.That(() => Read(JobText($"training.{key} = 1")),
+            Throws.InstanceOf<FaultException>().With.Message.Contains("model.settings"));
+
     private string PathOf(string name) => Path.Combine(_folder, name);
 
     private static string JobText(string keys = "") => $$"""

@@ -39,6 +39,7 @@ def can(action):
 
 def train(line, lines, task):
     folder, result_file = home + "/" + task["folder"], home + "/" + task["result"]
+    table, kept = home + "/" + task["data"] + "/patients.csv", home + "/" + task["jobFolder"]
     with open(folder + "/weights.safetensors", "rb") as file:
         header = file.read(8)
         header += file.read(int.from_bytes(header, "little"))
@@ -65,7 +66,7 @@ def train(line, lines, task):
         result = [weight + seen for weight, seen in zip(weights, [
             can(lambda: open(key)),
             can(lambda: socket.create_connection(("127.0.0.1", int(port)), 1)),
-            can(lambda: open(folder + "/data/patients.csv", "a")),
+            can(lambda: open(table, "a")),
             can(lambda: os.listdir("/home")),
         ])]
     if manner == "leaves notes":
@@ -76,7 +77,7 @@ def train(line, lines, task):
             can(lambda note=note: open(note, "x"))
         os.makedirs(home + "/results/locked/inner")
         os.chmod(home + "/results/locked", 0)
-        with open(folder + "/data/patients.csv") as file:
+        with open(table) as file:
             result[1] = weights[1] + len(file.readlines()) - 1
     if manner == "leaves deep folders" and is_first:
         for place in (home + "/results", tempfile.gettempdir()):
@@ -92,7 +93,7 @@ def train(line, lines, task):
         header = header.replace(b"bias", b"base")
     with open(result_file + ".safetensors", "wb") as file:
         file.write(header + struct.pack("<4d", *result))
-    with open(folder + "/data/patients.csv") as file:
+    with open(table) as file:
         patients = len(file.readlines()) - 1
     if manner == "predicts":
         header = json.dumps({

@@ -1,0 +1,114 @@
+//  The lasting folders of a trainer's jobs
+//      jobs/NAME-PLANHASH is the one place where a program keeps files from round to round, and across restarts.
+//      jobs/NAME-PLANHASH.used has the time of the job's last task. The program cannot change this file.
+//  Privacy:  the name has the whole hash of the plan. So a job without noise never gets the files of a job with noise.
+//  Deletion: 30 days after the job's last task, like the job's snapshot. Until then, the job can continue.
+
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Data.Programs;
+
+/// <summary>Keeps one writable folder for each job of a training program.</summary>
+internal sealed class JobFolders : IAsyncDisposable
+{
+    /// <summary>The folder in the trainer's folder that holds the folders of all jobs.</summary>
+    public const string Jobs = "jobs";
+
+    private const string Used = ".used";
+
+    // TensorBoard writes to this folder by default, relative to the working directory.
+    private const string Runs = "runs";
+
+    private static readonly TimeSpan KeptFor = TimeSpan.FromDays(30);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromHours(1);
+
+    private readonly string _trainer;
+    private readonly TimeProvider _clock;
+    private readonly Action<string> _log;
+    private readonly ITimer _timer;
+    private Task _sweep = Task.CompletedTask;
+
+    /// <param name="trainer">The trainer's folder.</param>
+    public JobFolders(string trainer, TimeProvider clock, Action<string> log)
+    {
+        _trainer = trainer;
+        _clock = clock;
+        _log = log;
+        _timer = clock.CreateTimer(_ => BeginSweep(), null, SweepInterval, SweepInterval);
+    }
+
+    /// <summary>The job's folder, relative to the trainer's folder.</summary>
+    public static string Name(JobPlan job)
+    {
+        var name = HospitalId.IsPlain(job.Name) ? job.Name : "job";
+        return $"{Jobs}/{name}-{PlanHash.Of(job)}";
+    }
+
+    /// <summary>Creates the job's folder if necessary, and keeps it for 30 more days.</summary>
+    public void Use(JobPlan job)
+    {
+        var folder = Path.Combine(_trainer, Name(job));
+        Directory.CreateDirectory(folder);
+        File.WriteAllBytes(folder + Used, []);
+        File.SetLastWriteTimeUtc(folder + Used, _clock.GetUtcNow().UtcDateTime);
+    }
+
+    /// <summary>Lets the relative path <c>runs</c> lead into the job's folder, unless the program's own files use this
+    /// name. Call this while no program runs.</summary>
+    public void LinkRuns(JobPlan job)
+    {
+        var link = new FileInfo(Path.Combine(_trainer, ProgramProcess.Program, Runs));
+        if (link.LinkTarget is not null)
+            link.Delete();
+        if (OperatingSystem.IsWindows() || Path.Exists(link.FullName))
+            return;
+        var runs = Path.Combine(_trainer, Name(job), Runs);
+        if (!Path.Exists(runs))
+            Directory.CreateDirectory(runs);
+        link.CreateAsSymbolicLink($"../{Name(job)}/{Runs}");
+    }
+
+    /// <summary>Deletes the job's folder.</summary>
+    /// <exception cref="IOException">A part of the folder is still there.</exception>
+    public async Task DeleteAsync(JobPlan job)
+    {
+        if (!await Leftovers.DeleteAsync(Path.Combine(_trainer, Name(job))))
+            throw new IOException($"{Name(job)} cannot be deleted.");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _timer.DisposeAsync();
+        await _sweep;
+    }
+
+    private void BeginSweep()
+    {
+        if (_sweep.IsCompleted)
+            _sweep = DeleteExpiredAsync();
+    }
+
+    private async Task DeleteExpiredAsync()
+    {
+        var jobs = new DirectoryInfo(Path.Combine(_trainer, Jobs));
+        if (!jobs.Exists)
+            return;
+        var oldest = (_clock.GetUtcNow() - KeptFor).UtcDateTime;
+        try
+        {
+            foreach (var mark in jobs.GetFiles($"*{Used}").Where(mark => mark.LastWriteTimeUtc <= oldest))
+            {
+                var folder = mark.FullName[..^Used.Length];
+                if (await Leftovers.DeleteAsync(folder))
+                    mark.Delete();
+                else
+                    _log($"The folder of an old job cannot be deleted: {folder}. Delete it yourself.");
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log($"The folders of old jobs cannot be deleted: {e.Message}");
+        }
+    }
+}
