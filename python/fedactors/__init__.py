@@ -63,19 +63,25 @@ def send(
     loss: Optional[float] = None,
     predictions: Any = None,
     outcomes: Any = None,
+    metrics: Optional[Mapping[str, Any]] = None,
+    pictures: Optional[Mapping[str, bytes]] = None,
 ) -> None:
     """Gives the task's result to the node.
 
     :param weights: The trained weights, with the names and shapes that ``init`` had.
     :param patients: On how many patients the script trained.
     :param loss: The mean training loss.
-    :param predictions: What the *received* model predicts for each patient with ``held_out`` = 1, before training. One
-        number a patient; for a yes/no outcome, the probability of yes.
-    :param outcomes: The truth for the same patients, in the same order.
+    :param predictions: What the *received* model predicts for each row with ``held_out`` = 1, before training: the
+        probability of yes, a number in the target's unit, or one probability for each of ``task.classes``.
+    :param outcomes: The truth for the same rows: 0 or 1, a number, the index of the class, or 0 or 1 for each label.
+    :param metrics: Name -> one value for each held-out patient, for the *received* model. NaN leaves a patient out. A
+        single number counts as the mean of all, and gives no interval. Only the metrics that the job declares leave
+        the hospital.
+    :param pictures: Caption -> the content of a PNG file. They are ignored unless ``task.wants_pictures``.
     :raises ValueError: a name or a shape is wrong, a number is not finite, or a prediction is not a probability. The
         task stays open.
     """
-    _begun().send(weights, patients, loss, predictions, outcomes)
+    _begun().send(weights, patients, loss, predictions, outcomes, metrics or {}, pictures or {})
 
 
 def progress(done: int, total: Optional[int] = None) -> None:

@@ -43,6 +43,9 @@ class Alone:
             facts.append(f"loss {result.loss:.4f}")
         if result.predictions is not None:
             facts.append(f"{len(result.predictions)} predictions")
+        for name, values in result.metrics.items():
+            known = values[~np.isnan(values)]
+            facts.append(f"{name} {known.mean():.4f}" if known.size > 0 else f"no value of {name}")
         print(f"fedactors: one round without a node: {', '.join(facts)}. Start weights: {START}", file=sys.stderr)
 
     def close(self) -> None:

@@ -1,12 +1,13 @@
 from __future__ import annotations
 
+import base64
 import json
 import logging
 import os
 import threading
 import time
 from pathlib import Path
-from typing import Any, Optional, Tuple
+from typing import Any, Mapping, Optional, Tuple
 
 import numpy as np
 
@@ -81,6 +82,8 @@ class Node:
                 job=task["job"],
                 settings=task["settings"],
                 folder=self._folder / task["jobFolder"],
+                classes=tuple(task.get("classes", ())),
+                wants_pictures=task.get("show", False),
             )
 
     def progress(self, done: int, total: Optional[int]) -> None:
@@ -98,6 +101,11 @@ class Node:
             if result.predictions is not None and result.outcomes is not None:
                 tested = {"predictions": result.predictions, "outcomes": result.outcomes}
                 safetensors.write(self._result(task, ".predictions.safetensors"), tested, np.float64)
+            if result.metrics:
+                safetensors.write(self._result(task, ".metrics.safetensors"), result.metrics, np.float64)
+            if task.get("show"):
+                with safetensors.replaced(self._result(task, ".images.json")) as file:
+                    file.write(_encode_pictures(result.pictures))
             with safetensors.replaced(self._result(task, ".json")) as file:
                 file.write(json.dumps(message).encode())
         except FileNotFoundError:
@@ -187,3 +195,8 @@ class Node:
     def _say(self, message: Message) -> None:
         with self._speaking:
             self._line.send(message)
+
+
+def _encode_pictures(pictures: Mapping[str, bytes]) -> bytes:
+    entries = [{"caption": caption, "image": base64.b64encode(png).decode()} for caption, png in pictures.items()]
+    return json.dumps(entries).encode()

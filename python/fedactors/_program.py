@@ -47,20 +47,31 @@ class Program:
     def progress(self, done: int, total: Optional[int]) -> None:
         self._node.progress(done, total)
 
-    def send(self, weights: Mapping[str, Any], patients: int, loss: Any, predictions: Any, outcomes: Any) -> None:
+    def send(
+        self,
+        weights: Mapping[str, Any],
+        patients: int,
+        loss: Any,
+        predictions: Any,
+        outcomes: Any,
+        metrics: Mapping[str, Any],
+        pictures: Mapping[str, bytes],
+    ) -> None:
         if self._open is None:
             raise RuntimeError("There is no task to answer: call fedactors.receive() first.")
         if (predictions is None) != (outcomes is None):
             raise ValueError("Send predictions and outcomes together.")
-        p, y = (None if values is None else _one_a_patient(values) for values in (predictions, outcomes))
+        p, y = (None if values is None else _to_numbers(values) for values in (predictions, outcomes))
         if p is not None and y is not None:
             _check_predictions(p, y)
+        measured = {name: _read_metric(name, values) for name, values in metrics.items()}
+        drawn = {str(caption): _check_picture(png) for caption, png in pictures.items()}
         trained = self._layout.split(weights)
         for name, array in trained.items():
             if not np.isfinite(array).all():
                 raise ValueError(f"{name} contains NaN or infinity. Perhaps the learning rate is too high.")
         known = None if loss is None or not math.isfinite(loss) else float(loss)  # JSON has no infinity
-        self._node.finish(Result(trained, int(patients), known, p, y))
+        self._node.finish(Result(trained, int(patients), known, p, y, measured, drawn))
         self._open = None
 
     def close(self) -> None:
@@ -68,6 +79,11 @@ class Program:
 
 
 def _check_predictions(predictions: np.ndarray, outcomes: np.ndarray) -> None:
+    if predictions.ndim not in (1, 2) or outcomes.ndim not in (1, 2):
+        raise ValueError(
+            f"Predictions have the shape {predictions.shape}, and outcomes {outcomes.shape}. Send one number for each "
+            "held-out row, or one for each class or label. For masks, compute a metric such as Dice."
+        )
     if len(predictions) != len(outcomes):
         raise ValueError(f"There are {len(predictions)} predictions but {len(outcomes)} outcomes.")
     for what, numbers in (("predictions", predictions), ("outcomes", outcomes)):
@@ -75,8 +91,23 @@ def _check_predictions(predictions: np.ndarray, outcomes: np.ndarray) -> None:
             raise ValueError(f"The {what} contain NaN or infinity.")
 
 
-def _one_a_patient(values: Any) -> np.ndarray:
-    array = to_array(values).astype(np.float64)
+def _to_numbers(values: Any) -> np.ndarray:
+    if isinstance(values, (list, tuple)):  # its items may be tensors on a GPU
+        values = [to_array(value) for value in values]
+    return to_array(values).astype(np.float64)
+
+
+def _read_metric(name: str, values: Any) -> np.ndarray:
+    """Returns one value for each patient, or one mean with the shape ()."""
+    array = _to_numbers(values)
+    if array.ndim == 0:
+        return array
     if array.size != len(array):
-        raise ValueError(f"Predictions and outcomes are one number a patient, not an array of the shape {array.shape}.")
+        raise ValueError(f"The metric {name} has the shape {array.shape}. Send one number for each held-out patient.")
     return array.reshape(-1)
+
+
+def _check_picture(png: Any) -> bytes:
+    if not isinstance(png, bytes) or not png.startswith(b"\x89PNG"):
+        raise ValueError("A picture is the content of a PNG file, as bytes.")
+    return png

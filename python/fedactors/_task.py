@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Dict, Optional, Union
+from typing import Dict, Optional, Tuple, Union
 
 import numpy as np
 
@@ -19,7 +19,7 @@ class Task:
     is the same in every round. Read the table anew for each task: the patients can differ."""
 
     round: int
-    """Rounds count from 1."""
+    """Rounds count from 1. In round 0, the script only tests the model, and need not train."""
 
     seed: int
     """Seeds the script's random numbers, so that a repeated task gives the same result. Below 2**32."""
@@ -34,6 +34,12 @@ class Task:
     """A writable folder for caches, checkpoints and curves. It lasts for all rounds of this job, also across restarts.
     It is temporary if the script runs alone, or if the job trains on groups of patients."""
 
+    classes: Tuple[str, ...] = ()
+    """The target's classes or labels, in the order of their numbers. Empty for other targets."""
+
+    wants_pictures: bool = False
+    """Whether ``send`` passes pictures on. Only a simulation asks for them, once, for its report."""
+
 
 @dataclass(frozen=True)
 class Result:
@@ -44,3 +50,5 @@ class Result:
     loss: Optional[float]
     predictions: Optional[np.ndarray]
     outcomes: Optional[np.ndarray]
+    metrics: Dict[str, np.ndarray]
+    pictures: Dict[str, bytes]

@@ -19,6 +19,7 @@ from PIL import Image
 from torch.nn import functional
 
 BACKGROUND = 20  # darker greys lie outside the head
+CROP = 2 / 3  # of a slice's width and height; training on crops is twice as fast
 TRUE_COLOUR = (0, 200, 255)
 PREDICTED_COLOUR = (255, 140, 0)
 
@@ -31,15 +32,16 @@ class Patient:
 
 
 def build():
-    return UNet(2, 3, 1, channels=(12, 24, 48, 96), strides=(2, 2, 2), num_res_units=1, norm="batch")
+    model = UNet(2, 3, 1, channels=(16, 32, 64, 64), strides=(2, 2, 2), act="relu", norm="batch")
+    torch.nn.init.constant_(model.model[-1].conv.bias, -3)  # few pixels are tumour
+    return model.to(memory_format=torch.channels_last)
 
 
-@functools.cache  # task.data has the same path and the same patients in every round of a job
-def read_patients(folder, job):
+@functools.lru_cache(1)  # the images are read again only for another job or table
+def read_patients(folder, job, table):
     slices = {}
-    with open(folder / "patients.csv", newline="", encoding="utf-8") as file:
-        for row in csv.DictReader(file):
-            slices.setdefault(row["patient"], []).append(row)
+    for row in csv.DictReader(io.StringIO(table)):
+        slices.setdefault(row["patient"], []).append(row)
     return [read_patient(folder, rows) for rows in slices.values()]
 
 
@@ -84,11 +86,11 @@ def shuffle(numbers):
 
 
 def augment(images, masks):
-    """Mirrors, turns, zooms and shifts each image with its mask, and changes its contrast."""
-    count = len(images)
-    moves = torch.eye(2, 3) + 0.08 * torch.randn(count, 2, 3)
+    """Mirrors, turns, zooms and crops each image with its mask, and changes its contrast."""
+    count, _, size, _ = images.shape
+    moves = CROP * torch.eye(2, 3) + torch.tensor([0.06, 0.06, 0.1]) * torch.randn(count, 2, 3)
     moves[torch.rand(count) < 0.5, :, 0] *= -1
-    grid = functional.affine_grid(moves, images.shape, align_corners=False)
+    grid = functional.affine_grid(moves, [count, 1, round(CROP * size), round(CROP * size)], align_corners=False)
     both = functional.grid_sample(torch.cat([images, masks], 1), grid, padding_mode="border", align_corners=False)
     contrast = 1 + 0.15 * torch.randn(count, 1, 1, 1)
     return both[:, :3] * contrast, both[:, 3:]
@@ -170,7 +172,7 @@ def main():
         task = fa.receive()
         torch.manual_seed(task.seed)
         model.load_state_dict(to_torch(task.weights))
-        patients = read_patients(task.data, task.job)
+        patients = read_patients(task.data, task.job, (task.data / "patients.csv").read_text("utf-8"))
         trained = [patient for patient in patients if not patient.is_held_out]
         tested = [patient for patient in patients if patient.is_held_out]
 
