@@ -57,7 +57,7 @@ public sealed partial class HospitalAgent
         {
             // Signatures name the plan's start. They count only once the offered model is known to be that start.
             (_unchecked, _unproven) = (offer, null);
-            _masker.Value.Tell(new MaskingWorker.CheckStart(offer, round, _models));
+            _masker.Value.Tell(new MaskingWorker.CheckStart(offer, round, _models, _site.AllowsStart));
         }
         else
             AskOthers(offer, claim);
@@ -77,7 +77,7 @@ public sealed partial class HospitalAgent
         _unchecked = null;
         if (!start.IsRight)
             DeclineModel(offer, "The first model is not the one that the plan names.");
-        else if (offer.Plan.Start is { } named && !_site.Starts.Contains(named)
+        else if (offer.Plan.Start is { } named && !start.IsAllowed
             && !_ledger.Models.Supports(ModelClaim.OfStart(named)))
             AskOthers(offer, ModelClaim.OfStart(named));
         else
@@ -107,8 +107,8 @@ public sealed partial class HospitalAgent
             TrainFromNowOn(offer, round);
         else if (offer is { Id.Round: 1, Plan.Start: { } weights })
             DeclineModel(offer, $"This hospital does not know the job's start weights, whose SHA-256 is {weights}. "
-                + "Name their file as start beside the trainer's command, or add the hash to the policy's "
-                + "allowed-starts.");
+                + "Name their file as start beside the trainer's command; the node needs no restart for this. "
+                + "Or add the hash to the policy's allowed-starts, and restart the node.");
         else
             DeclineModel(offer, $"This hospital does not know the model of this round. {needed} hospitals that "
                 + $"computed the model must sign it, and {signers} did.");

@@ -166,7 +166,8 @@ public sealed partial class HospitalAgent
                 OnNextModel(new MaskingWorker.NextModelComputed(follow.Offer.Id, null));
                 break;
             case MaskingWorker.CheckStart check:
-                OnStartChecked(new MaskingWorker.StartChecked(check.Offer, check.Round, IsRight: false));
+                OnStartChecked(
+                    new MaskingWorker.StartChecked(check.Offer, check.Round, IsRight: false, IsAllowed: false));
                 break;
             case MaskingWorker.SessionStep step:
                 var isOfThisAttempt = ReferenceEquals(step.Masking, _masking);

@@ -48,11 +48,14 @@ public sealed class MaskingWorker : ReceiveActor
     public sealed record NextModelComputed(RoundId Id, StateName? Next) : INoSerializationVerificationNeeded;
 
     /// <summary>Agent → worker. May the job start from this model?</summary>
-    public sealed record CheckStart(RoundProtocol.RoundOffered Offer, RoundTask Round, ModelCache Models)
+    /// <param name="Allows">Whether the hospital allows the start weights with this SHA-256.</param>
+    public sealed record CheckStart(
+        RoundProtocol.RoundOffered Offer, RoundTask Round, ModelCache Models, Func<Digest, bool> Allows)
         : INoSerializationVerificationNeeded;
 
     /// <summary>Worker → agent. The result of <see cref="AnalysisRun.IsStart"/>.</summary>
-    public sealed record StartChecked(RoundProtocol.RoundOffered Offer, RoundTask Round, bool IsRight)
+    /// <param name="IsAllowed">Whether the plan names start weights that the hospital allows.</param>
+    public sealed record StartChecked(RoundProtocol.RoundOffered Offer, RoundTask Round, bool IsRight, bool IsAllowed)
         : INoSerializationVerificationNeeded;
 
     /// <summary>Worker → agent. An unforeseen exception. The agent owns session and update again.</summary>
@@ -65,7 +68,8 @@ public sealed class MaskingWorker : ReceiveActor
         Receive<Share>(task => Sender.Tell(new Stepped(task.Masking, task.Update, task.Masking.Receive(task.Roster))));
         Receive<Seal>(task => Sender.Tell(MaskAndKeep(task)));
         Receive<CheckStart>(task => Sender.Tell(new StartChecked(task.Offer, task.Round,
-            task.Models.Trusts(ClaimOf(task.Offer)) || task.Round.Run.IsStart(task.Round.State))));
+            task.Models.Trusts(ClaimOf(task.Offer)) || task.Round.Run.IsStart(task.Round.State),
+            task.Offer.Plan.Start is { } start && task.Allows(start))));
         Receive<ComputeNextModel>(task =>
         {
             Sender.Tell(new NextModelComputed(task.Offer.Id, NextOf(task)));

@@ -14,9 +14,9 @@ namespace FedActors.Data;
 /// <summary>All trainers of a hospital's node. The job says which one trains.</summary>
 /// <param name="tables">For the models that FedActors trains.</param>
 /// <param name="programs">The hospital's own programs, by name.</param>
-/// <param name="log">The hospital's own log.</param>
+/// <param name="settings">Describes the programs, and has the hospital's own log.</param>
 public sealed class HospitalTrainers(
-    TabularTrainer tables, ImmutableSortedDictionary<string, ProgramTrainer> programs, Action<string> log)
+    TabularTrainer tables, ImmutableSortedDictionary<string, ProgramTrainer> programs, HospitalPrograms settings)
     : ITrainer, IClipsPatients, ITrainsGroups, ITrainsTables
 {
     private static readonly Records Nobody = new(new Table([], 0), [], []);
@@ -35,12 +35,12 @@ public sealed class HospitalTrainers(
     public static LoadedTrainer Load(
         ImmutableArray<DatasetPlan> datasets, HospitalPrograms programs, byte[] holdoutKey, SnapshotFolder snapshots)
     {
-        var (trainers, ofPrograms, starts) = Open(new TabularTrainer(Nobody, Nobody), programs, NoFiles);
+        var (trainers, ofPrograms) = Open(new TabularTrainer(Nobody, Nobody), programs, NoFiles);
         var store = new SnapshotStore(snapshots.Path, snapshots.Flush);
         var data = new HospitalDatasets(datasets, trainers, holdoutKey, store, programs.Log);
         var notes = new List<string>();
         var findings = datasets.Select(dataset => data.Check(dataset, notes)).ToImmutableArray();
-        return new LoadedTrainer(data, findings) { Notes = [.. notes, .. ofPrograms], Starts = starts };
+        return new LoadedTrainer(data, findings) { Notes = [.. notes, .. ofPrograms], HasStart = trainers.HasStart };
     }
 
     /// <summary>Frees the patients of the last job, before those of the next one are read.</summary>
@@ -58,24 +58,20 @@ public sealed class HospitalTrainers(
             program.Use(ofJob);
     }
 
-    /// <summary>The node's trainer, what its log should say, and the start weights among the programs' files.</summary>
+    /// <summary>The node's trainer, and what its log should say.</summary>
     /// <exception cref="FaultException">A file of a program cannot be read.</exception>
-    public static (HospitalTrainers Trainer, ImmutableArray<string> Notes, ImmutableArray<Digest> Starts) Open(
+    public static (HospitalTrainers Trainer, ImmutableArray<string> Notes) Open(
         TabularTrainer tables, HospitalPrograms programs, PatientFolder patients)
     {
         var all = programs.All.ToImmutableSortedDictionary(program => program.Name, program => new ProgramTrainer(
             program, patients, Path.Combine(programs.Folder, program.Name), programs.Log));
-        return (new HospitalTrainers(tables, all, programs.Log),
-            [
-                .. programs.All.Where(program => !program.Command.IsEmpty).Select(program =>
-                    (program.Files.IsEmpty
-                        ? $"The training program '{program.Name}' lists no files, so no SHA-256 identifies it. "
-                        : $"The files of the training program '{program.Name}' have the SHA-256 "
-                            + $"{ProgramFiles.DigestOf(program)}. ")
-                    + $"Its output goes to {Path.Combine(programs.Folder, program.Name, ProgramProcess.LogFile)}."),
-                .. all.Values.SelectMany(one => one.WhatIsNotEnforced()),
-            ],
-            [.. programs.All.Select(ProgramFiles.StartOf).OfType<Digest>()]);
+        // A hospital learns of unreadable start weights now, and not from its first job.
+        foreach (var program in programs.All)
+            _ = ProgramFiles.StartOf(program);
+        var descriptions = programs.All.Where(program => !program.Command.IsEmpty)
+            .SelectMany(program => Describe(program, programs.Folder));
+        return (new HospitalTrainers(tables, all, programs),
+            [.. descriptions, .. all.Values.SelectMany(one => one.WhatIsNotEnforced())]);
     }
 
     /// <inheritdoc />
@@ -92,6 +88,9 @@ public sealed class HospitalTrainers(
             : null;
         if (next is null)
             return new Readiness(TabularTrainer.NoProgram(job.Model), 0);
+        if (next is ProgramTrainer own && !own.HasAccepted(job)
+            && UseNewestSettings(own, job.Model.Trainer) is { } fault)
+            return new Readiness(fault, 0);
         // The node takes a network's result for a sum of clipped gradients. So the hub may not choose any program.
         if (job.Model.Network.Length > 0 && next is ProgramTrainer { TrainsNetworks: false })
             return new Readiness(new Fault(FaultNumber.HospitalUnfit,
@@ -104,8 +103,8 @@ public sealed class HospitalTrainers(
         if (job.Privacy.Groups is not null && next is ProgramTrainer trusted)
         {
             foreach (var sentence in trusted.WhatIsNotEnforced())
-                log($"Trainer trusted: the epsilon of '{job.Name}' holds only if the program keeps the groups apart. "
-                    + $"{sentence}");
+                settings.Log($"Trainer trusted: the epsilon of '{job.Name}' holds only if the program keeps the groups "
+                    + $"apart. {sentence}");
         }
         return await next.PrepareAsync(job, stop);
     }
@@ -133,5 +132,75 @@ public sealed class HospitalTrainers(
         foreach (var program in programs.Values)
             await program.DisposeAsync();
         await _tables.DisposeAsync();
+    }
+
+    private static IEnumerable<string> Describe(TrainerProgram program, string folder)
+    {
+        var output = $"Its output goes to {Path.Combine(folder, program.Name, ProgramProcess.LogFile)}.";
+        if (program.Files.IsEmpty)
+            yield return $"The training program '{program.Name}' lists no files, so no SHA-256 identifies it. {output}";
+        else
+        {
+            var version = ProgramFiles.DigestOf(program);
+            yield return $"The files of the training program '{program.Name}' have the SHA-256 {version}. {output}";
+            if (!program.Approves(version))
+                yield return $"The installed version of the training program '{program.Name}' is not approved, so no "
+                    + $"job runs it. {ProgramVersions.AdviseApproval(version)}";
+        }
+        yield return ProgramLimits.Describe(program);
+        if (Sandbox.DescribeGap(program) is { } gap)
+            yield return gap;
+    }
+
+    // The hub reads the fault, so only the hospital's log quotes the node file.
+    private Fault? UseNewestSettings(ProgramTrainer trainer, string name)
+    {
+        try
+        {
+            var program = settings.ReadAgain().FirstOrDefault(program => program.Name == name);
+            if (program is null)
+                return Refuse("The node file no longer has this trainer.");
+            if (!trainer.TryUse(program))
+                return Refuse("The trainer's key folder has changed. This change needs a restart of the node.");
+            return null;
+        }
+        catch (FaultException e)
+        {
+            return Refuse(e.Message);
+        }
+
+        Fault Refuse(string reason)
+        {
+            settings.Log($"New jobs cannot use the training program '{name}': {reason}");
+            return new Fault(FaultNumber.TrainerMissing,
+                $"This hospital cannot use its settings for the training program '{name}'.", "node.hospital.trainers",
+                "The hospital's log says why.");
+        }
+    }
+
+    private bool HasStart(Digest start)
+    {
+        try
+        {
+            return HasPrograms && settings.ReadAgain().Any(program => StartsFrom(program, start));
+        }
+        catch (FaultException e)
+        {
+            settings.Log($"New jobs cannot use the training programs: {e.Message}");
+            return false;
+        }
+    }
+
+    private bool StartsFrom(TrainerProgram program, Digest start)
+    {
+        try
+        {
+            return ProgramFiles.StartOf(program) == start;
+        }
+        catch (FaultException e)
+        {
+            settings.Log(e.Message);
+            return false;
+        }
     }
 }

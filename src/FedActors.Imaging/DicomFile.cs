@@ -45,6 +45,9 @@ internal sealed class DicomFile
     private const uint ModalityLut = 0x0028_3000, UnknownLength = uint.MaxValue;
     private const int Start = 132, DeepestSequence = 32;
 
+    // Scans shrink to about a third. A mask shrinks far more, so a small result is always allowed.
+    private const int LargestGrowth = 100, AlwaysUnpacked = 64 << 20;
+
     // Files with many frames may keep the window and the scale in sequences: those for all frames and for each frame,
     // and in them those of the window and of the scale.
     private static readonly uint[] OpenedSequences = [0x5200_9229, 0x5200_9230, 0x0028_9132, 0x0028_9145];
@@ -119,13 +122,29 @@ internal sealed class DicomFile
         : float.TryParse(text, CultureInfo.InvariantCulture, out var number) && float.IsFinite(number) ? number
         : float.NaN;
 
+    // Deflate can shrink data a thousandfold. So count the bytes first, and keep them only if they are few enough.
     private static byte[] Inflate(ReadOnlyMemory<byte> data)
     {
-        using var packed = new MemoryStream(data.ToArray());
-        using var deflate = new DeflateStream(packed, CompressionMode.Decompress);
-        using var whole = new MemoryStream();
-        deflate.CopyTo(whole);
-        return whole.ToArray();
+        var packed = data.ToArray();
+        var limit = Math.Clamp((long)LargestGrowth * packed.Length, AlwaysUnpacked, Array.MaxLength);
+        var whole = new byte[CountInflated(packed, limit)];
+        using var deflate = new DeflateStream(new MemoryStream(packed), CompressionMode.Decompress);
+        deflate.ReadExactly(whole);
+        return whole;
+    }
+
+    private static long CountInflated(byte[] packed, long limit)
+    {
+        using var deflate = new DeflateStream(new MemoryStream(packed), CompressionMode.Decompress);
+        var piece = new byte[1 << 16];
+        var length = 0L;
+        for (int read; (read = deflate.Read(piece)) > 0;)
+        {
+            length += read;
+            if (length > limit)
+                throw new InvalidDataException($"It unpacks to more than {limit >> 20:#,0} MB, too much for its size.");
+        }
+        return length;
     }
 
     /// <returns>False at the end of an item or sequence.</returns>

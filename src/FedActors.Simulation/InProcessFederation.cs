@@ -112,7 +112,7 @@ public sealed class InProcessFederation : IAsyncDisposable
             {
                 Analyses = analyses,
                 Privacy = privacy?.Of(hospital),
-                Starts = plan.Start is { } start ? [start] : [],
+                AllowsStart = start => start == plan.Start,
             };
             var started = system.ActorOf(HospitalAgent.Props(site, models, journal), $"hospital-{hospital.FileName}");
             hospitals.Attach(hospital, started);

@@ -27,6 +27,8 @@ internal sealed class SimulatedColumns
         _wanted = Preparation.Of(job.Model);
         _where = source.Where;
         _named = new(_wanted.ListColumns().Except([InputPlan.AllColumns]), StringComparer.OrdinalIgnoreCase);
+        if (IsDrafted && job.Model.IsUnknownProgram)
+            table = DeclareFiles(table, source);
         foreach (var name in _named)
             RequireUsable(name, table);
         var dictionary = IsDrafted ? Draft(table) : new DataDictionary(job.Dictionary);
@@ -48,8 +50,8 @@ internal sealed class SimulatedColumns
     /// <param name="notes">Receives what the user should know.</param>
     public DataDictionary Choose(Cohort cohort, bool trains, List<string> notes)
     {
-        var wanted = cohort.Table.Columns.Where(column => IsWanted(column.Name) || column.NamesFiles).ToList();
-        var free = wanted.FindAll(column => !_named.Contains(column.Name) && !column.NamesFiles);
+        var wanted = cohort.Table.Columns.Where(column => IsWanted(column.Name) || column.HoldsPaths).ToList();
+        var free = wanted.FindAll(column => !_named.Contains(column.Name) && !column.HoldsPaths);
         var before = notes.Count;
         foreach (var column in free.Where(column => _dictionary.Find(column.Name) is null))
         {
@@ -83,6 +85,13 @@ internal sealed class SimulatedColumns
     }
 
     private bool IsWanted(string column) => _named.Contains(column) || _wanted.TakesAllColumns;
+
+    // A program gets the files of each such column, for example images and their masks.
+    private Table DeclareFiles(Table table, PatientSource source)
+    {
+        var entries = FileColumns.Propose(table, source).Where(entry => !_wanted.Target.Columns.Contains(entry.Name));
+        return new DictionaryCheck(table, source).Apply(new DataDictionary(entries));
+    }
 
     private void RequireUsable(string name, Table table)
     {

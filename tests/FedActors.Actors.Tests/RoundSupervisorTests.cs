@@ -102,12 +102,12 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
         Open();
         _hospitals[Cohort[0]].FishForMessage<RoundProtocol.RoundOffered>(_ => true);
         _hospitals[Cohort[0]].Reply(
-            new RoundProtocol.Declined(Id, Cohort[0], DropReason.Failed, $"No.\nforged{new string('a', 1_000_000)}"));
+            new RoundProtocol.Declined(Id, Cohort[0], DropReason.Failed, $"No.\nforged\e[2J\u009b{new string('a', 1_000_000)}"));
         foreach (var hospital in Cohort[1..])
             Send(hospital);
 
         Assert.That(_coordinator.ExpectMsg<SupervisionProtocol.RoundEnded>().Dropped.Single().Detail,
-            Does.StartWith("No. forged").And.Length.EqualTo(PeerText.Longest));
+            Does.StartWith("No. forged [2J a").And.Length.EqualTo(PeerText.Longest));
     }
 
     [Test]

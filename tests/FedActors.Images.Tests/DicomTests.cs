@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using FedActors.Imaging;
 
 namespace FedActors.Images.Tests;
@@ -143,6 +144,17 @@ public sealed class DicomTests
     public void A_file_whose_number_of_frames_cannot_be_read_is_damaged() => Assert.That(
         () => Single(TestDicom.Row("MONOCHROME2", 1, 8, [50], (0x0028_0008, "IS", "many"))),
         Throws.TypeOf<InvalidDataException>().With.Message.Contain("number of frames"));
+
+    [Test]
+    public void A_small_file_that_unpacks_to_a_huge_one_is_refused()
+    {
+        using var file = new MemoryStream();
+        file.Write([.. new byte[128], .. "DICM"u8, .. TestDicom.Element(0x0002_0010, "UI", DicomSyntax.Deflated)]);
+        using (var deflate = new DeflateStream(file, CompressionLevel.Optimal, leaveOpen: true))
+            deflate.Write(new byte[65 << 20]);
+
+        Assert.That(() => Single(file.ToArray()), Throws.TypeOf<InvalidDataException>().With.Message.Contain("unpacks"));
+    }
 
     [Test]
     public void A_slope_may_have_a_decimal_comma_but_must_be_a_number()

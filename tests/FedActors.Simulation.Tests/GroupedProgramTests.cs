@@ -100,7 +100,8 @@ public sealed class GroupedProgramTests
             WriteProgram(federation.Office.PathOf(hospital));
             federation.WritePolicy(hospital, $"modes = [{mode}]");
             await federation.StartHospital(hospital, SmallFederation.PrivacySection
-                + $"\ntrainers.tiny {{ command = [{Python}, train.py], start = start.safetensors }}");
+                + $"\ntrainers.tiny {{ command = [{Python}, train.py], start = start.safetensors, "
+                + $"sha256 = [\"{ProgramHash.Compute("train.py", Script)}\"] }}");
         }
         var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);

@@ -81,11 +81,7 @@ public static class FederationJob
     private static JobFile OpenText(string text, string path)
     {
         var file = JobFile.Of(text, path, []);
-        if (file.NamesDictionary)
-            throw new FaultException(new Fault(FaultNumber.JobNotForFederation,
-                "The job names the file of its dictionary, but a hub reads no files of a job.",
-                $"{path}: job.dictionary",
-                "Send the job with 'fedactors job submit', or copy the section dictionary { ... } into the job."));
+        file.MayOpenFiles = false;
         return file;
     }
 

@@ -26,6 +26,10 @@ public sealed class JobFile
 
     private string Text { get; init; } = "";
 
+    /// <summary>Whether <see cref="Read"/> may open the files that the text names. A hub never does so for a submitted
+    /// job: the text comes from another machine.</summary>
+    internal bool MayOpenFiles { get; set; } = true;
+
     /// <summary>The path as it was given. Faults name this path.</summary>
     public string Path { get; }
 
@@ -312,10 +316,15 @@ public sealed class JobFile
             || IdleSettings.List(Of(Text, Path, []).Read([])).Any(idle => idle.Key == idleKey);
     }
 
-    private static ImmutableArray<DeclaredColumn> ReadDictionary(HoconReader job, List<Fault> faults)
+    private ImmutableArray<DeclaredColumn> ReadDictionary(HoconReader job, List<Fault> faults)
     {
         if (!job.Has(DictionaryFile.Key))
             return [];
+        if (!MayOpenFiles && !job.HasSection(DictionaryFile.Key))
+            throw new FaultException(new Fault(FaultNumber.JobNotForFederation,
+                "The job names the file of its dictionary, but a hub reads no files of a job.",
+                $"{Path}: job.dictionary",
+                "Send the job with 'fedactors job submit', or copy the section dictionary { ... } into the job."));
         try
         {
             return DictionaryFile.Locate(job)().Entries;
@@ -414,6 +423,10 @@ public sealed class JobFile
                     "Remove the key, and name the file with the start weights in start.");
             }
         }
+        else if (text.Length > 0 && !MayOpenFiles)
+            reader.Report(FaultNumber.JobNotForFederation,
+                "A hub reads no files of a job. It needs the SHA-256 of the start weights, and their tensors.", "start",
+                "Send the job with 'fedactors job submit', which adds both.");
         else if (text.Length > 0)
         {
             try

@@ -161,7 +161,7 @@ public static class NodeFile
                 PatientSection.ReadDatasets(reader.Section("datasets"), privacy is not null), privacy, cluster)
             {
                 Trainers = [.. reader.Section("trainers").Keys.Select(name =>
-                    TrainerSection.Read(reader.Section("trainers").Section(name), name))],
+                    TrainerSection.ReadForNode(reader.Section("trainers").Section(name), name))],
                 Management = ReadManagement(reader.Section("management")),
             };
             reader.Done();

@@ -11,6 +11,17 @@ namespace FedActors.Actors.Configuration;
 /// </summary>
 public static class TrainerSection
 {
+    private static readonly string[] OwnVariables = ["HOME", "TMPDIR", "CUDA_VISIBLE_DEVICES", "CUDA_DEVICE_ORDER"];
+
+    /// <summary>Reads a trainer of a hospital's node. The node runs only the versions that the section lists.</summary>
+    /// <inheritdoc cref="Read"/>
+    public static TrainerProgram ReadForNode(HoconReader reader, string name)
+    {
+        var program = Read(reader, name);
+        return program with { Approved = program.Approved ?? [] };
+    }
+
+    /// <summary>Reads the section. Without the key <c>sha256</c>, any version of the program may run.</summary>
     /// <param name="reader">The section. Receives the faults.</param>
     /// <param name="name">The name that jobs use.</param>
     public static TrainerProgram Read(HoconReader reader, string name)
@@ -39,7 +50,10 @@ public static class TrainerSection
             Folder = folder,
             Files = files,
             Start = reader.FilePath("start", ""),
-            Sha256 = Sum(reader),
+            Approved = reader.Has("sha256") ? ReadVersions(reader) : null,
+            Environment = ReadEnvironment(reader.Section("environment")),
+            MemoryMegabytes = reader.Has("memory") ? (int)reader.Integer("memory", 64, 1 << 24) : null,
+            Processes = (int)reader.Integer("processes", 16, 1 << 22, TrainerProgram.UsualProcesses),
             Meets = meets,
             Reads = [.. reader.Texts("reads").Select(path => Path.Combine(folder, path))],
             Gpus = (int)reader.Integer("gpus", 0, 64, 0),
@@ -50,14 +64,34 @@ public static class TrainerSection
         return program;
     }
 
-    private static Digest? Sum(HoconReader reader)
+    private static ImmutableArray<Digest> ReadVersions(HoconReader reader)
     {
-        var text = reader.Text("sha256", "");
-        if (text.Length == 0)
-            return null;
-        if (Digest.TryParse(text, out var sum))
-            return sum;
-        reader.Report(FaultNumber.WrongType, "The value is not a SHA-256.", "sha256", "Write 64 hex digits.");
-        return null;
+        var versions = ImmutableArray.CreateBuilder<Digest>();
+        foreach (var text in reader.Texts("sha256"))
+        {
+            if (Digest.TryParse(text, out var version))
+                versions.Add(version);
+            else
+                reader.Report(FaultNumber.WrongType, "An entry is not a SHA-256.", "sha256", "Write 64 hex digits.");
+        }
+        return versions.ToImmutable();
     }
+
+    private static ImmutableSortedDictionary<string, string> ReadEnvironment(HoconReader reader)
+    {
+        foreach (var name in reader.Keys)
+        {
+            if (!IsVariableName(name))
+                reader.Report(FaultNumber.ValueOutOfRange, "The key is not the name of an environment variable.", name,
+                    "Use letters, digits and '_', and do not begin with a digit.");
+            else if (OwnVariables.Contains(name) || name.StartsWith("FEDACTORS_", StringComparison.Ordinal))
+                reader.Report(FaultNumber.ValueOutOfRange, $"The node sets {name} itself.", name,
+                    "Remove the key. The trainer's key gpus gives the program GPUs.");
+        }
+        return reader.Keys.ToImmutableSortedDictionary(
+            name => name, name => reader.Text(name, ""), StringComparer.Ordinal);
+    }
+
+    private static bool IsVariableName(string name) => name.Length > 0 && !char.IsAsciiDigit(name[0])
+        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_');
 }

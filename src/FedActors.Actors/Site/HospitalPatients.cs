@@ -35,7 +35,10 @@ public sealed class HospitalPatients
     {
         var key = KeyOf(plan, out var isNew);
         var programs =
-            new HospitalPrograms(plan.Hospital!.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }));
+            new HospitalPrograms(plan.Hospital!.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
+            {
+                ReadAgain = () => NodeFile.Read(plan.File).Hospital?.Trainers ?? [],
+            };
         var datasets = plan.Hospital.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });
         var snapshots = new SnapshotFolder(Path.Combine(plan.Data, "snapshots"), FolderFlush.Of);

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using FedActors.Actors.Storage;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
@@ -47,8 +46,8 @@ public sealed record HospitalSite(
     /// before approving its hash. Null in a simulation.</summary>
     public string? DeclinedPlan { get; init; }
 
-    /// <summary>SHA-256 of the initial weights that the site's policy allows.</summary>
-    public ImmutableArray<Digest> Starts { get; init; } = [];
+    /// <summary>Whether jobs may start from the weights with this SHA-256. It may read large files.</summary>
+    public Func<Digest, bool> AllowsStart { get; init; } = _ => false;
 
     /// <summary>
     /// This site with the current list of members. Call this before a new attempt at a round, never during one.

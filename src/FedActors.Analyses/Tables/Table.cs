@@ -110,6 +110,9 @@ public sealed partial class Column
     /// <summary>Whether this is the column <see cref="PatientSource.FileColumn"/>. It is never an input.</summary>
     public bool NamesFiles => IsText && Name.Equals(PatientSource.FileColumn, StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Whether the values name files or folders for a training program.</summary>
+    public bool HoldsPaths => NamesFiles || Declared == ColumnType.File;
+
     /// <summary>The type that the values were checked against; null before the check.</summary>
     public ColumnType? Declared { get; init; }
 

@@ -90,6 +90,8 @@ public enum FaultNumber
     TrainerHangs = 4053,
     TrainerResultUnfit = 4054,
     TrainerFolderUnusable = 4055,
+    TrainerNotApproved = 4056,
+    TrainerOverLimit = 4057,
     Separation = 4060,
     Aliased = 4061,
     PenaltyDecides = 4062,

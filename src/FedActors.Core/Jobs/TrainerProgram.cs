@@ -12,6 +12,9 @@ namespace FedActors.Core.Jobs;
 /// <param name="Where">The file and the key that describe the program, for error messages.</param>
 public sealed record TrainerProgram(string Name, ImmutableArray<string> Command, string Where)
 {
+    /// <summary>The default of <see cref="Processes"/>. PyTorch starts some threads for each core.</summary>
+    public const int UsualProcesses = 8192;
+
     /// <summary>The folder of the file that describes the program. <see cref="Files"/> start there.</summary>
     public string Folder { get; init; } = "";
 
@@ -24,8 +27,20 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
     /// </summary>
     public string Start { get; init; } = "";
 
-    /// <summary>The only <see cref="Digest"/> of the files that the hospital runs; null to accept any.</summary>
-    public Digest? Sha256 { get; init; }
+    /// <summary>The SHA-256 of each version of the files that the hospital has agreed to run. Null only in a
+    /// simulation, which runs any version.</summary>
+    public ImmutableArray<Digest>? Approved { get; init; }
+
+    /// <summary>Environment variables for the program, by name.</summary>
+    public ImmutableSortedDictionary<string, string> Environment { get; init; } =
+        ImmutableSortedDictionary<string, string>.Empty;
+
+    /// <summary>The memory that the program's processes may use together, in MB. Null: three quarters of the machine's
+    /// memory.</summary>
+    public int? MemoryMegabytes { get; init; }
+
+    /// <summary>How many processes and threads the program may have together.</summary>
+    public int Processes { get; init; } = UsualProcesses;
 
     /// <summary>For a program that the hospital starts itself: the folder where node and program meet.</summary>
     public string Meets { get; init; } = "";
@@ -45,4 +60,8 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
         ? Name == "torch"
         : Path.GetFileNameWithoutExtension(Command[0]) == "fedactors-torch"
             || Command.Any(part => Path.GetFileName(part) == "fedactors-torch.dll");
+
+    /// <summary>Whether the hospital has agreed to run this version of the files. A program without files is installed
+    /// software, which has no version to approve.</summary>
+    public bool Approves(Digest version) => Files.IsEmpty || Approved is not { } approved || approved.Contains(version);
 }

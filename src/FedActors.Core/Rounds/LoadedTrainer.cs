@@ -17,8 +17,9 @@ public sealed record LoadedTrainer(IHospitalData Data, ImmutableArray<CheckedDat
     /// value.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
-    /// <summary>Start weights that came with the hospital's own programs. The hospital accepts them.</summary>
-    public ImmutableArray<Digest> Starts { get; init; } = [];
+    /// <summary>Whether start weights with this SHA-256 came with one of the hospital's own programs. Each call reads
+    /// the files again.</summary>
+    public Func<Digest, bool> HasStart { get; init; } = _ => false;
 
     /// <summary>The column that tells which rows belong to one patient. Null if no dataset has it.</summary>
     public string? PatientId =>
@@ -49,4 +50,9 @@ public sealed record SnapshotFolder(string Path, Action<string> Flush);
 
 /// <param name="Folder">Where the programs work, below the node's data folder.</param>
 /// <param name="Log">Receives log messages about the programs.</param>
-public sealed record HospitalPrograms(ImmutableArray<TrainerProgram> All, string Folder, Action<string> Log);
+public sealed record HospitalPrograms(ImmutableArray<TrainerProgram> All, string Folder, Action<string> Log)
+{
+    /// <summary>Returns the programs as the node file describes them now. Throws a <see cref="FaultException"/> if the
+    /// file has faults.</summary>
+    public Func<ImmutableArray<TrainerProgram>> ReadAgain { get; init; } = () => All;
+}

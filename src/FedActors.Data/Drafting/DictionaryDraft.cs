@@ -27,7 +27,7 @@ public static class DictionaryDraft
     /// <summary>Why a column gets no entry, and what to do; null if it gets one.</summary>
     public static string? ExplainUnfit(Column column, int rows)
     {
-        if (!column.HoldsWords || column.NamesFiles)
+        if (!column.HoldsWords || column.HoldsPaths)
             return null;
         if (ColumnChecks.LooksLikeDates(column))
             return $"'{column.Name}' holds {ColumnChecks.DateKind(column)}s. {ColumnChecks.DateAdvice(column)}";
@@ -63,7 +63,7 @@ public static class DictionaryDraft
 
     private static DeclaredColumn Propose(Column column, int rows)
     {
-        if (column.NamesFiles)
+        if (column.HoldsPaths)
             return new DeclaredColumn(column.Name, ColumnType.File);
         var marks = ListWords(column, ColumnChecks.IsMissingMark);
         if (column.IsText && column.Words.Except(marks).All(word => !double.IsNaN(Table.AnswerOf(word))))

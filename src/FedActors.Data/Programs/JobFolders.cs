@@ -56,9 +56,9 @@ internal sealed class JobFolders : IAsyncDisposable
 
     /// <summary>Lets the relative path <c>runs</c> lead into the job's folder, unless the program's own files use this
     /// name. Call this while no program runs.</summary>
-    public void LinkRuns(JobPlan job)
+    public void LinkRuns(JobPlan job, ProgramVersion version)
     {
-        var link = new FileInfo(Path.Combine(_trainer, ProgramProcess.Program, Runs));
+        var link = new FileInfo(Path.Combine(_trainer, version.Name, Runs));
         if (link.LinkTarget is not null)
             link.Delete();
         if (OperatingSystem.IsWindows() || Path.Exists(link.FullName))
@@ -66,7 +66,7 @@ internal sealed class JobFolders : IAsyncDisposable
         var runs = Path.Combine(_trainer, Name(job), Runs);
         if (!Path.Exists(runs))
             Directory.CreateDirectory(runs);
-        link.CreateAsSymbolicLink($"../{Name(job)}/{Runs}");
+        link.CreateAsSymbolicLink($"../../{Name(job)}/{Runs}");
     }
 
     /// <summary>Deletes the job's folder.</summary>

@@ -31,7 +31,7 @@ public sealed class PatientFolder
 
     /// <param name="train">The patients to train on.</param>
     /// <param name="heldOut">The patients to evaluate on; of the same table.</param>
-    /// <param name="source">Its folders contain the files that the column 'file' names.</param>
+    /// <param name="source">Its folders contain the files that the table names.</param>
     /// <exception cref="FaultException">FA-2005: the name of a file leaves the folder.</exception>
     public PatientFolder(Records train, Records heldOut, PatientSource source)
     {
@@ -50,10 +50,12 @@ public sealed class PatientFolder
     public bool MayQuote => _source.MayQuote;
 
     /// <summary>The relative names of the patients' files.</summary>
-    public IEnumerable<string> Names => _train.Table.Columns.Where(HoldsPaths)
-        .SelectMany(column => _train.Rows.Concat(_heldOut.Rows).Select(column.Text)).OfType<string>().Distinct();
+    public IEnumerable<string> Names => PathColumns.SelectMany(ListNames).Distinct();
 
-    private static bool HoldsPaths(Column column) => column.NamesFiles || column.Declared == ColumnType.File;
+    private IEnumerable<Column> PathColumns => _train.Table.Columns.Where(column => column.HoldsPaths);
+
+    private IEnumerable<string> ListNames(Column column) =>
+        _train.Rows.Concat(_heldOut.Rows).Select(column.Text).OfType<string>();
 
     // The name of a folder stands for all files below it. Links could lead out of the folder, so they do not count.
     private IEnumerable<string> ListFiles(string name)
@@ -63,8 +65,10 @@ public sealed class PatientFolder
             return [name];
         var below = new EnumerationOptions { RecurseSubdirectories = true };
         below.AttributesToSkip |= FileAttributes.ReparsePoint;
+        // An empty folder counts as a missing file.
         return Directory.EnumerateFiles(Path.Combine(top, name), "*", below)
-            .Select(file => Path.GetRelativePath(top, file).Replace(Path.DirectorySeparatorChar, '/'));
+            .Select(file => Path.GetRelativePath(top, file).Replace(Path.DirectorySeparatorChar, '/'))
+            .DefaultIfEmpty(name);
     }
 
     // Each job has its own folder, so each job finds the files that exist when it begins.
@@ -78,15 +82,15 @@ public sealed class PatientFolder
     /// fault has no count.</summary>
     public Fault? MissingFiles(ModelPlan model) =>
         Missing.Length == 0 || !model.IsUnknownProgram && Missing.Length < Files.Length ? null : new Fault(
-            FaultNumber.DataFileMissing, MayQuote ? Gaps : "Some files in the column 'file' do not exist.",
-            _source.Where, "A training program gets the files that this column names. "
+            FaultNumber.DataFileMissing, MayQuote ? Gaps : "Some files that the table names do not exist.",
+            _source.Where, "A training program gets the files and folders that columns of the type file name. "
             + "Correct the names, or leave these patients out.");
 
     /// <summary>The same patients without the rows whose file does not exist.</summary>
     internal PatientFolder WithFiles()
     {
         var missing = Missing.ToHashSet();
-        var paths = _train.Table.Columns.Where(HoldsPaths).ToList();
+        var paths = PathColumns.ToList();
         bool HasFile(int row) => !paths.Exists(column => missing.Contains(column.Text(row) ?? ""));
         return missing.Count == 0 ? this : new(_train.Where(HasFile), _heldOut.Where(HasFile), _source);
     }
@@ -94,15 +98,24 @@ public sealed class PatientFolder
     /// <summary>How many files do not exist, in a sentence; empty if all do.</summary>
     // The name of a file can tell who the patient is.
     public string Gaps => Missing is not [var first, ..] missing ? ""
-        : $"{missing.Length:#,0} of the {Files.Length:#,0} files in the column 'file' "
+        : $"{missing.Length:#,0} of the {Files.Length:#,0} files in {NameColumnsWith(missing)} "
             + $"{(missing.Length == 1 ? "does" : "do")} not exist{(MayQuote ? $", for example '{first}'" : "")}.";
+
+    private string NameColumnsWith(string[] missing)
+    {
+        var gaps = missing.ToHashSet();
+        var names = PathColumns.Where(column => gaps.Overlaps(ListNames(column))).Select(column => $"'{column.Name}'");
+        return PathColumns.Count() == 1
+            ? $"the column '{PathColumns.Single().Name}'"
+            : $"the table (see {string.Join(" and ", names)})";
+    }
 
     /// <summary>A sentence about files that no row names; none if there are no such files. The search covers the
     /// smallest folder that holds all named files.</summary>
     public IEnumerable<string> Unlisted()
     {
-        var listed = (_train.Table.Files?.Words ?? []).Select(name => Find(_source, name)).OfType<string>()
-            .ToHashSet();
+        var listed = PathColumns.SelectMany(column => column.Words).SelectMany(ListFiles)
+            .Select(name => Find(_source, name)).OfType<string>().ToHashSet();
         var endings = listed.Select(Path.GetExtension).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var folders = listed.Select(file => Path.GetDirectoryName(file)!).ToHashSet();
         var others = _source.Folders.Select(top => Path.TrimEndingDirectorySeparator(Path.GetFullPath(top)))
@@ -259,7 +272,7 @@ public sealed class PatientFolder
         ? $"\"{value.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
         : value;
 
-    /// <summary>The full path of a name in the column 'file'; null if the file does not exist.</summary>
+    /// <summary>The full path of a file that the table names; null if the file does not exist.</summary>
     /// <exception cref="FaultException">FA-2005: the name leaves the folder.</exception>
     public static string? Find(PatientSource source, string name)
     {
@@ -273,7 +286,7 @@ public sealed class PatientFolder
         var file = source.MayQuote ? $"The file '{name}'" : "A file";
         if (Path.IsPathRooted(name) || name.Split('/', '\\').Contains(".."))
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                $"{file} in the column 'file' has a name that leaves the folder.", source.Where,
+                $"{file} in the table has a name that leaves the folder.", source.Where,
                 "Use names relative to the folder of the data, without '..'."));
     }
 

@@ -15,7 +15,7 @@ public static class ProgramFiles
     public static Digest DigestOf(TrainerProgram program)
     {
         var list = new StringBuilder();
-        foreach (var name in program.Files.Order(StringComparer.Ordinal))
+        foreach (var name in program.Files.Select(Normalise).Distinct().Order(StringComparer.Ordinal))
         {
             try
             {
@@ -53,17 +53,6 @@ public static class ProgramFiles
         }
     }
 
-    /// <summary>Copies the files, and identifies the copies.</summary>
-    /// <param name="folder">The target folder. It is replaced if it exists.</param>
-    internal static Digest Copy(TrainerProgram program, string folder)
-    {
-        _ = DigestOf(program);                                                  // names a missing file
-        if (Directory.Exists(folder))
-            Directory.Delete(folder, recursive: true);
-        CopyInto(program, folder);
-        return DigestOf(program with { Folder = folder });
-    }
-
     /// <summary>Adds copies of the files to a folder, under their relative names.</summary>
     public static void CopyInto(TrainerProgram program, string folder)
     {
@@ -75,4 +64,8 @@ public static class ProgramFiles
             File.Copy(Path.Combine(program.Folder, name), copy, overwrite: true);
         }
     }
+
+    // ./train.py and train.py are one file, so they give one SHA-256.
+    private static string Normalise(string name) =>
+        string.Join('/', name.Split('/', Path.DirectorySeparatorChar).Where(part => part is not ("" or ".")));
 }

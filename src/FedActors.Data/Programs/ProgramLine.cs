@@ -192,8 +192,7 @@ internal sealed class ProgramLine : IDisposable
                 {
                     hasNews = true;
                     var session = file.Name.Split('.')[0];
-                    if (file is { LinkTarget: null, Length: > 0 and <= ProgramMessage.Longest })
-                        Hear(File.ReadAllBytes(file.FullName), message => Write(session, message));
+                    Hear(ReadMessage(file.FullName), message => Write(session, message));
                     file.Delete();
                 }
             }
@@ -204,6 +203,17 @@ internal sealed class ProgramLine : IDisposable
             pause = hasNews ? ShortestPause : 1.2 * pause < LongestPause ? 1.2 * pause : LongestPause;
             await Task.Delay(pause, _closed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    // Empty if the file is no message.
+    private static byte[] ReadMessage(string path)
+    {
+        using var file = ProgramOutput.Open(path);
+        if (file is not { Length: <= ProgramMessage.Longest and var length })
+            return [];
+        var message = new byte[length];
+        file.ReadExactly(message);
+        return message;
     }
 
     private void Write(string session, byte[] message)

@@ -6,6 +6,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 
 namespace FedActors.Data.Programs;
@@ -28,9 +29,10 @@ internal sealed class ProgramProcess
     private static readonly TimeSpan LookAtLog = TimeSpan.FromSeconds(2);
     private const int Kill = 9;                                                 // SIGKILL
 
-    // exec keeps the number of the process, so that the record is right from the first moment.
-    private const string Script =
-        $"cat /proc/$$/stat > \"$0/{RecordFile}\" 2> /dev/null; exec \"$@\" >> \"$0/{LogFile}\" 2>&1 < /dev/null";
+    // exec keeps the number of the process, so that the record is right from the first moment. With the highest
+    // score, the kernel ends the program before the node if the machine has no memory left.
+    private const string Script = "{ echo 1000 > /proc/$$/oom_score_adj; } 2> /dev/null; "
+        + $"cat /proc/$$/stat > \"$0/{RecordFile}\" 2> /dev/null; exec \"$@\" >> \"$0/{LogFile}\" 2>&1 < /dev/null";
 
     private readonly Process _process;
     private readonly string _folder;
@@ -66,36 +68,32 @@ internal sealed class ProgramProcess
         }
     }
 
-    /// <param name="command">The program's full path or its name among its own files, then its arguments.</param>
-    /// <param name="folder">The trainer's folder.</param>
-    /// <param name="job">The job's lasting folder, relative to the trainer's folder.</param>
+    /// <summary>FA-4057 if the node has ended the program because of a limit; else null.</summary>
+    public Fault? BrokenLimit { get; private set; }
+
     /// <param name="gpus">The GPUs that the program now owns; null if it uses none.</param>
-    public static ProgramProcess Start(
-        TrainerProgram program, IReadOnlyList<string> command, string folder, string job, GpuLock? gpus)
+    public static ProgramProcess Start(ProgramLaunch launch, GpuLock? gpus)
     {
+        var folder = launch.Folder;
         foreach (var name in (string[])[.. Writable, Tasks, Scratch])
             Directory.CreateDirectory(Path.Combine(folder, name));
-        var isInside = Sandbox.IsHere;
-        string[] line = [.. isInside ? Sandbox.Around(program, folder, job, command) : command];
+        string[] line = [.. Sandbox.IsHere ? Sandbox.Around(launch) : launch.Command];
         var start = OperatingSystem.IsWindows() ? new ProcessStartInfo(line[0], line[1..])
             : OperatingSystem.IsLinux() ? new ProcessStartInfo("setsid", ["sh", "-c", Script, folder, .. line])
             : new ProcessStartInfo("sh", ["-c", Script, folder, .. line]);
-        start.WorkingDirectory = Path.Combine(folder, Program);
-        var variables = start.Environment;
-        if (!OperatingSystem.IsWindows())                                       // its programs need many of them
-            variables.Clear();
-        var scratch = isInside ? Sandbox.Scratch : Path.Combine(folder, Scratch);
-        variables["PATH"] = $"{Path.GetDirectoryName(command[0])}:/usr/local/bin:/usr/bin:/bin";
-        variables["HOME"] = variables["TMPDIR"] = scratch;
-        variables["LANG"] = "C.UTF-8";
-        variables["PYTHONPATH"] = PythonModules;
-        variables["PYTHONDONTWRITEBYTECODE"] = "1";
-        variables[Variable] = isInside ? Sandbox.Folder : folder;
-        variables["FEDACTORS_STARTED"] = "1";
-        variables["CUDA_DEVICE_ORDER"] = "PCI_BUS_ID";
-        variables["CUDA_VISIBLE_DEVICES"] = gpus?.Visible ?? "";
+        start.WorkingDirectory = Path.Combine(folder, launch.Version);
+        SetVariables(start.Environment, launch, gpus);
         var process = gpus is null ? ChildProcess.Start(start) : gpus.Start(() => ChildProcess.Start(start));
-        return new ProgramProcess(process, folder, gpus);
+        var running = new ProgramProcess(process, folder, gpus);
+        running.Watch(launch.Program);
+        return running;
+    }
+
+    /// <summary>From now on, ends the program if it exceeds the limits in its settings.</summary>
+    public void Watch(TrainerProgram program)
+    {
+        if (OperatingSystem.IsLinux())
+            _ = WatchAsync(program);
     }
 
     /// <summary>Moves the output of the last job to a place that the next job's program cannot read.</summary>
@@ -111,16 +109,18 @@ internal sealed class ProgramProcess
     /// <summary>The program that an earlier node started in this folder, if it still runs.</summary>
     public static ProgramProcess? Find(string folder)
     {
+        if (ProcessStatus.Read(Path.Combine(folder, RecordFile)) is not { } recorded)
+            return null;
+        var found = ProcessStatus.Read($"/proc/{recorded.Id}/stat");
+        if (found is null || found.HasEnded || found.Start != recorded.Start)
+            return null;
         try
         {
-            var (id, start, _, _) = Parse(File.ReadAllText(Path.Combine(folder, RecordFile)));
-            var (_, found, state, _) = Parse(File.ReadAllText($"/proc/{id}/stat"));
-            return found == start && state != "Z" ? new ProgramProcess(Process.GetProcessById(id), folder, null) : null;
+            return new ProgramProcess(Process.GetProcessById(found.Id), folder, null);
         }
-        catch (Exception e)
-            when (e is IOException or UnauthorizedAccessException or FormatException or ArgumentException)
+        catch (ArgumentException)
         {
-            return null;
+            return null;                                                        // it ended just now
         }
     }
 
@@ -172,36 +172,55 @@ internal sealed class ProgramProcess
         }
     }
 
-    private IEnumerable<int> Left()
+    // A container may never collect processes that ended.
+    private IEnumerable<int> Left() => ProcessStatus.ListAll()
+        .Where(process => !process.HasEnded && (process.Group == _process.Id || HasOwnVariable(process)))
+        .Select(process => process.Id);
+
+    private bool HasOwnVariable(ProcessStatus process)
     {
-        var (group, variable) = ($"{_process.Id}", $"{Variable}={_folder}\0");
-        foreach (var process in Directory.EnumerateDirectories("/proc")
-            .Where(process => char.IsAsciiDigit(process[^1])))
+        try
         {
-            var id = 0;
-            try
-            {
-                // A container may never collect processes that ended.
-                if (Parse(File.ReadAllText($"{process}/stat")) is { State: not "Z" } one && (one.Group == group
-                    || File.ReadAllText($"{process}/environ").Contains(variable, StringComparison.Ordinal)))
-                    id = one.Id;
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
-            {
-                // It ended just now, or belongs to another user.
-            }
-            if (id > 0)
-                yield return id;
+            var variables = File.ReadAllText($"/proc/{process.Id}/environ");
+            return variables.Contains($"{Variable}={_folder}\0", StringComparison.Ordinal);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;                                                       // it ended, or has another user
         }
     }
 
-    // The fields of /proc/PID/stat. The second one is the program's name in brackets, which can contain anything.
-    private static (int Id, string Start, string State, string Group) Parse(string stat)
+    private async Task WatchAsync(TrainerProgram program)
     {
-        var fields = stat[(stat.LastIndexOf(')') + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        return fields.Length > 19
-            ? (int.Parse(stat.AsSpan(0, stat.IndexOf(' '))), fields[19], fields[0], fields[2])
-            : throw new FormatException();
+        while (BrokenLimit is null)
+        {
+            await Task.Delay(ProgramLimits.Interval);
+            if (_process.HasExited)
+                return;
+            var processes = ProgramLimits.ListProcesses(_process.Id);
+            BrokenLimit = ProgramLimits.Check(program, processes);
+            if (BrokenLimit is not null)
+                processes.ForEach(process => _ = Signal(process.Id, Kill));
+        }
+    }
+
+    private static void SetVariables(IDictionary<string, string?> variables, ProgramLaunch launch, GpuLock? gpus)
+    {
+        if (!OperatingSystem.IsWindows())                                       // its programs need many of them
+            variables.Clear();
+        variables["PATH"] = $"{Path.GetDirectoryName(launch.Command[0])}:/usr/local/bin:/usr/bin:/bin";
+        variables["LANG"] = "C.UTF-8";
+        variables["PYTHONPATH"] = PythonModules;
+        variables["PYTHONDONTWRITEBYTECODE"] = "1";
+        // The node's own folders stay first in both search paths, so that the program finds the module fedactors.
+        foreach (var (name, value) in launch.Program.Environment)
+            variables[name] = name is "PATH" or "PYTHONPATH" ? $"{variables[name]}{Path.PathSeparator}{value}" : value;
+        var scratch = Sandbox.IsHere ? Sandbox.Scratch : Path.Combine(launch.Folder, Scratch);
+        variables["HOME"] = variables["TMPDIR"] = scratch;
+        variables[Variable] = Sandbox.IsHere ? Sandbox.Folder : launch.Folder;
+        variables["FEDACTORS_STARTED"] = "1";
+        variables["CUDA_DEVICE_ORDER"] = "PCI_BUS_ID";
+        variables["CUDA_VISIBLE_DEVICES"] = gpus?.Visible ?? "";
     }
 
     [DllImport("libc", EntryPoint = "kill")]

@@ -69,7 +69,7 @@ public sealed partial class ProgramTrainer : ITrainsGroups
         }
 
         ProgramTrainer AloneIn(string folder) =>
-            new(_program, patients, folder, _log) { Failed = Failed, Gpus = Gpus, KeptLog = LogFile };
+            new(_version!.Program, patients, folder, _log) { Failed = Failed, Gpus = Gpus, KeptLog = LogFile };
     }
 
     // Ends the program at once, and deletes whatever it could write.

@@ -28,7 +28,7 @@ public sealed partial class ProgramTrainer : ITrainer
     // Until then, a hub that waits for a slow hospital may repeat the round.
     private static readonly TimeSpan Unused = TimeSpan.FromDays(1);
 
-    private readonly TrainerProgram _program;
+    private TrainerProgram _program;
     private PatientFolder _all;
     private readonly Action<string> _log;
     private readonly string _folder;
@@ -39,7 +39,8 @@ public sealed partial class ProgramTrainer : ITrainer
     private readonly CancellationTokenSource _closing = new();
     private PatientFolder _patients;                                            // those of the job
     private JobPlan? _job;
-    private Digest _files;
+    private ProgramVersion? _version;                                           // null if the hospital starts it
+    private Digest? _accepted;                                                  // the plan that runs this version
     private Digest? _table;
     private long _unreadable;                                                   // images, in the last round
     private ProgramLine? _line;
@@ -124,7 +125,7 @@ public sealed partial class ProgramTrainer : ITrainer
     public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
     {
         (_job, _table, _unreadable) = (job, null, 0);
-        var misfit = await MisfitAsync(job.Model.Program.Length == 0 ? null : Digest.Parse(job.Model.Program));
+        var misfit = HasAccepted(job) ? null : await AcceptAsync(job);
         var isPrivate = job.Privacy.Mode != PrivacyMode.Off;
         try
         {
@@ -145,6 +146,20 @@ public sealed partial class ProgramTrainer : ITrainer
         if (misfit is null && !_all.MayQuote && KeptLog is null && _all.WithoutTarget(job.Model) is { } note)
             _log(note);
         return new Readiness(misfit, misfit is null ? _patients.Trained : 0);
+    }
+
+    /// <summary>Whether the trainer has accepted this job. The job then keeps its version and its settings.</summary>
+    internal bool HasAccepted(JobPlan job) => _accepted == PlanHash.Of(job);
+
+    /// <summary>Gives the trainer the hospital's newest settings, for the next job.</summary>
+    /// <returns>False if the trainer needs another folder for these settings. Then nothing changes.</returns>
+    internal bool TryUse(TrainerProgram program)
+    {
+        if (program.Meets != _program.Meets)
+            return false;
+        _program = program;
+        _accepted = null;
+        return true;
     }
 
     /// <summary>Gives the trainer the patients of the next job.</summary>
@@ -211,39 +226,30 @@ public sealed partial class ProgramTrainer : ITrainer
         (Directory.GetLastWriteTimeUtc(Path.Combine(_folder, ProgramProcess.Tasks)) + Unused - DateTime.UtcNow)
             .TotalHours, 1, Unused.TotalHours));
 
-    // The answer reaches the hub. It depends on settings only.
-    private async Task<Fault?> MisfitAsync(Digest? wanted)
+    // Chooses the job's version of the program. The answer reaches the hub. It depends on settings only.
+    private async Task<Fault?> AcceptAsync(JobPlan job)
     {
-        if (IsAttached)
-            return null;
-        var copy = Path.Combine(_folder, ProgramProcess.Program);
+        _accepted = null;
+        var fault = IsAttached ? null : await ChooseVersionAsync(job) ?? FindMissingTools();
+        if (fault is null)
+            _accepted = PlanHash.Of(job);
+        return fault;
+    }
+
+    private async Task<Fault?> ChooseVersionAsync(JobPlan job)
+    {
         try
         {
             Directory.CreateDirectory(_folder);
             if (!OperatingSystem.IsWindows())
                 File.SetUnixFileMode(
                     _folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            var files = ProgramFiles.Copy(_program, copy + ".new");
-            if ((_program.Sha256 ?? files) != files)
-                return new Fault(FaultNumber.TrainerChanged,
-                    $"The files of the training program '{_program.Name}' have the SHA-256 {files}, "
-                    + $"but the hospital's settings allow only {_program.Sha256}.",
-                    _program.Where, "Restore the files, or check and allow the new ones.");
-            if ((wanted ?? files) != files)
-                return new Fault(FaultNumber.TrainerChanged,
-                    $"The job needs the training program '{_program.Name}' with the SHA-256 {wanted}. "
-                    + $"This hospital has {files}.",
-                    _program.Where, "Install the job's version of the program, or ask for a job with this one.");
-            if (!Directory.Exists(copy) || ProgramFiles.DigestOf(_program with { Folder = copy }) != files)
-            {
-                _process ??= ProgramProcess.Find(_folder);
-                End("The program has changed.");
-                await _ending;
-                if (Directory.Exists(copy))
-                    Directory.Delete(copy, recursive: true);
-                Directory.Move(copy + ".new", copy);
-            }
-            _files = files;
+            // The program of the last job has the old settings, and its copy may be deleted now.
+            End("The job has no further task.");
+            await _ending;
+            Digest? wanted = job.Model.Program.Length == 0 ? null : Digest.Parse(job.Model.Program);
+            _version = new ProgramVersions(_folder).Provide(_program, wanted);
+            return null;
         }
         catch (FaultException e)
         {
@@ -253,6 +259,10 @@ public sealed partial class ProgramTrainer : ITrainer
         {
             return FolderFault(e);
         }
+    }
+
+    private Fault? FindMissingTools()
+    {
         if (Command() is null)
             return new Fault(FaultNumber.TrainerMissing,
                 $"The training program '{_program.Name}' needs '{_program.Command[0]}', which is not installed.",
@@ -316,12 +326,15 @@ public sealed partial class ProgramTrainer : ITrainer
         var id = new CanonicalWriter("FA/trainer-task/v2")
             .Digest(PlanHash.Of(task.Job))
             .Int32(task.Round).Int64(task.Job.Privacy.Declared ? 0 : unchecked((long)task.Seed))
-            .Digest(task.ModelHash ?? Digest.Of(task.Model.Span)).Digest(_files).Digest(_table.Value)
+            .Digest(task.ModelHash ?? Digest.Of(task.Model.Span)).Digest(_version?.Hash ?? default).Digest(_table.Value)
             .Text($"{only}").Seal().ToString()[..32];
         var files = new TaskFiles(_folder, id);
         _last = null;
         if (_process is null && !IsAttached && ProgramProcess.Find(_folder) is { } left)
+        {
             (_process, _open) = (left, files.IsThere ? id : "another");         // an earlier node started it
+            left.Watch(_program);
+        }
         try
         {
             if (!files.IsDone)
@@ -427,10 +440,7 @@ public sealed partial class ProgramTrainer : ITrainer
             var hasExited = process?.HasExited == true;                         // before the next look at the result
             await _line.ChangedAsync(stop);
             if (hasExited && !files.IsDone)
-                throw new FaultException(new Fault(FaultNumber.TrainerFailed,
-                    $"The training program '{_program.Name}' {process!.End} before it had a result."
-                        + (_patients.MayQuote ? $" Its last words: {process.LastLine}" : ""), _program.Where,
-                    $"Read the program's output: {LogFile}."));
+                throw new FaultException(process!.BrokenLimit ?? ExplainEnd(process));
             if (_line.Progress is { } progress)
             {
                 if (progress is { Done: { } done, Total: { } total })
@@ -443,6 +453,11 @@ public sealed partial class ProgramTrainer : ITrainer
                 throw new FaultException(Standstill(hasBegun: moved is not null));
         }
     }
+
+    private Fault ExplainEnd(ProgramProcess process) => new(FaultNumber.TrainerFailed,
+        $"The training program '{_program.Name}' {process.End} before it had a result."
+            + (_patients.MayQuote ? $" Its last words: {PeerText.Safe(process.LastLine)}" : ""),
+        _program.Where, $"Read the program's output: {LogFile}.");
 
     // A program that waits still uses some processor time, for example to say that it is there.
     private bool HasMoved(ProgramMessage? before, ProgramMessage now) =>
@@ -470,10 +485,11 @@ public sealed partial class ProgramTrainer : ITrainer
         await DeleteOthersAsync(id);
         _cleaning = Task.WhenAll(_cleaning, Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Results)),
             Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Scratch)));
-        _jobs.LinkRuns(job);
+        _jobs.LinkRuns(job, _version!);
         var gpus = _program.Gpus == 0 ? null : await GpuLock.TakeAsync(_program.Gpus, Gpus.Cards, Gpus.Folder, stop);
-        _process = ProgramProcess.Start(
-            _program, [Command()!, .. _program.Command[1..]], _folder, JobFolders.Name(job), gpus);
+        var launch = new ProgramLaunch(
+            _program, [Command()!, .. _program.Command[1..]], _folder, _version!.Name, JobFolders.Name(job));
+        _process = ProgramProcess.Start(launch, gpus);
         return _process;
     }
 
@@ -499,7 +515,7 @@ public sealed partial class ProgramTrainer : ITrainer
     {
         var name = _program.Command[0];
         if (Path.GetFileName(name) != name)
-            return File.Exists(Path.Combine(_folder, ProgramProcess.Program, name)) ? name : null;
+            return File.Exists(Path.Combine(_version!.Program.Folder, name)) ? name : null;
         string[] endings = OperatingSystem.IsWindows() ? ["", ".exe"] : [""];
         return Environment.GetEnvironmentVariable("PATH")?.Split(Path.PathSeparator)
             .SelectMany(folder => endings.Select(ending => Path.Combine(folder, name + ending)))

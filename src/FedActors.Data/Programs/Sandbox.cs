@@ -3,6 +3,7 @@
 //      programs, its Python environment, the trainer's folder and the folders that the hospital's settings name. It
 //      writes to its results, its job's folder and a scratch folder. The program sees nothing else: no keys, no
 //      ledgers, no other patients, no other jobs, no home folders.
+//  Kernel:   the program cannot create user namespaces, and SystemCallFilter refuses calls that it does not need.
 //  Source:   github.com/containers/bubblewrap
 
 using System.ComponentModel;
@@ -20,6 +21,9 @@ internal static class Sandbox
     /// <summary>The scratch folder, as the program sees it.</summary>
     public const string Scratch = "/tmp";
 
+    private const string SharedMemory = "/dev/shm";
+    private const string FilterFile = "system-calls.bpf";
+
     private static readonly string[] Links = ["bin", "sbin", "lib", "lib32", "lib64"];
 
     // Nothing else of /etc: it can contain the node's settings.
@@ -29,33 +33,66 @@ internal static class Sandbox
         "localtime", "fonts", "python3", "OpenCL",
     ];
 
-    private static readonly Lazy<bool> Works = new(Try);
+    // Bubblewrap has these options from version 0.8. Some containers do not allow the first two.
+    private static readonly string[] NoNamespaces = ["--unshare-user", "--disable-userns"];
+    private static readonly Lazy<bool> Works = new(() => OperatingSystem.IsLinux() && Try([]));
+    private static readonly Lazy<bool> DisablesNamespaces = new(() => Try(NoNamespaces));
+    private static readonly Lazy<bool> SizesFolders = new(() => Try(["--size", "4096", "--tmpfs", SharedMemory]));
+    private static readonly Lazy<bool> FiltersCalls = new(TryFilter);
 
     /// <summary>Whether this machine can run a program in a sandbox.</summary>
     public static bool IsHere => Works.Value;
 
-    /// <summary>The command line that runs a command in a sandbox.</summary>
-    /// <param name="command">The program's full path, and its arguments.</param>
-    /// <param name="folder">The trainer's folder.</param>
-    /// <param name="job">The job's lasting folder, relative to the trainer's folder.</param>
-    public static IEnumerable<string> Around(
-        TrainerProgram program, string folder, string job, IReadOnlyList<string> command) =>
+    /// <summary>Tells the hospital what this machine's sandbox lacks; null if it is complete or absent.</summary>
+    public static string? DescribeGap(TrainerProgram program)
+    {
+        if (!IsHere || FiltersCalls.Value)
+            return null;
+        var gap = $"The sandbox of the training program '{program.Name}' filters no system calls, because seccomp does "
+            + "not work here.";
+        return DisablesNamespaces.Value ? gap : $"{gap} The program can also create user namespaces.";
+    }
+
+    /// <summary>Prepares the trainer's folder, and returns the command line that runs a program in a sandbox.</summary>
+    public static IEnumerable<string> Around(ProgramLaunch launch)
+    {
+        var program = launch.Program;
+        List<string> line = [.. System()];
+        if (DisablesNamespaces.Value)
+            line.AddRange(NoNamespaces);
+        if (program.Gpus > 0)
+            line.AddRange(Directory.GetFileSystemEntries("/dev", "nvidia*").SelectMany(Device));
+        // Files in these folders would use memory that no process maps.
+        if (SizesFolders.Value)
+            line.AddRange(["--size", $"{ProgramLimits.ChooseMemory(program)}"]);
+        line.AddRange(["--tmpfs", SharedMemory, "--remount-ro", "/dev", .. ListFolders(launch), "--remount-ro", "/"]);
+        line.AddRange(["--chdir", $"{Folder}/{launch.Version}"]);
+        string[] command = [.. ProgramLimits.LimitProcesses(program), .. launch.Command];
+        return FiltersCalls.Value
+            ? AddFilter(line, command, Path.Combine(launch.Folder, FilterFile))
+            : [.. line, "--", .. command];
+    }
+
+    private static IEnumerable<string> ListFolders(ProgramLaunch launch) =>
     [
-        .. System(),
-        .. program.Gpus == 0 ? [] : Directory.GetFileSystemEntries("/dev", "nvidia*").SelectMany(Device),
-        "--bind", Path.Combine(folder, ProgramProcess.Scratch), Scratch,
-        "--ro-bind", folder, Folder,
+        "--bind", Path.Combine(launch.Folder, ProgramProcess.Scratch), Scratch,
+        "--ro-bind", launch.Folder, Folder,
         .. ProgramProcess.Writable.SelectMany(name =>
-            new[] { "--bind", Path.Combine(folder, name), $"{Folder}/{name}" }),
+            new[] { "--bind", Path.Combine(launch.Folder, name), $"{Folder}/{name}" }),
         // An empty folder hides the folders of the other jobs.
         "--tmpfs", $"{Folder}/{JobFolders.Jobs}",
-        "--bind", Path.Combine(folder, job), $"{Folder}/{job}",
+        "--bind", Path.Combine(launch.Folder, launch.Job), $"{Folder}/{launch.Job}",
         "--remount-ro", $"{Folder}/{JobFolders.Jobs}",
-        .. PlacesOf(command[0]).Append(ProgramProcess.PythonModules).Concat(program.Reads)
+        .. PlacesOf(launch.Command[0]).Append(ProgramProcess.PythonModules).Concat(launch.Program.Reads)
             .SelectMany(path => new[] { "--ro-bind", path, path }),
-        "--chdir", $"{Folder}/{ProgramProcess.Program}",
-        "--", .. command,
     ];
+
+    // Bubblewrap reads its filter from an open file. A shell opens the file, and then becomes bubblewrap.
+    private static string[] AddFilter(IEnumerable<string> sandbox, string[] command, string file)
+    {
+        File.WriteAllBytes(file, SystemCallFilter.Build());
+        return ["sh", "-c", "exec \"$@\" 3< \"$0\"", file, .. sandbox, "--seccomp", "3", "--", .. command];
+    }
 
     private static IEnumerable<string> System() =>
     [
@@ -90,14 +127,30 @@ internal static class Sandbox
         || Directory.Exists(Path.Combine(prefix, "lib"))
             && Directory.EnumerateDirectories(Path.Combine(prefix, "lib"), "python3*").Any();
 
-    private static bool Try()
+    private static bool Try(string[] options) => Succeeds([.. System(), .. options, "--", "true"]);
+
+    private static bool TryFilter()
     {
-        if (!OperatingSystem.IsLinux())
+        if (!SystemCallFilter.IsKnown)
             return false;
         try
         {
-            var start =
-                new ProcessStartInfo("bwrap", [.. System().Skip(1), "--", "true"]) { RedirectStandardError = true };
+            var file = Path.GetTempFileName();
+            var works = Succeeds(AddFilter(System(), ["true"], file));
+            File.Delete(file);
+            return works;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;                                                       // DescribeGap tells the hospital
+        }
+    }
+
+    private static bool Succeeds(string[] line)
+    {
+        try
+        {
+            var start = new ProcessStartInfo(line[0], line[1..]) { RedirectStandardError = true };
             using var test = ChildProcess.Start(start);
             test.StandardError.ReadToEnd();
             test.WaitForExit();

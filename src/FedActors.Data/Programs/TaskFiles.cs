@@ -153,15 +153,8 @@ internal sealed record TaskFiles(string Root, string Id)
 
     private string ResultOf(string ending) => Path.Combine(Root, ProgramProcess.Results, Id + ending);
 
-    private FileStream Open(string ending)
-    {
-        var file = new FileInfo(ResultOf(ending));
-        // Pipes and devices have no length.
-        return file is { Exists: true, LinkTarget: null, Length: > 0 }
-            ? new FileStream(
-                file.FullName, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0)
-            : throw new FormatException($"The result has no file ID{ending}.");
-    }
+    private FileStream Open(string ending) =>
+        ProgramOutput.Open(ResultOf(ending)) ?? throw new FormatException($"The result has no file ID{ending}.");
 
     // Piece by piece, so that each number comes from memory once.
     private static bool Subtract<T>(ReadOnlySpan<T> model, Span<T> update) where T : IFloatingPointIeee754<T>

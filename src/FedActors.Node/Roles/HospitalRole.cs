@@ -118,7 +118,7 @@ internal sealed class HospitalRole : IRole
             ClearMark = HospitalSite.ClearMarkIn(_plan.Data),
             DeclinedPlan = Path.Combine(_plan.Data, "declined-plan.txt"),
             Analyses = _analyses,
-            Starts = [.. _policy?.AllowedStarts ?? [], .. _patients.Loaded.Starts],
+            AllowsStart = start => _policy?.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
             Updates = PolicyFile.DefaultUpdates,
         };
         // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.

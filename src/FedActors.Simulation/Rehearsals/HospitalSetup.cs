@@ -114,14 +114,21 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
         var interpreter = Path.Combine(program.Folder, command[0]);
         if (!program.Files.Contains(command[0]) && File.Exists(interpreter))
             command = command.SetItem(0, interpreter);
-        return new JsonObject
+        var approved = program.Approved ?? [ProgramFiles.DigestOf(program)];
+        var variables = program.Environment.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value));
+        var settings = new JsonObject
         {
             ["command"] = HoconWriter.List(command),
             ["files"] = HoconWriter.List(program.Files),
-            ["sha256"] = $"{program.Sha256}",
+            ["sha256"] = HoconWriter.List(approved.Select(version => $"{version}")),
+            ["environment"] = new JsonObject(variables),
+            ["processes"] = program.Processes,
             ["reads"] = HoconWriter.List(program.Reads),
             ["gpus"] = program.Gpus,
             ["patience"] = $"{program.Patience.TotalSeconds}s",
         };
+        if (program.MemoryMegabytes is { } memory)
+            settings["memory"] = memory;
+        return settings;
     }
 }

@@ -140,6 +140,34 @@ public sealed class ExternalJobTests : IDisposable
         Assert.That(() => Read(JobText($"training.{key} = 1")),
             Throws.InstanceOf<FaultException>().With.Message.Contains("model.settings"));
 
+    // Both files can be read, so only a hub that leaves them closed refuses the job.
+    [TestCase("", "job.model.start")]
+    [TestCase("dictionary = d.conf", "job.dictionary")]
+    public void A_hub_opens_no_file_that_a_submitted_job_names(string keys, string where)
+    {
+        File.WriteAllText(PathOf("d.conf"), "dictionary { sick.type = boolean }");
+        var text = JobText($"{keys}\nmodel.sha256 = \"{new string('a', 64)}\"");
+
+        var fault = Assert.Throws<FaultException>(() => FederationJob.Parse(text, PathOf("job.conf")))!.Faults[0];
+
+        Assert.That(fault.What, Does.Contain("reads no files"));
+        Assert.That(fault.Where, Does.EndWith(where));
+    }
+
+    [TestCase("OMP_NUM_THREADS", true)]
+    [TestCase("FEDACTORS_TRAINER", false)]
+    [TestCase("CUDA_VISIBLE_DEVICES", false)]
+    [TestCase("two-words", false)]
+    public void A_trainer_gets_any_variable_that_the_node_does_not_set_itself(string name, bool isAccepted)
+    {
+        var faults = new List<Fault>();
+        var file = JobFile.Of(JobText($"data.trainer.environment.{name} = 2"), PathOf("job.conf"), []);
+
+        var program = file.ReadTrainer("chest", faults)!;
+
+        Assert.That((program.Environment[name], faults.Count == 0), Is.EqualTo(("2", isAccepted)));
+    }
+
     private string PathOf(string name) => Path.Combine(_folder, name);
 
     private static string JobText(string keys = "") => $$"""

@@ -115,6 +115,7 @@ public sealed class DatasetTests : IDisposable
 
     [TestCase("inputs = [age]", "age died")]
     [TestCase("model.kind = cnn, patients = 100", "age sex died")]
+    [TestCase("model.kind = cnn, patients = 100, inputs = [age]", "age died")]
     public async Task A_model_or_a_program_gets_no_other_columns(string keys, string columns) => Assert.That(
         (await Open(Start(), keys)).Train.Table.Columns.Select(column => column.Name), Is.EqualTo(columns.Split(' ')));
 

@@ -124,6 +124,14 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     }
 
     [Test]
+    public void A_hospitals_version_brings_no_control_character_to_the_operator()
+    {
+        _hospitals.HearVersion(Paris, "1.0\e[2J");
+
+        Assert.That(_hospitals.VersionOf(Paris), Is.EqualTo("?"));
+    }
+
+    [Test]
     public void An_unsigned_hello_does_not_change_the_version_of_an_attached_hospital()
     {
         Ask<Challenge>(new Hello(Berlin, default) { Version = "9.9" });

@@ -3,6 +3,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
+using FedActors.Data.Drafting;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 
@@ -128,6 +129,36 @@ public sealed class PatientFolderTests
         new PatientFolder(new Records(table, [0], [0]), new Records(table, [], []), _disk.Query("")).WriteTo(Target);
 
         Assert.That(Directory.GetFiles(Target, "*.dcm", SearchOption.AllDirectories).Select(File.ReadAllText), Is.EqualTo(["A"]));
+    }
+
+    [Test]
+    public void A_draft_finds_columns_with_files_and_series_but_takes_no_label_for_a_folder()
+    {
+        foreach (var number in Enumerable.Range(0, 3))
+        {
+            _disk.Write($"masks/{number}.nii", "M");
+            _disk.Write($"sick/series{number}/1.dcm", "S");
+        }
+        var table = _disk.Read("""
+            SELECT 'masks/' || range || '.nii' AS mask, 'sick/series' || range AS scan, 'sick' AS label, 'n' || range AS name
+            FROM range(4)
+            """);
+
+        Assert.That(FileColumns.Propose(table, _disk.Query("")).Select(entry => entry.Name), Is.EqualTo(["mask", "scan"]));
+    }
+
+    [Test]
+    public void A_missing_file_or_an_empty_folder_is_named_with_its_column([Values] bool isFolder)
+    {
+        _disk.Write("a.nii", "A");
+        if (isFolder)
+            Directory.CreateDirectory(Path.Combine(_disk.Folder, "m"));
+        var table = new DictionaryCheck(_disk.Read("SELECT 'a.nii' AS scan, 'm' AS mask"), _disk.Query(""))
+            .Apply(new DataDictionary(new DeclaredColumn("scan", ColumnType.File), new DeclaredColumn("mask", ColumnType.File)));
+
+        var patients = new PatientFolder(new Records(table, [0], [0]), new Records(table, [], []), _disk.Query(""));
+
+        Assert.That(patients.MissingFiles(Script)?.What, Does.Contain("'mask'").And.Not.Contain("'scan'"));
     }
 
     private PatientFolder Labelled(params string?[] labels)

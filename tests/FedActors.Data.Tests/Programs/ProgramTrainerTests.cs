@@ -8,7 +8,6 @@ using System.Text;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
@@ -311,17 +310,6 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
-    public async Task A_program_with_other_files_does_not_run()
-    {
-        await using var trainer = Trainer([Python, "trainer.py", "trains"],
-            program => program with { Sha256 = Digest.Of("other"u8) });
-        var fault = (await trainer.PrepareAsync(Plan, default)).Fault!;
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.TrainerChanged));
-        Assert.That(fault.What, Does.Contain($"{ProgramFiles.DigestOf(ProgramOf([Python]))}"),
-            "the fault shows the digest to approve");
-    }
-
-    [Test]
     public async Task A_missing_program_is_named([Values("no-such-program", "trainer.py")] string missing)
     {
         await using var trainer = Trainer([missing == "trainer.py" ? Python : missing], program => program with
@@ -388,7 +376,7 @@ public sealed class ProgramTrainerTests
             Privacy = new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 4) { Groups = 2 },
         };
         var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
-        var (trainer, _, _) = HospitalTrainers.Open(
+        var (trainer, _) = HospitalTrainers.Open(
             new TabularTrainer(none, none), new HospitalPrograms([program], _disk.Folder, _log.Add), Patients());
         await using (trainer)
             Assert.That((await trainer.PrepareAsync(job, default)).Fault, Is.Null);
@@ -400,7 +388,7 @@ public sealed class ProgramTrainerTests
     {
         var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Trainer = "unknown" } };
         var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
-        var (trainer, _, _) = HospitalTrainers.Open(new TabularTrainer(none, none),
+        var (trainer, _) = HospitalTrainers.Open(new TabularTrainer(none, none),
             new HospitalPrograms(hasOthers ? [ProgramOf([Python, "trainer.py"])] : [], _disk.Folder, _log.Add), Patients());
         await using (trainer)
             Assert.That((await trainer.PrepareAsync(job, default)).Fault!.What, Does.Contain("has no trainer 'unknown'"));
@@ -417,7 +405,7 @@ public sealed class ProgramTrainerTests
             Privacy = new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 4),
         };
         var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
-        var (trainer, _, _) = HospitalTrainers.Open(
+        var (trainer, _) = HospitalTrainers.Open(
             new TabularTrainer(none, none), new HospitalPrograms([program], _disk.Folder, _log.Add), Patients());
         await using (trainer)
             Assert.That($"{(await trainer.PrepareAsync(job, default)).Fault}".Contains("is not fedactors-torch"),

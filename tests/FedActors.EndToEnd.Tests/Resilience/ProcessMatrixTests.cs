@@ -104,15 +104,16 @@ public sealed class ProcessMatrixTests : IAsyncDisposable
         double[] start = [1, 2, 3, 4];
         Needs.RequireProgram(Needs.Python, "python3");
         const string Program = $"command = [{Needs.Python}, trainer.py, trains]";
+        var script = Path.Combine(Fedactors.Root, "tests", "FedActors.Data.Tests", "Programs", "trainer.py");
+        var version = ProgramHash.Compute("trainer.py", File.ReadAllText(script));
         Open("sqlite", Rounds, $$"""
             model { kind = external, trainer = adds, start = start.safetensors }
             secure-aggregation.range = 32
             data { query = "SELECT 1", trainer { {{Program}} } }
-            """, hospital: $"trainers.adds {{ {Program}, start = start.safetensors }}");
+            """, hospital: $"trainers.adds {{ {Program}, start = start.safetensors, sha256 = [\"{version}\"] }}");
         foreach (var site in _federation.Nodes)
         {
-            File.Copy(Path.Combine(Fedactors.Root, "tests", "FedActors.Data.Tests", "Programs", "trainer.py"),
-                _federation.Office.PathOf(site, "trainer.py"));
+            File.Copy(script, _federation.Office.PathOf(site, "trainer.py"));
             using var file = File.Create(_federation.Office.PathOf(site, "start.safetensors"));
             Safetensors.Write(file, ModelLayout.Of(["weight 3", "bias 1"], OutcomeKind.Binary, 1),
                 MemoryMarshal.AsBytes(start.AsSpan()));
