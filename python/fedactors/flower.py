@@ -30,7 +30,7 @@ def run(client: NumPyClient, config: Optional[Mapping[str, Any]] = None, names: 
     """Takes part with a client until there is no further task.
 
     Each round calls ``evaluate`` with the received parameters, then ``fit``. The numbers in the metrics of ``evaluate``
-    become metrics of the job, and its loss becomes the metric ``loss``. The keys ``predictions`` and ``outcomes`` have
+    become metrics of the job, and its loss is ``test-loss``. The keys ``predictions`` and ``outcomes`` have
     the meaning that ``fedactors.send`` gives them. The training loss is ``train_loss`` or ``loss`` in the metrics of
     ``fit``.
 
@@ -60,7 +60,8 @@ def _evaluate(client: NumPyClient, parameters: Arrays, settings: Dict[str, Any])
     loss, tested, figures = client.evaluate(list(parameters), settings)
     if tested == 0:
         return {}
-    metrics = {name: value for name, value in {"loss": loss, **figures}.items() if not isinstance(value, (str, bytes))}
+    sent = {"test-loss": loss, **figures}
+    metrics = {name: value for name, value in sent.items() if not isinstance(value, (str, bytes))}
     predictions = metrics.pop("predictions", None)
     outcomes = metrics.pop("outcomes", None)
     return {"predictions": predictions, "outcomes": outcomes, "metrics": metrics}

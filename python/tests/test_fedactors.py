@@ -128,16 +128,52 @@ class AloneTests(ScriptTest):
 
             def fit(self, parameters, config):
                 seen.append(("fit", config["server_round"], config["lr"], len(parameters)))
-                return [parameter + 1 for parameter in parameters], 10, {}
+                return [parameter + 1 for parameter in parameters], 10, {"train_loss": 0.1}
 
             def evaluate(self, parameters, config):
                 seen.append(("evaluate", config["data"]))
                 return 0.7, 4, {"accuracy": 0.5}
 
         with contextlib.redirect_stderr(io.StringIO()) as said:
-            fa.flower.run(Client(), {"lr": 0.1})
+            fa.flower.run(Client(), {"lr": 0.1}, names=["weight", "bias"])
         self.assertEqual(seen, [("evaluate", "."), ("fit", 1, 0.1, 2)])
-        self.assertIn("10 patients, loss 0.7000", said.getvalue())
+        self.assertIn("10 patients, loss 0.1000, test-loss 0.7000, accuracy 0.5000", said.getvalue())
+        self.assertEqual(list(safetensors.read("start.safetensors")), ["weight", "bias"])
+
+    def test_a_flower_client_keeps_the_names_of_the_model_that_holds_its_arrays(self) -> None:
+        class Model:
+            def __init__(self, **state):
+                self.state = state
+
+            def state_dict(self):
+                return self.state
+
+        class Client:
+            def __init__(self):
+                self.teacher = Model(other=np.zeros(2, np.float32))
+                self.student = Model(running_var=np.ones(2, np.float32))
+
+            def get_parameters(self, config):
+                return list(self.student.state.values())
+
+            def fit(self, parameters, config):
+                return parameters, 10, {}
+
+            def evaluate(self, parameters, config):
+                return 0.7, 0, {}
+
+        with contextlib.redirect_stderr(io.StringIO()) as said:
+            fa.flower.run(Client())
+        self.assertEqual(list(safetensors.read("start.safetensors")), ["running_var"])
+        self.assertNotIn("loss", said.getvalue(), "nobody sent a training loss")
+
+    def test_a_metric_with_several_numbers_for_a_patient_or_a_picture_of_another_format_is_refused(self) -> None:
+        fa.init(MODEL)
+        fa.receive()
+        with self.assertRaisesRegex(ValueError, r"dice has the shape \(3, 2\)"):
+            fa.send(TRAINED, 1, metrics={"dice": np.zeros((3, 2))})
+        with self.assertRaisesRegex(ValueError, "PNG"):
+            fa.send(TRAINED, 1, pictures={"worst": b"<svg/>"})
 
 
 class NodeTests(ScriptTest):

@@ -32,6 +32,7 @@ class Patient:
 
 
 def build():
+    torch.manual_seed(1)
     model = UNet(2, 3, 1, channels=(16, 32, 64, 64), strides=(2, 2, 2), act="relu", norm="batch")
     torch.nn.init.constant_(model.model[-1].conv.bias, -3)  # few pixels are tumour
     return model.to(memory_format=torch.channels_last)
@@ -165,7 +166,6 @@ def choose_rate(task):
 
 
 def main():
-    torch.manual_seed(1)
     model = build()
     fa.init(from_torch(model.state_dict()))
     while fa.is_running():

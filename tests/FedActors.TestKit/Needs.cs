@@ -18,6 +18,9 @@ public static class Needs
     /// <summary>Debian's Python. Another Python may come first on the path, and lack NumPy and PyTorch.</summary>
     public const string Python = "/usr/bin/python3";
 
+    /// <summary>The Python of the environment with MONAI that <c>.ci/run</c> creates.</summary>
+    public static string MonaiPython => Path.Combine(Checkout.Root, "artifacts", "monai", "bin", "python3");
+
     /// <summary>Fails the running test unless the test or its class has the category.</summary>
     public static void RequireCategory(string category)
     {
@@ -26,7 +29,7 @@ public static class Needs
     }
 
     /// <summary>Fails the running test unless it declares <see cref="Programs"/> and the program exists.</summary>
-    /// <param name="package">The Debian package that installs the program.</param>
+    /// <param name="package">The package that installs the program.</param>
     public static void RequireProgram(string path, string package)
     {
         RequireCategory(Programs);

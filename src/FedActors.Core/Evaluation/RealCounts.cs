@@ -1,8 +1,10 @@
 //  What hospitals count to evaluate a model of numbers
 //      Errors and labels beyond ±8 units of the label count as 8. The number of such patients is counted too.
 //  Layout:   hospitals; patients; those with an error or a label beyond;
-//            sums of squared errors, of labels + 8 and of squared labels.
-//  Error:    each sum is off by at most hospitals/2 steps. The resulting errors of the RMSE, and of R² = 1 -
+//            sums of squared errors, of labels + 8 and of squared labels; then two more digits of 12 bits for each
+//            sum, because errors can be far smaller than the unit.
+//  Error:    each sum is off by at most hospitals/2 steps of the last digit.
+//            The resulting errors of the RMSE, and of R² = 1 -
 //            errors/spread with spread = squares - labels²/N, are derived in FederatedEvaluation.md and reported as
 //            RmseError and RSquaredError. If a patient is beyond the range, Rmse is only a lower bound.
 
@@ -17,7 +19,9 @@ internal sealed class RealCounts(double unit) : OutcomeCounts
 
     private const int PatientsAt = 1, BeyondAt = 2, ErrorsAt = 3, LabelsAt = 4, SquaresAt = 5;
 
-    public override int Length => SquaresAt + 1;
+    private const int Sums = 3, FineDigits = 2, DigitBits = 12;
+
+    public override int Length => ErrorsAt + Sums * (1 + FineDigits);
 
     public override double LargestTerm => Largest * Largest;
 
@@ -38,16 +42,19 @@ internal sealed class RealCounts(double unit) : OutcomeCounts
             shifted += label + Largest;
             squares += label * label;
         }
-        counts[ErrorsAt] = Steps(errors, fractionBits);
-        counts[LabelsAt] = Steps(shifted, fractionBits);
-        counts[SquaresAt] = Steps(squares, fractionBits);
+        Write(errors, fractionBits, counts[ErrorsAt..]);
+        Write(shifted, fractionBits, counts[LabelsAt..]);
+        Write(squares, fractionBits, counts[SquaresAt..]);
     }
 
     protected override Metrics? MetricsOf(ReadOnlySpan<long> counts, double step)
     {
         var (hospitals, n, beyond) = (counts[HospitalsAt], counts[PatientsAt], counts[BeyondAt]);
-        var off = hospitals * step / 2;
-        var (errors, shifted, squares) = (step * counts[ErrorsAt], step * counts[LabelsAt], step * counts[SquaresAt]);
+        var errors = step * Read(counts[ErrorsAt..]);
+        var shifted = step * Read(counts[LabelsAt..]);
+        var squares = step * Read(counts[SquaresAt..]);
+        // The last term covers the rounding of the doubles themselves.
+        var off = hospitals * Math.ScaleB(step, -FineDigits * DigitBits) / 2 + 1e-14 * n * LargestTerm;
         if (n < 1 || beyond > n || Math.Max(errors, squares) > LargestTerm * n + off || shifted > 2 * Largest * n + off)
             return null;
         var mean = errors / n;
@@ -68,5 +75,24 @@ internal sealed class RealCounts(double unit) : OutcomeCounts
             RSquared = isTold ? 1 - errors / spread : double.NaN,
             RSquaredError = isTold ? (off * spread + errors * spreadOff) / (spread * (spread - spreadOff)) : double.NaN,
         };
+    }
+
+    private static void Write(double sum, int fractionBits, Span<long> digits)
+    {
+        var rest = Math.ScaleB(sum, fractionBits);
+        for (var digit = 0; digit < FineDigits; digit++)
+        {
+            digits[digit * Sums] = (long)rest;
+            rest = Math.ScaleB(rest - digits[digit * Sums], DigitBits);
+        }
+        digits[FineDigits * Sums] = Steps(rest, fractionBits: 0);
+    }
+
+    private static double Read(ReadOnlySpan<long> digits)
+    {
+        var steps = 0.0;
+        for (var digit = FineDigits; digit >= 0; digit--)
+            steps = Math.ScaleB(steps, -DigitBits) + digits[digit * Sums];
+        return steps;
     }
 }

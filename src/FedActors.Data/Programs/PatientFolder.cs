@@ -1,6 +1,7 @@
 //  Patients as a training program reads them
 //      patients.csv: the declared columns that the job reaches, then held_out (0 or 1). Missing
-//      values are empty. The folder also has the files and folders that columns of the type file name, under the
+//      values are empty. If a patient has several rows, the column patient numbers the patients from 1. It holds no
+//      id. The folder also has the files and folders that columns of the type file name, under the
 //      same relative names.
 //  Size:     each file is a hard link if the file system allows it. Otherwise the file is a copy.
 
@@ -27,7 +28,7 @@ public sealed class PatientFolder
     private readonly Records _train;
     private readonly Records _heldOut;
     private readonly PatientSource _source;
-    private (string Name, string? Path)[]? _files;                              // without a path if the file is missing
+    private PatientFile[]? _files;
 
     /// <param name="train">The patients to train on.</param>
     /// <param name="heldOut">The patients to evaluate on; of the same table.</param>
@@ -72,8 +73,18 @@ public sealed class PatientFolder
     }
 
     // Each job has its own folder, so each job finds the files that exist when it begins.
-    private (string Name, string? Path)[] Files =>
-        _files ??= [.. Names.SelectMany(ListFiles).Distinct().Select(name => (name, Find(_source, name)))];
+    private PatientFile[] Files => _files ??= [.. LocateFiles()];
+
+    private IEnumerable<PatientFile> LocateFiles()
+    {
+        var zipped = new ZippedFiles(_source.Folders);
+        foreach (var name in Names.SelectMany(ListFiles).Distinct())
+        {
+            yield return Find(_source, name) is { } path
+                ? new PatientFile(name, path, IsZipped: false)
+                : new PatientFile(name, zipped.FindArchive(name), IsZipped: true);
+        }
+    }
 
     private string[] Missing => [.. Files.Where(file => file.Path is null).Select(file => file.Name)];
 
@@ -84,7 +95,7 @@ public sealed class PatientFolder
         Missing.Length == 0 || !model.IsUnknownProgram && Missing.Length < Files.Length ? null : new Fault(
             FaultNumber.DataFileMissing, MayQuote ? Gaps : "Some files that the table names do not exist.",
             _source.Where, "A training program gets the files and folders that columns of the type file name. "
-            + "Correct the names, or leave these patients out.");
+            + "Correct the names, or leave these patients out. A name that two zip archives hold counts as missing.");
 
     /// <summary>The same patients without the rows whose file does not exist.</summary>
     internal PatientFolder WithFiles()
@@ -217,11 +228,11 @@ public sealed class PatientFolder
     internal Digest WriteTo(string folder)
     {
         Directory.CreateDirectory(folder);
-        var files = Files.Where(file => file.Path is not null).ToDictionary();
+        var files = Files.Where(file => file.Path is not null).Select(file => file.Name).ToHashSet();
         foreach (var old in Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories))
         {
             var name = Path.GetRelativePath(folder, old).Replace(Path.DirectorySeparatorChar, '/');
-            if (name != TableFile && !files.ContainsKey(name))
+            if (name != TableFile && !files.Contains(name))
                 File.Delete(old);
         }
         LinkFiles(folder);
@@ -236,8 +247,11 @@ public sealed class PatientFolder
     /// <summary>Puts the patients' files into a folder, under their relative names.</summary>
     public void LinkFiles(string folder)
     {
-        foreach (var (name, path) in Files.Where(file => file.Path is not null))
+        var found = Files.Where(file => file.Path is not null).ToLookup(file => file.IsZipped);
+        foreach (var (name, path, _) in found[false])
             Link(new FileInfo(path!), new FileInfo(Path.Combine(folder, name)));
+        foreach (var archive in found[true].GroupBy(file => file.Path!, file => file.Name))
+            ZippedFiles.Unpack(archive.Key, archive, folder);
     }
 
     private void WriteTable(StreamWriter text)
@@ -245,10 +259,13 @@ public sealed class PatientFolder
         var columns = _train.Table.Columns.Select(column => (Column: column, column.HoldsWords)).ToArray();
         foreach (var (column, _) in columns)
             text.Write(Field(column.NamesFiles ? PatientSource.FileColumn : column.Name) + ",");
+        var numbersPatients = _train.HasSeveralRows || _heldOut.HasSeveralRows;
+        if (numbersPatients)
+            text.Write($"{PatientSource.PatientColumn},");
         text.WriteLine(PatientRoles.HeldOut);
-        foreach (var (records, side) in new[] { (_train, "0"), (_heldOut, "1") })
+        foreach (var (records, side, first) in new[] { (_train, "0", 1), (_heldOut, "1", _train.Count + 1) })
         {
-            foreach (var row in records.Rows)
+            foreach (var (row, patient) in records.Rows.Zip(records.Patients))
             {
                 foreach (var (column, holdsWords) in columns)
                 {
@@ -256,6 +273,8 @@ public sealed class PatientFolder
                         : NumberText(column.Number(row)));
                     text.Write(',');
                 }
+                if (numbersPatients)
+                    text.Write($"{first + patient},");
                 text.WriteLine(side);
             }
         }
@@ -325,4 +344,7 @@ public sealed class PatientFolder
     [DllImport("libc", EntryPoint = "link")]
     private static extern int Link(
         [MarshalAs(UnmanagedType.LPUTF8Str)] string path, [MarshalAs(UnmanagedType.LPUTF8Str)] string other);
+
+    /// <param name="Path">The file itself, or its archive. Null if the file is missing.</param>
+    private sealed record PatientFile(string Name, string? Path, bool IsZipped);
 }

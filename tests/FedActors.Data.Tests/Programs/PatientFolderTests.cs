@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -28,6 +29,39 @@ public sealed class PatientFolderTests
         Assert.That(File.ReadAllText(Path.Combine(Target, "patients.csv")), Is.EqualTo(
             "age,note,file,held_out\n50.5,\"says \"\"no\"\", often\",images/a.png,0\n,,images/b.png,1\n"));
         Assert.That(File.ReadAllText(Path.Combine(Target, "images", "b.png")), Is.EqualTo("B"));
+    }
+
+    [Test]
+    public void Patients_with_several_rows_get_numbers_that_are_not_their_ids()
+    {
+        new PatientFolder(Rows(0, 1) with { Patients = [0, 0] }, Rows(1), _disk.Query("")).WriteTo(Target);
+
+        var lines = File.ReadAllLines(Path.Combine(Target, "patients.csv"));
+        Assert.That(lines.Select(line => string.Join(',', line.Split(',')[^2..])),
+            Is.EqualTo(["patient,held_out", "1,0", "1,0", "2,1"]));
+    }
+
+    [Test]
+    public void A_program_gets_only_its_own_patients_files_from_a_zip_archive()
+    {
+        Zip("scans.zip", "images/a.png", "images/b.png", "../outside");
+
+        new PatientFolder(Rows(0), Rows(), _disk.Query("")).WriteTo(Target);
+
+        var files = Directory.GetFiles(Path.GetDirectoryName(Target)!, "*", SearchOption.AllDirectories);
+        Assert.That(files.Select(Path.GetFileName), Is.EquivalentTo(["a.png", "patients.csv"]));
+        Assert.That(File.ReadAllText(Path.Combine(Target, "images", "a.png")), Is.EqualTo("images/a.png"));
+    }
+
+    [Test]
+    public void A_name_that_two_archives_hold_is_not_guessed()
+    {
+        Zip("berlin.zip", "images/a.png");
+        Zip("milan.zip", "images/a.png");
+
+        var fault = new PatientFolder(Rows(0), Rows(), _disk.Query("")).MissingFiles(Script);
+
+        Assert.That(fault?.Fix, Does.Contain("two zip archives"));
     }
 
     [Test]
@@ -217,6 +251,17 @@ public sealed class PatientFolderTests
         new PatientFolder(Rows(0) with { Table = table }, Rows(1) with { Table = table }, _disk.Query(""))
             .GroupOf(1, 2).WriteTo(Target);
         Assert.That(Directory.GetFiles(Path.Combine(Target, "images")).Select(Path.GetFileName), Is.EqualTo(["b.png"]));
+    }
+
+    // Each file holds its own name.
+    private void Zip(string archive, params string[] names)
+    {
+        using var zip = ZipFile.Open(Path.Combine(_disk.Folder, archive), ZipArchiveMode.Create);
+        foreach (var name in names)
+        {
+            using var text = new StreamWriter(zip.CreateEntry(name).Open());
+            text.Write(name);
+        }
     }
 
     private string Target => Path.Combine(_disk.Folder, "trainer", "data");

@@ -1,0 +1,67 @@
+using System.Text.Json.Nodes;
+
+namespace FedActors.EndToEnd.Tests.Samples;
+
+/// <summary>Short versions of the sample, with MONAI.</summary>
+[Category(Needs.Programs)]
+[NonParallelizable]
+public sealed class BrainTumourTests
+{
+    private const string Sample = "samples/brain-tumour";
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
+
+    private string _folder = "";
+
+    [SetUp]
+    public void Need_MONAI()
+    {
+        Needs.RequireProgram(Needs.MonaiPython, "monai");
+        _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
+    }
+
+    [TearDown]
+    public void Delete() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    [Category(Needs.SharedData)]
+    public void Four_real_hospitals_report_Dice_and_MONAI_loads_the_export()
+    {
+        var progress = Run("rehearse", "--data", SharedFolder.Path("data/glioma"), "--set", "job.training.rounds=3");
+
+        var result = ReadJson("result.json");
+        Assert.That(progress, Does.Contain("Dice"));
+        Assert.That((int)result["evaluation"]!["patients"]!, Is.EqualTo(27));
+        Assert.That((double)result["metrics"]!["dice"]!, Is.GreaterThan(0.1), "an untrained model has 0");
+        Assert.That(File.ReadAllText(Path.Combine(_folder, "report.html")), Does.Not.Contain("image/png"));
+        var script = $"import fedactors, train; fedactors.torch.load(train.build(), '{_folder}/model.safetensors')";
+        using var load = new Fedactors.RunningProcess(
+            Needs.MonaiPython, ["-B", "-c", script], ("PYTHONPATH", $"python:{Sample}"));
+        var (exitCode, _, error) = load.Wait();
+        Assert.That(exitCode, Is.Zero, error);
+    }
+
+    [Test]
+    public void Without_data_a_simulation_compares_Dice_on_synthetic_volumes_and_shows_outlines()
+    {
+        Run("simulate", "--rounds", "2");
+
+        var summary = ReadJson("summary.json");
+        JsonNode[] models = [summary["federated"]!, summary["pooled"]!, .. summary["alone"]!["byHospital"]!.AsArray()!];
+        Assert.That(models.Select(model => (double?)model["dice"]), Has.Exactly(6).InRange(0.0, 1.0));
+        Assert.That(File.ReadAllText(Path.Combine(_folder, "report.html")),
+            Does.Contain("synthetic-1").And.Contain("Blue: true. Orange: predicted.").And.Contain("image/png"));
+    }
+
+    // Returns the progress.
+    private string Run(string command, params string[] options)
+    {
+        var path = $"{Path.GetDirectoryName(Needs.MonaiPython)}:{Environment.GetEnvironmentVariable("PATH")}";
+        using var run = Fedactors.Start([("PATH", path)], [command, $"{Sample}/job.conf", "--out", _folder, .. options]);
+        var (exitCode, _, error) = run.Wait(Patience);
+        Assert.That(exitCode, Is.Zero, error);
+        return error;
+    }
+
+    private JsonNode ReadJson(string name) => JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, name)))!;
+}
