@@ -93,10 +93,10 @@ class AloneTests(ScriptTest):
         with self.assertRaisesRegex(RuntimeError, "Round 1 has no result"):
             fa.is_running()
 
-    def test_predictions_are_one_number_a_patient(self) -> None:
+    def test_predictions_are_one_number_or_one_list_for_each_row(self) -> None:
         fa.init(MODEL)
         fa.receive()
-        for predictions, outcomes in (([0.1], None), ([0.1], [0, 1]), (np.zeros((2, 2)), np.zeros(2))):
+        for predictions, outcomes in (([0.1], None), ([0.1], [0, 1]), (np.zeros((2, 2, 2)), np.zeros(2))):
             with self.assertRaises(ValueError):
                 fa.send(TRAINED, 1, predictions=predictions, outcomes=outcomes)
 
