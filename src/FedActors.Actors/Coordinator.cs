@@ -332,9 +332,10 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
             ended.BytesUp, bytesDown, now - ended.OpenedAt, ended.SumHash, ended.ByHospitals)
         {
             Shortened = sum.Shortened,
+            TensorsBeyond = _round!.NameTensorsBeyond(sum),
             Failed = sum.Failed,
             Findings = state.Findings.Hash,
-            Step = _round!.Step.Name,
+            Step = _round.Step.Name,
             Iteration = _round.Step.Iteration,
         };
         Record(_state.DecideCommit(record, now, ended.Ledgers), () =>

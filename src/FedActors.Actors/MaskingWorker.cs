@@ -112,7 +112,7 @@ public sealed class MaskingWorker : ReceiveActor
             return known;
         var code = task.Round.Code;
         if (task.Sum.Length != code.Bytes || Digest.Of(task.Sum.AsSpan()) != task.SumHash
-            || code.Decode(task.Sum.AsSpan(), task.Parties) is not { } sum)
+            || code.Decode(task.Sum.AsMemory(), task.Parties) is not { } sum)
             return null;
         try
         {

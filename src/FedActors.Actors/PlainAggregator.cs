@@ -247,13 +247,13 @@ public sealed class PlainAggregator : ReceiveActor, IWithTimers
 
     private void Open(SupervisionProtocol.OpenSum message)
     {
-        var bytes = message.Accumulator.AsSpan();
+        var bytes = message.Accumulator.AsMemory();
         var parties = message.Survivors.Length;
         var sum = message.IsRobust
             ? RoundCode.SingleOf(message.Code).Read(bytes, parties)
             : message.Code.Decode(bytes, parties);
         _supervisor.Tell(sum is not null
-            ? new SupervisionProtocol.SumOpened(message.Id, sum, Digest.Of(bytes))
+            ? new SupervisionProtocol.SumOpened(message.Id, sum, Digest.Of(bytes.Span))
             : new SupervisionProtocol.SumRefused(message.Id, FaultNumber.SumContradicts,
                 $"The sum does not match the number of updates, {parties}."));
     }

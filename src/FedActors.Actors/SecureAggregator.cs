@@ -88,7 +88,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
 
     /// <summary>Decodes an open sum, or refuses a sum that is inconsistent.</summary>
     internal static SupervisionProtocol.ISupervisionMessage Outcome(
-        SupervisionProtocol.BeginSession task, ReadOnlySpan<byte> residues, int survivors, Digest hash) =>
+        SupervisionProtocol.BeginSession task, ReadOnlyMemory<byte> residues, int survivors, Digest hash) =>
         RoundCode.Of(task.Spec).Decode(residues, survivors) is { } decoded
             ? new SupervisionProtocol.SumOpened(task.Id, decoded, hash)
             : new SupervisionProtocol.SumRefused(task.Id, FaultNumber.SecaggBadSum, "The open sum is inconsistent.");
@@ -224,7 +224,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
                 var published = new RoundProtocol.SumPublished(_task.Id, sum.Residues);
                 foreach (var hospital in sum.Survivors)
                     _hub.Hospitals.TryTell(hospital, published, Self);
-                _supervisor.Tell(Outcome(_task, sum.Residues.AsSpan(), sum.Survivors.Length, sum.Hash));
+                _supervisor.Tell(Outcome(_task, sum.Residues.AsMemory(), sum.Survivors.Length, sum.Hash));
                 return;
             case AggregationPhase.Aborted:
                 Broadcast();

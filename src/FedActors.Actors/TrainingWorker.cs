@@ -171,6 +171,8 @@ public sealed class TrainingWorker : ReceiveActor
             }
             if (outcome.HasFailed)
                 LogFailure(id, outcome.Cause);
+            if (outcome.TensorBeyond is { } tensor && _notes.Add(tensor))
+                LogShortened(id, tensor);
         }
         catch (OperationCanceledException)
         {
@@ -201,7 +203,7 @@ public sealed class TrainingWorker : ReceiveActor
             return (kept, [.. kept.Kept]);
         var own = new double[plan.OwnLength(layout)];
         if (plan.Algorithm != Algorithm.Scaffold)
-            SharedLayers.Gather(plan, layout, task.Round.Model.Parameters, own, local: true);
+            LocalLayers.Read(UpdateLayout.For(task.Round.Step.Plan), task.Round.Model.ParameterBytes().Span, own);
         return (kept, own);
     }
 
@@ -250,6 +252,11 @@ public sealed class TrainingWorker : ReceiveActor
                 "{Number}: the training of {Hospital} for {RoundId} gave NaN or infinity. Check its inputs' units",
                 FaultNumber.NotFinite.Code(), _site.Hospital, id);
     }
+
+    private void LogShortened(RoundId id, string tensor) => _log.Warning(
+        "{Number}: {Hospital} shortened its update for {RoundId}, because the tensor '{Tensor}' exceeded "
+            + "job.secure-aggregation.range. The job has noise, so the hub does not get this warning",
+        FaultNumber.UpdatesShortened.Code(), _site.Hospital, id, PeerText.Safe(tensor));
 
     private void LogCharge(RoundProtocol.RoundOffered offer, PrivacyLedger ledger)
     {

@@ -82,8 +82,7 @@ internal sealed class RoundProgress : IRunObserver
             if (_live is null)
             {
                 _terminal.ProgressText.WriteLine(string.Create(CultureInfo.InvariantCulture,
-                    $"round {round}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; loss "
-                        + $"{ResultText.Number(line.Loss)}, "
+                    $"round {round}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; {Loss(line)}"
                     + $"{_figure} {ResultText.Number(line.Main)}, epsilon {epsilon}, sent {sent}"
                     + $"{(_isExactFit ? "" : $", {left} left")}{Without(line)}{ByHospitals(line)}"));
                 return;
@@ -143,6 +142,9 @@ internal sealed class RoundProgress : IRunObserver
         ? ""
         : string.Create(CultureInfo.InvariantCulture,
             $"; {_figure} measured by the hospitals for round {line.Round - 1:#,0}: {ResultText.Number(figures.Main)}");
+
+    private static string Loss(RoundLine line) =>
+        double.IsFinite(line.Loss) ? $"loss {ResultText.Number(line.Loss)}, " : "";
 
     private static string Out(RoundLine line) => line.Dropped.Length switch
     {

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
-using FedActors.Core.Rounds;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 
@@ -46,6 +45,5 @@ public sealed record RunOutcome(
     int ResumedAfterRound)
 {
     /// <summary>A warning if training did not go well, with what to check; else null.</summary>
-    public Fault? Warning => TrainingCheck.Of(
-        [.. Rounds.Select(line => new TrainingCheck.Course(line.Loss, line.Shortened, line.Failed))]);
+    public Fault? Warning { get; init; }
 }

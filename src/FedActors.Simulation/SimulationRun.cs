@@ -107,6 +107,7 @@ public static class SimulationRun
                 unhurriedPlan, Identify(plan, patients), job.Roster, Watch, cancel, initial));
         }
         records = RoundRecord.ListIterations(records);
+        var firstWarning = TrainingCheck.ListWarnings(plan, records).FirstOrDefault();
         var finishedBefore = committedBefore == records.Length;
         var words = CaseWords.Choose(story, plan.Model);
         var tested = TestHashOf(plan, data, threshold);
@@ -116,7 +117,10 @@ public static class SimulationRun
         {
             foreach (var warning in stored.Warnings)
                 observer.Note(warning);
-            return new RunOutcome(stored, storedLines, words, folder.Path, AlreadyFinished: true, committedBefore);
+            return new RunOutcome(stored, storedLines, words, folder.Path, AlreadyFinished: true, committedBefore)
+            {
+                Warning = firstWarning,
+            };
         }
         var result = model!.Result;
         var file = TrainedModel.Read(result, [.. model.State.Weights.As(plan.Model.Layout).Parameters]);
@@ -171,7 +175,10 @@ public static class SimulationRun
             simulation = simulation with { Test = ModelTest.Run(plan, heldOut, threshold) };
         }
         results.WriteReport(new ModelView(result, file.Model, story, simulation));
-        return new RunOutcome(summary, [.. lines], words, folder.Path, finishedBefore, committedBefore);
+        return new RunOutcome(summary, [.. lines], words, folder.Path, finishedBefore, committedBefore)
+        {
+            Warning = firstWarning,
+        };
 
         RoundLine NextLine(RoundRecord record) =>
             RunMetrics.LineOf(plan, data.Hospitals.Length, record, releases += record.Id.Attempt);

@@ -43,8 +43,8 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
     private Digest Followed(JobPlan plan, ulong seed)
     {
         var model = ModelCatalog.Create(plan.Model);
-        var strategy = AggregationStrategies.Create(plan, model.Layout);
-        var global = NextGlobalModel.First(strategy, [.. new double[model.Layout.Length]]);
+        var server = NextGlobalModel.For(plan);
+        var global = server.Start(GlobalModel.Of(new double[model.Layout.Length]));
         var sites = Plans.Sites().Select(site => site.WithTrainer() with
         {
             Privacy = new SitePrivacy(
@@ -62,7 +62,7 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
             {
                 sum.Add(((TrainingWorker.Trained)Training.Run(Sys, site, offer, global)).Update);
             }
-            global = NextGlobalModel.Of(strategy, global, code.Decode(sum.Words, sites.Length)!);
+            global = server.Advance(global, code.Decode(sum.Words.ToArray(), sites.Length)!);
         }
         return global.Hash;
     }

@@ -45,7 +45,7 @@ public sealed class PrivateRoundTests : ActorTest
             Assert.That(sum.TotalWeight, Is.EqualTo(mode == PrivacyMode.Hospital ? 1 : Nominal),
                 "the weight is the public number of patients");
             Assert.That((sum.Shortened, sum.Failed), Is.EqualTo((0, 0)), "no count");
-            Assert.That(sum.Mean.Skip(plan.Model.Layout.Length), Is.All.Zero, "no loss");
+            Assert.That(code.Words, Is.EqualTo(plan.Model.Layout.Length + 4), "no loss");
         }
     }
 

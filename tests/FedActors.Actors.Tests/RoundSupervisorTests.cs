@@ -294,7 +294,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
         foreach (var hospital in Cohort)
         {
             var bytes = new byte[code.Bytes];
-            code.Encode([1, Cohort.IndexOf(hospital), 3, 4, hospital == Cohort[2] ? bad : 5, 0.5], 10, bytes);
+            code.Encode([1, Cohort.IndexOf(hospital), 3, 4, hospital == Cohort[2] ? bad : 5], 10, bytes);
             _hospitals[hospital].FishForMessage<RoundProtocol.RoundOffered>(_ => true);
             _hospitals[hospital]
                 .Reply(new RoundProtocol.UpdateChunk(Id, hospital, 0, bytes.Length, Digest.Of(bytes), new(bytes)));
@@ -304,7 +304,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
 
         Assert.That(ended.Dropped.Single(),
             Has.Property("Hospital").EqualTo(Cohort[2]).And.Property("Reason").EqualTo(DropReason.Malformed));
-        Assert.That(ended.Sum.Mean, Is.EqualTo(new[] { 1, 1, 3, 4, 5, 0.5 }));
+        Assert.That(ended.Sum.Mean, Is.EqualTo(new[] { 1, 1, 3, 4, 5 }));
         Assert.That(ended.Sum.TotalWeight, Is.EqualTo(30));
     }
 

@@ -24,10 +24,9 @@ public class AggregationBenchmarks
     }
 
     [Benchmark]
-    public void ShortenRoundAndAdd()
+    public void RoundAndAdd()
     {
-        var isShortened = _code.Shorten(_update);
-        _code.Encode(_update, weight: 50, _residues, isShortened: isShortened);
+        _code.Encode(_update, weight: 50, _residues);
         _sum.Add(_residues);
     }
 }

@@ -92,7 +92,7 @@ public sealed class CommandLineTests
                 Privacy = new PrivacySummary("patient-distributed", 1.00001, 1e-5, 0.8, []),
                 Participation = new ParticipationSummary(5, 5, 0),
             },
-            Rounds = [MadeUpRun.Round(1) with { Shortened = 3 }, MadeUpRun.Round(2) with { Shortened = 4, Failed = 1 }],
+            Warning = new Fault(FaultNumber.TrainingRanAway, "Training ran away.", "job.training", "Check the inputs."),
         };
 
         await Run(["simulate", "job.conf"], (_, _) => outcome);

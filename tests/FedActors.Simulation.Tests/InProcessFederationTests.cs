@@ -65,7 +65,7 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task A_loss_beyond_the_range_is_capped_and_shortens_no_update([Values] bool secure)
+    public async Task A_loss_beyond_the_range_arrives_and_shortens_no_update([Values] bool secure)
     {
         // The initial model has a loss of log 2 on every patient. The small steps keep the updates within the range.
         var small = Plans.Small(rounds: 1, secure: secure);
@@ -77,7 +77,8 @@ public sealed class InProcessFederationTests
 
         var record = (await Run(plan, Plans.Sites())).Single();
 
-        Assert.That((record.Loss, record.Shortened, record.Failed), Is.EqualTo((0.5, 0, 0)));
+        Assert.That(record.Loss, Is.EqualTo(Math.Log(2)).Within(1e-11));
+        Assert.That((record.Shortened, record.Failed), Is.EqualTo((0, 0)));
     }
 
     [Test]
@@ -465,11 +466,11 @@ public sealed class InProcessFederationTests
     private static List<Digest> Oracle(JobPlan plan, Plans.SampleSite[] sites)
     {
         var model = ModelCatalog.Create(plan.Model);
-        var strategy = AggregationStrategies.Create(plan.Training, model.Layout, plan.Patients);
+        var server = NextGlobalModel.For(plan);
         var own = sites.ToDictionary(
             site => site, _ => LocalRound.FirstOwn(plan.Training, model, new double[model.Layout.Length]));
         var code = RoundCode.Of(plan, round: 1, sites.Length, plan.UpdateLength);
-        var global = NextGlobalModel.First(strategy, [.. new double[model.Layout.Length]]);
+        var global = server.Start(GlobalModel.Of(new double[model.Layout.Length]));
         var models = new List<Digest>();
         for (var round = 1; round <= plan.Training.Rounds; round++)
         {
@@ -478,20 +479,17 @@ public sealed class InProcessFederationTests
             foreach (var site in sites.Reverse())
             {
                 var values = new double[code.Values];
-                var update = new double[code.Values - 1];
                 var outcome = LocalRound.Train(
                     plan.Training, plan.Patients, model, global.Parameters, global.State, own[site], site.Patients,
-                    RoundSeed.Of(plan.Seed, site.Hospital, round), update);
-                update.CopyTo(values, 0);
+                    RoundSeed.Of(plan.Seed, site.Hospital, round), values);
                 Assert.That(outcome.HasFailed, Is.False);
-                values[^1] = outcome.Loss;
                 for (var i = 0; i < values.Length; i++)
                     sums[i] += (System.Numerics.BigInteger)Math.Round(values[i] * (site.Patients.Rows * code.Scale),
                         MidpointRounding.ToEven);
                 weight += site.Patients.Rows;
             }
             var mean = sums.Select(sum => (double)sum / (code.Scale * weight)).ToArray();
-            global = NextGlobalModel.Of(strategy, global, new DecodedSum([.. mean], weight, sites.Length, 0));
+            global = server.Advance(global, new DecodedSum([.. mean], weight, sites.Length, 0));
             models.Add(global.Hash);
         }
         return models;

@@ -16,7 +16,7 @@ public static class LocalRound
     {
         var own = new double[plan.OwnLength(model.Layout)];
         if (plan.Algorithm != Algorithm.Scaffold)
-            SharedLayers.Gather(plan, model.Layout, parameters, own, local: true);
+            Gather(Arrange(plan, model).Local, parameters, own);
         return own;
     }
 
@@ -29,7 +29,7 @@ public static class LocalRound
         if (plan.Algorithm == Algorithm.Scaffold)
             TensorPrimitives.Subtract(state, own, drift = new double[own.Length]);
         else if (own.Length > 0)
-            SharedLayers.Scatter(plan, model.Layout, own, start, local: true);
+            Scatter(Arrange(plan, model).Local, own, start);
         var moved = new double[LocalTraining.LengthOf(plan, model)];
         var outcome = LocalTraining.Run(
             plan, patients, model, start, table, seed, moved, new TrainingScratch(), drift);
@@ -37,12 +37,26 @@ public static class LocalRound
             moved.CopyTo(update, 0);
         else
         {
-            SharedLayers.Gather(plan, model.Layout, moved, update, local: false);
+            Gather(Arrange(plan, model).Shared, moved, update);
             TensorPrimitives.Add(start, moved, start);
-            SharedLayers.Gather(plan, model.Layout, start, own, local: true);
+            Gather(Arrange(plan, model).Local, start, own);
         }
         if (plan.Algorithm == Algorithm.Scaffold)
             Scaffold.Advance(own, state, update, plan.LocalSteps, plan.LearningRate);
         return outcome;
+    }
+
+    private static UpdateLayout Arrange(TrainingPlan plan, IModel model) => new(model.Layout, plan.LocalLayers);
+
+    private static void Gather(IEnumerable<PlacedTensor> parts, ReadOnlySpan<double> model, Span<double> vector)
+    {
+        foreach (var (tensor, at) in parts)
+            model.Slice(tensor.Offset, tensor.Length).CopyTo(vector[at..]);
+    }
+
+    private static void Scatter(IEnumerable<PlacedTensor> parts, ReadOnlySpan<double> vector, Span<double> model)
+    {
+        foreach (var (tensor, at) in parts)
+            vector.Slice(at, tensor.Length).CopyTo(model[tensor.Offset..]);
     }
 }

@@ -427,10 +427,13 @@ public sealed class JobFile
         return (plan with { Tensors = ["none 1"] }, null);
     }
 
-    private static SecureAggregationPlan ReadSecureAggregation(HoconReader reader, Algorithm algorithm)
+    private SecureAggregationPlan ReadSecureAggregation(HoconReader reader, Algorithm algorithm)
     {
         var plan = ReadAll<SecureAggregationPlan>(reader);
-        return plan.RingBits == 0 ? plan with { RingBits = algorithm == Algorithm.Newton ? 64 : 32 } : plan;
+        // For networks and programs, the choice depends on the numbers of hospitals and patients. RoundCode makes it.
+        if (plan.RingBits != 0 || TextAt(_config, "job.model.kind") == Names.Of(ModelKind.External))
+            return plan;
+        return plan with { RingBits = algorithm == Algorithm.Newton ? 64 : 32 };
     }
 
     internal static Config Parse(string text, string source)

@@ -17,7 +17,7 @@ public sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel Mo
         try
         {
             using var file = File.OpenRead(path);
-            var (layout, numbers) = Safetensors.ReadAll(file);
+            var (layout, numbers) = Safetensors.ReadStart(file);
             return new StartWeights(layout.Lines, GlobalModel.FromBytes(numbers, layout.Length, layout.Element));
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)

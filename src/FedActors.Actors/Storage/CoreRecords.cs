@@ -72,7 +72,9 @@ internal static class CoreRecords
         Part<RoundSpec>(
             "Training", "Round", "Attempt", "Roster", "Model", "Task", "PreviousSum", "Cohort", "Ring", "Thresholds",
             "Graph", "Noise", "Deadlines"),
-        Part<RingSpec>("WordBits", "Coordinates", "ConstantOne", "FractionBits", "Range", "WeightCap", "NoiseTail"),
+        Part<RingSpec>(
+            "WordBits", "Coordinates", "ConstantOne", "FractionBits", "Range", "WeightCap", "NoiseTail", "FullWeight",
+            "Statistics", "Tensors"),
         Part<Thresholds>("Hospitals", "Corrupt", "Quorum", "MinSurvivors"),
         Part<GraphSpec>("Degree", "Threshold", "DropoutPercent"),
         Part<NoiseSpec>("Kind", "Scale", "MinHonest"),

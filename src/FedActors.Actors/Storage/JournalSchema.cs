@@ -47,7 +47,7 @@ internal static class JournalSchema
 
         Part<RoundRecord>(
             "Id", "Included", "Dropped", "Model", "Loss", "Metrics", "TotalWeight", "BytesUp", "BytesDown", "Duration",
-            "Sum", "ByHospitals", "Shortened", "Failed", "Findings", "Step", "Iteration"),
+            "Sum", "ByHospitals", "Shortened", "Failed", "Findings", "Step", "Iteration", "TensorsBeyond"),
         Part<Core.Rounds.Dropout>("Hospital", "Phase", "Reason", "Detail"),
         Part<Metrics>(
             "Auroc", "MacroAuroc", "AurocError", "Accuracy", "LogLoss", "Sensitivity", "Specificity",

@@ -156,8 +156,8 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
         foreach (var hospital in _survivors)
             _hub.Hospitals.TryTell(hospital, published, Self);
         _isOver = true;
-        var residues = published.Residues.AsSpan();
-        _supervisor.Tell(SecureAggregator.Outcome(_task, residues, _survivors.Length, Digest.Of(residues)));
+        var residues = published.Residues.AsMemory();
+        _supervisor.Tell(SecureAggregator.Outcome(_task, residues, _survivors.Length, Digest.Of(residues.Span)));
     }
 
     private void Tell(SupervisionProtocol.ISessionMessage said)

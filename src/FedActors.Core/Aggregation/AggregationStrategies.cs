@@ -11,17 +11,8 @@ public static class AggregationStrategies
     /// </summary>
     public static IAggregationStrategy Create(JobPlan plan, ModelLayout layout)
     {
-        var strategy = Create(plan.Training, layout, plan.Patients);
+        var strategy = Create(plan.Training, plan.Patients);
         return plan.Privacy.IsDistributed ? new NoisyGradientStep(plan, layout, strategy) : strategy;
-    }
-
-    /// <summary>The strategy of <paramref name="plan"/>.</summary>
-    /// <param name="patients">Number of training patients at all hospitals (<see cref="JobPlan.Patients"/>). SCAFFOLD
-    /// uses it as a weight.</param>
-    public static IAggregationStrategy Create(TrainingPlan plan, ModelLayout layout, long patients = 0)
-    {
-        var strategy = OfAllLayers(plan, patients);
-        return plan.LocalLayers.IsEmpty ? strategy : new SharedLayers(plan, layout, strategy);
     }
 
     /// <summary>The next model of a strategy without state.</summary>
@@ -29,7 +20,10 @@ public static class AggregationStrategies
         this IAggregationStrategy strategy, ReadOnlySpan<double> parameters, AggregatedUpdate sum) =>
         strategy.Next(parameters, [], sum);
 
-    private static IAggregationStrategy OfAllLayers(TrainingPlan plan, long patients)
+    /// <summary>The strategy of <paramref name="plan"/>.</summary>
+    /// <param name="patients">Number of training patients at all hospitals (<see cref="JobPlan.Patients"/>). SCAFFOLD
+    /// uses it as a weight.</param>
+    public static IAggregationStrategy Create(TrainingPlan plan, long patients = 0)
     {
         var (algorithm, server) = (plan.Algorithm, plan.Server);
         return algorithm switch

@@ -13,6 +13,10 @@ public static class Divergence
         + "3. If the data are right, divide job.training.learning-rate by 10. "
         + "Many inputs that resemble each other need short steps.";
 
+    /// <summary>The advice for a program of the hospitals. The job's learning rate does not reach it.</summary>
+    public const string ChecksOfPrograms = "Check the training program: the scale of its inputs, and the length of "
+        + "its steps. 'fedactors simulate' keeps the program's output.";
+
     /// <summary>The fault of a job whose model a program of the hospitals trains.</summary>
     public static Fault OfPrograms { get; } =
         new(FaultNumber.NotFinite, "The training program failed at all hospitals.",

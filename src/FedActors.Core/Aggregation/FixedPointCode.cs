@@ -6,24 +6,26 @@
 //  Layout:   d values, each weight·x·Scale. Then four whole numbers: the weight, the constant 1, whether the party
 //            shortened its update, and whether its training failed. The last two are 0 or 1, so their sums count
 //            parties. The sum of the constants must equal the number of parties. This checks the whole path, including
-//            the masks. Last, any counts that the round asks for: whole numbers that are added without a weight.
-//  Shortens: an update with a coordinate beyond Range, with one factor for all coordinates. This keeps the update's
-//            direction. Otherwise, with a small Range, the sum would show the signs of single parties' coordinates.
-//  Size:     (d + 4 + counts)·w/8 bytes, little-endian.
+//            the masks. Then any counts that the round asks for: whole numbers that are added without a weight. Last,
+//            the loss and the running statistics of a training: TrainingWords.cs.
+//  Scale:    suits parties of a usual weight, by default the cap. A party of more than about twice this weight gets a
+//            smaller range, so that its words are no larger than those of the others.
+//  Size:     Words·w/8 bytes, little-endian.
 //  Error:    of the weighted mean, at most n/(2·Scale·Omega) for each coordinate, plus double rounding. Omega is the
 //            total weight.
 
-using System.Collections.Immutable;
-using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 
 namespace FedActors.Core.Aggregation;
 
 /// <summary>Encodes one party's weighted update as integers mod 2^w, and decodes the sum of many.</summary>
-public sealed record FixedPointCode
+public sealed record FixedPointCode : UpdateCode
 {
     /// <summary>Number of whole numbers after the values: weight, constant 1, shortened updates, failures.</summary>
     public const int HiddenCoordinates = 4;
+
+    // A hub could name too few patients to shrink the range of large hospitals. Their weight stops growing instead.
+    private const int LargestRangeDivisor = 32;
 
     /// <param name="ringBits">w: 32 or 64.</param>
     /// <param name="parties">n: the largest number of parties in one sum, at least 1.</param>
@@ -32,11 +34,12 @@ public sealed record FixedPointCode
     /// <param name="values">d: the number of values in an update, at least 1.</param>
     /// <param name="counts">The number of additional counts, at least 0.</param>
     /// <param name="mostScaleBits">Limits the grid to 2^mostScaleBits steps for each unit.</param>
+    /// <param name="usualWeight">The weight that the scale suits, 1 to the cap. Null: the cap.</param>
     /// <exception cref="ArgumentException">A parameter is out of range, or the ring is too small for a scale of at
     /// least 1. </exception>
     public FixedPointCode(
         int ringBits, int parties, int weightCap, double range, int values, int counts = 0,
-        int mostScaleBits = int.MaxValue)
+        int mostScaleBits = int.MaxValue, int? usualWeight = null)
     {
         if (ringBits is not (32 or 64))
             throw new ArgumentException($"The ring must have 32 or 64 bits, not {ringBits}.", nameof(ringBits));
@@ -47,12 +50,14 @@ public sealed record FixedPointCode
         if (!(range > 0) || !double.IsFinite(range))
             throw new ArgumentException($"The range must be finite and above 0, not {range}.", nameof(range));
         (RingBits, Parties, WeightCap, Range, Values, Counts) = (ringBits, parties, weightCap, range, values, counts);
-        ScaleBits =
-            Math.Min(mostScaleBits, (int)Math.Floor(ringBits - 2 - Math.Log2((double)parties * weightCap * range)));
+        ScaleBits = Math.Min(mostScaleBits, ChooseScaleBits(ringBits, parties, usualWeight ?? weightCap, range));
         if (ScaleBits < 0)
             throw new ArgumentException(
                 $"{parties} parties with weight {weightCap} and range {range} do not fit in a ring with "
                     + $"{ringBits} bits.", nameof(ringBits));
+        // The margin covers the rounding of a word, and of this calculation.
+        var largestWord = 1.99 * CountCap;
+        FullWeight = (int)Math.Min(weightCap, largestWord / (range * Scale));
     }
 
     /// <summary>w: 32 or 64.</summary>
@@ -64,11 +69,17 @@ public sealed record FixedPointCode
     /// <summary>The largest weight of a party.</summary>
     public int WeightCap { get; private init; }
 
+    /// <summary>The largest weight with the whole <see cref="Range"/>.</summary>
+    public int FullWeight { get; }
+
     /// <summary>The largest absolute value of a coordinate.</summary>
     public double Range { get; private init; }
 
-    /// <summary>d: the number of values in an update.</summary>
-    public int Values { get; }
+    /// <inheritdoc />
+    public override int Values { get; }
+
+    /// <inheritdoc />
+    public override int ValueBytes => RingBits / 8;
 
     /// <summary>The number of additional counts.</summary>
     public int Counts { get; }
@@ -79,73 +90,66 @@ public sealed record FixedPointCode
     /// <summary>log2 of <see cref="Scale"/>.</summary>
     public int ScaleBits { get; }
 
-    /// <summary>
-    /// Number of grid steps for each unit: the largest power of two for which Parties·(WeightCap·Range·Scale + 1) is
-    /// below 2^(w-1).
-    /// </summary>
+    /// <summary>Number of grid steps for each unit. Parties·(FullWeight·Range·Scale + 1) is below 2^(w-1).</summary>
     public double Scale => Math.ScaleB(1, ScaleBits);
 
     /// <summary>Number of words in an encoded update.</summary>
-    public int Words => Values + HiddenCoordinates + Counts;
+    public int Words => TrainingAt + new TrainingWords(this).Length;
 
     /// <summary>Index of the constant 1.</summary>
     public int ConstantOneAt => Values + 1;
 
-    /// <summary>Number of bytes in an encoded update.</summary>
-    public int Bytes => checked(Words * (RingBits / 8));
+    /// <inheritdoc />
+    public override int Bytes => checked(Words * ValueBytes);
 
-    /// <summary>
-    /// Moves a party's values into ±<see cref="Range"/>. The whole update is multiplied by one factor, so that its
-    /// direction stays the same. The training loss is limited separately.
-    /// </summary>
-    /// <param name="values">All finite: the update, then the training loss as the last value.</param>
-    /// <returns>Whether the update was shortened.</returns>
-    public bool Shorten(Span<double> values)
+    private int CountsAt => Values + HiddenCoordinates;
+
+    private int TrainingAt => CountsAt + Counts;
+
+    /// <summary>log2 of the largest power of two with parties·weight·range·scale at most 2^(w-2).</summary>
+    public static int ChooseScaleBits(int ringBits, int parties, int weight, double range)
     {
-        ref var loss = ref values[^1];
-        loss = Math.Clamp(loss, -Range, Range);
-        var update = values[..^1];
-        var largest = update.IsEmpty ? 0 : Math.Abs(TensorPrimitives.MaxMagnitude<double>(update));
-        if (largest <= Range)
-            return false;
-        // The next smaller number covers the rounding error of the division, so that no product is beyond the range.
-        TensorPrimitives.Multiply(update, Math.BitDecrement(Range / largest), update);
-        return true;
+        var largestSum = (double)parties * weight * range;
+        var bits = Math.ILogB(largestSum) + (double.IsPow2(largestSum) ? 0 : 1);
+        return ringBits - 2 - bits;
     }
 
-    /// <summary>Encodes one party's values: scales and rounds them.</summary>
-    /// <param name="values">Length <see cref="Values"/>, each within ±<see cref="Range"/>: see <see cref="Shorten"/>.
-    /// </param>
-    /// <param name="weight">1 to <see cref="WeightCap"/>.</param>
-    /// <param name="residues">Length <see cref="Bytes"/>; overwritten with little-endian words.</param>
-    /// <param name="counts">Length <see cref="Counts"/>, each 0 to <see cref="CountCap"/>.</param>
-    /// <param name="isShortened">Whether the sum counts this update as shortened.</param>
-    /// <param name="hasFailed">Whether the sum counts this party's training as failed.</param>
-    /// <exception cref="ArgumentException">A length, the weight or a count is out of range, or a coordinate is not
-    /// finite or is beyond the range.</exception>
-    public void Encode(
-        ReadOnlySpan<double> values, long weight, Span<byte> residues, ReadOnlySpan<long> counts = default,
-        bool isShortened = false, bool hasFailed = false)
+    /// <inheritdoc />
+    public override long LimitWeight(long patients) =>
+        Math.Clamp(patients, 1, Math.Min(WeightCap, (long)LargestRangeDivisor * FullWeight));
+
+    /// <inheritdoc />
+    public override double GetRange(long weight) => weight <= FullWeight ? Range : Range * FullWeight / weight;
+
+    /// <inheritdoc />
+    public override void WriteValues(int at, ReadOnlySpan<double> values, long weight, Span<byte> encoded)
     {
-        if (counts.Length != Counts)
-            throw new ArgumentException($"{Counts} counts are needed, not {counts.Length}.", nameof(counts));
-        foreach (var count in counts)
+        var range = GetRange(weight);
+        var factor = weight * Scale;
+        for (var i = 0; i < values.Length; i++)
         {
-            if (count < 0 || count > CountCap)
-                throw new ArgumentException($"A count must be from 0 to {CountCap}.", nameof(counts));
+            if (!(Math.Abs(values[i]) <= range))
+                throw new ArgumentException("A coordinate is not finite or is beyond the range.", nameof(values));
+            Put(encoded, at + i, (long)Math.Round(values[i] * factor, MidpointRounding.ToEven));
         }
-        if (values.Length != Values || residues.Length != Bytes)
+    }
+
+    /// <inheritdoc />
+    public override void WriteDetails(UpdateDetails details, Span<byte> encoded)
+    {
+        if (details.Counts.Length != Counts)
+            throw new ArgumentException($"{Counts} counts are needed, not {details.Counts.Length}.", nameof(details));
+        if (details.Counts.AsSpan().ContainsAnyExceptInRange(0, CountCap))
+            throw new ArgumentException($"A count must be from 0 to {CountCap}.", nameof(details));
+        if (details.Weight < 1 || details.Weight > WeightCap)
             throw new ArgumentException(
-                $"{Values} values and {Bytes} bytes are needed, not {values.Length} and {residues.Length}.");
-        if (weight < 1 || weight > WeightCap)
-            throw new ArgumentException($"The weight must be from 1 to {WeightCap}, not {weight}.", nameof(weight));
-        Quantise(values, weight * Scale, residues);
-        Put(residues, Values, weight);
-        Put(residues, ConstantOneAt, 1);
-        Put(residues, Values + 2, isShortened ? 1 : 0);
-        Put(residues, Values + 3, hasFailed ? 1 : 0);
-        for (var i = 0; i < counts.Length; i++)
-            Put(residues, Values + HiddenCoordinates + i, counts[i]);
+                $"The weight must be from 1 to {WeightCap}, not {details.Weight}.", nameof(details));
+        Put(encoded, Values, details.Weight);
+        Put(encoded, ConstantOneAt, 1);
+        Put(encoded, Values + 2, details.IsShortened ? 1 : 0);
+        Put(encoded, Values + 3, details.HasFailed ? 1 : 0);
+        PutAll(encoded, CountsAt, details.Counts.AsSpan());
+        PutAll(encoded, TrainingAt, new TrainingWords(this).Write(details));
     }
 
     /// <summary>
@@ -172,33 +176,21 @@ public sealed record FixedPointCode
     }
 
     /// <summary>Decodes the sum of <paramref name="parties"/> encoded updates.</summary>
+    /// <param name="sum">The result keeps these bytes. They must not change.</param>
     /// <param name="parties">The expected number of updates in the sum.</param>
     /// <returns>The weighted mean, or null if the bytes are not a sum of this many updates. The length, the constant,
     /// the total weight and the counts of parties show this.</returns>
-    public DecodedSum? Decode(ReadOnlySpan<byte> sum, int parties)
+    public DecodedSum? Decode(ReadOnlyMemory<byte> sum, int parties)
     {
-        if (!IsSumOf(sum, parties))
+        var words = sum.Span;
+        if (!IsSumOf(words, parties))
             return null;
-        var (weight, shortened, failed) = (Word(sum, Values), Word(sum, Values + 2), Word(sum, Values + 3));
-        var mean = new double[Values];
-        var unit = Scale * weight;
-        if (RingBits == 32)
-        {
-            var words = MemoryMarshal.Cast<byte, int>(sum);
-            for (var i = 0; i < mean.Length; i++)
-                mean[i] = words[i] / unit;
-        }
-        else
-        {
-            var words = MemoryMarshal.Cast<byte, long>(sum);
-            for (var i = 0; i < mean.Length; i++)
-                mean[i] = words[i] / unit;
-        }
-        var counts = new long[Counts];
-        for (var i = 0; i < counts.Length; i++)
-            counts[i] = Word(sum, Values + HiddenCoordinates + i);
-        return new DecodedSum(ImmutableCollectionsMarshal.AsImmutableArray(mean), weight, parties, (int)shortened,
-            (int)failed, [.. counts]);
+        var weight = Word(words, Values);
+        var mean = MeanVector.FromIntegers(sum[..(ValueBytes * Values)], RingBits, Scale * weight);
+        var counts = ImmutableCollectionsMarshal.AsImmutableArray(ReadWords(words, CountsAt, TrainingAt));
+        var decoded = new DecodedSum(
+            mean, weight, parties, (int)Word(words, Values + 2), (int)Word(words, Values + 3), counts);
+        return new TrainingWords(this).Read(ReadWords(words, TrainingAt, Words), decoded);
     }
 
     /// <summary>Whether length, constant, total weight and counts of parties fit a sum of this many updates.</summary>
@@ -208,7 +200,16 @@ public sealed record FixedPointCode
             return false;
         var (weight, shortened, failed) = (Word(sum, Values), Word(sum, Values + 2), Word(sum, Values + 3));
         return Word(sum, ConstantOneAt) == parties && weight >= parties && weight <= (long)parties * WeightCap
-            && shortened >= 0 && shortened <= parties && failed >= 0 && failed <= parties;
+            && shortened >= 0 && shortened <= parties && failed >= 0 && failed <= parties
+            && new TrainingWords(this).Fit(ReadWords(sum, TrainingAt, Words), parties, weight);
+    }
+
+    private long[] ReadWords(ReadOnlySpan<byte> sum, int start, int end)
+    {
+        var words = new long[end - start];
+        for (var i = 0; i < words.Length; i++)
+            words[i] = Word(sum, start + i);
+        return words;
     }
 
     // Word() needs a little-endian machine. Of the platforms that .NET 10 supports, only s390x is not.
@@ -224,25 +225,9 @@ public sealed record FixedPointCode
             MemoryMarshal.Cast<byte, long>(residues)[index] = value;
     }
 
-    private void Quantise(ReadOnlySpan<double> update, double factor, Span<byte> residues)
+    private void PutAll(Span<byte> residues, int start, ReadOnlySpan<long> words)
     {
-        for (var i = 0; i < update.Length; i++)
-        {
-            if (!(Math.Abs(update[i]) <= Range))
-                throw new ArgumentException("A coordinate is not finite or is beyond the range.", nameof(update));
-            Put(residues, i, (long)Math.Round(update[i] * factor, MidpointRounding.ToEven));
-        }
+        for (var i = 0; i < words.Length; i++)
+            Put(residues, start + i, words[i]);
     }
 }
-
-/// <summary>The content of a sum of encoded updates.</summary>
-/// <param name="Mean">The weighted mean of the parties' values, length d.</param>
-/// <param name="TotalWeight">Omega: the sum of the parties' weights.</param>
-/// <param name="Parties">Number of parties in the sum.</param>
-/// <param name="Shortened">Number of parties that shortened their update because it was beyond the range.</param>
-/// <param name="Failed">Number of parties whose training failed. The sum contains their last finite update, or zeros.
-/// </param>
-/// <param name="Counts">The sums of the parties' counts. They are not checked.</param>
-public sealed record DecodedSum(
-    ImmutableArray<double> Mean, long TotalWeight, int Parties, int Shortened = 0, int Failed = 0,
-    ImmutableArray<long> Counts = default);

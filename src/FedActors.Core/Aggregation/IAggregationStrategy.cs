@@ -6,16 +6,21 @@ namespace FedActors.Core.Aggregation;
 /// <param name="Mean">Mean of the updates, weighted by patients.</param>
 /// <param name="Weight">Number of patients in the mean.</param>
 /// <param name="Hospitals">Number of hospitals in the mean.</param>
-public sealed record AggregatedUpdate(ReadOnlyMemory<double> Mean, long Weight, int Hospitals);
+public sealed record AggregatedUpdate(ReadOnlyMemory<double> Mean, long Weight, int Hospitals)
+{
+    /// <summary>If the mean covers only a block of the model: the index of the block's first parameter.</summary>
+    public int Offset { get; init; }
+}
 
 /// <summary>Calculates the next model from a round's model and the sum of its updates. It never sees single updates.
 /// </summary>
 /// <remarks>The object itself has no changing state. The state from earlier rounds is a vector that is stored with the
-/// model.</remarks>
+/// model. A strategy treats each coordinate alone, so it can get a model block by block.</remarks>
 public interface IAggregationStrategy
 {
     /// <summary>
     /// The state before the first round: momentum, second moments or a control variate. Empty for most strategies.
+    /// It consists of vectors of d equal numbers.
     /// </summary>
     /// <param name="parameters">d: the number of the model's parameters.</param>
     double[] FirstState(int parameters) => [];

@@ -32,11 +32,12 @@ public sealed class NoisyGradientStep(JobPlan plan, ModelLayout layout, IAggrega
         }
         TensorPrimitives.Multiply(sum.Mean.Span, plan.Privacy.Clip / plan.Privacy.SamplingRate, update);
         var decay = plan.Training.L2 / plan.Patients;
-        foreach (var view in layout.Tensors)
+        foreach (var tensor in layout.Tensors.Where(tensor => tensor.IsRegularized))
         {
-            var into = update.AsSpan(view.Offset, view.Length);
-            if (view.IsRegularized)
-                TensorPrimitives.MultiplyAdd(parameters.Slice(view.Offset, view.Length), decay, into, into);
+            var start = Math.Clamp(tensor.Offset - sum.Offset, 0, update.Length);
+            var end = Math.Clamp(tensor.Offset + tensor.Length - sum.Offset, 0, update.Length);
+            var into = update.AsSpan(start..end);
+            TensorPrimitives.MultiplyAdd(parameters[start..end], decay, into, into);
         }
         TensorPrimitives.Multiply(update, -plan.Training.LearningRate, update);
         return inner.Next(parameters, state, sum with { Mean = update });

@@ -31,10 +31,8 @@ public sealed class RobustCollection(RobustPlan plan, SingleUpdateCode code, Str
             spool.Position = place;
             spool.Write(update);
         }
-        var values = code.ValuesOf(update);
-        var (weight, shortened, failed) = code.TailOf(update);
-        _updates.Add(hospital,
-            new Taken(spool is null ? values.ToArray() : null, place, values[^1], weight, shortened, failed));
+        var values = spool is null ? code.ValuesOf(update).ToArray() : null;
+        _updates.Add(hospital, new Taken(values, place, code.ReadDetails(update)));
         _total = null;
         return null;
     }
@@ -53,19 +51,14 @@ public sealed class RobustCollection(RobustPlan plan, SingleUpdateCode code, Str
     private ImmutableArray<byte> Apply()
     {
         var taken = _updates.Values;
-        var length = code.Values - 1;
         var updates = spool is null
-            ? new SingleUpdates([.. taken.Select(update => (ReadOnlyMemory<float>)update.Values.AsMemory(0, length))])
-            : new SingleUpdates(spool, [.. taken.Select(update => update.Place)], length);
-        var result = new double[code.Values];
-        RobustRules.Create(plan).Aggregate(updates, result.AsSpan(0, length));
-        // Uses the median loss, so that one wrong value cannot change it much.
-        var losses = taken.Select(update => (double)update.Loss).Order().ToArray();
-        result[length] = (losses[(losses.Length - 1) / 2] + losses[losses.Length / 2]) / 2;
-        return ImmutableCollectionsMarshal.AsImmutableArray(code.Write(new DecodedSum(
-            ImmutableCollectionsMarshal.AsImmutableArray(result), taken.Sum(update => (long)update.Weight), taken.Count,
-            taken.Sum(update => update.Shortened), taken.Sum(update => update.Failed))));
+            ? new SingleUpdates([.. taken.Select(update => (ReadOnlyMemory<float>)update.Values)])
+            : new SingleUpdates(spool, [.. taken.Select(update => update.Place)], code.Values);
+        var result = new byte[code.ResultBytes];
+        RobustRules.Create(plan).Aggregate(updates, MemoryMarshal.Cast<byte, double>(result.AsSpan())[..code.Values]);
+        code.CompleteResult([.. taken.Select(update => update.Details)], result);
+        return ImmutableCollectionsMarshal.AsImmutableArray(result);
     }
 
-    private sealed record Taken(float[]? Values, long Place, float Loss, int Weight, int Shortened, int Failed);
+    private sealed record Taken(float[]? Values, long Place, UpdateDetails Details);
 }

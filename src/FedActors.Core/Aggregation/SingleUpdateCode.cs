@@ -1,8 +1,8 @@
 //  Code for single updates
-//      d values as binary32, then three whole numbers of 32 bits: the hospital's weight, whether it shortened its
-//      update, and whether its training failed. The last two are 0 or 1.
-//  Size:     4 (d + 3) bytes, little-endian.
-//  Error:    relative, 2^-24 for each value.
+//      As binary32: d values, the changes of the running statistics, and the loss. Then whole numbers of 32 bits: the
+//      hospital's weight, and flags of 0 or 1. They say whether the hospital shortened its update, whether its training
+//      failed, whether it has a loss, and for each tensor whether it exceeded its range.
+//  Error:    relative, 2^-24 for each value. Statistics are rounded towards 0, so that no variance becomes negative.
 //  Refuses:  updates with a value that is not finite, or with a weight that the plan does not allow.
 
 using System.Numerics.Tensors;
@@ -14,35 +14,70 @@ namespace FedActors.Core.Aggregation;
 /// <summary>
 /// The encoding of a single hospital's update for a robust rule, and of the result of a round.
 /// </summary>
-/// <param name="Values">d: the number of values in an update, including the training loss at the end.</param>
+/// <param name="Values">d: the number of values in an update.</param>
 /// <param name="WeightCap">The largest weight of a hospital.</param>
-public sealed record SingleUpdateCode(int Values, int WeightCap)
+/// <param name="Range">The largest absolute value that an honest hospital sends.</param>
+public sealed record SingleUpdateCode(int Values, int WeightCap, double Range) : UpdateCode
 {
-    /// <summary>Number of bytes in an encoded update.</summary>
-    public int Bytes => sizeof(float) * (Values + 3);
+    private const int WeightAt = 0, ShortenedAt = 1, FailedAt = 2, HasLossAt = 3, TensorsAt = 4;
 
-    /// <summary>Encodes one hospital's update.</summary>
-    /// <param name="update">Length <see cref="Values"/>, all finite and within binary32's range.</param>
-    /// <param name="encoded">Length <see cref="Bytes"/>; overwritten.</param>
-    public void Encode(
-        ReadOnlySpan<double> update, long weight, Span<byte> encoded, bool isShortened = false, bool hasFailed = false)
+    // A result has the number of hospitals in the place of HasLossAt.
+    private const int PartiesAt = HasLossAt;
+
+    /// <inheritdoc />
+    public override int Values { get; } = Values;
+
+    /// <inheritdoc />
+    public override int ValueBytes => sizeof(float);
+
+    /// <inheritdoc />
+    public override int Bytes => sizeof(float) * Words;
+
+    /// <summary>Number of bytes in the result of a round. It has the words of an update, each with 64 bits.</summary>
+    public int ResultBytes => sizeof(double) * Words;
+
+    private int LossAt => Values + Statistics;
+
+    private int Reals => LossAt + 1;
+
+    private int Words => Reals + TensorsAt + Tensors;
+
+    /// <inheritdoc />
+    public override long LimitWeight(long patients) => Math.Clamp(patients, 1, WeightCap);
+
+    /// <inheritdoc />
+    public override double GetRange(long weight) => Range;
+
+    /// <inheritdoc />
+    public override void WriteValues(int at, ReadOnlySpan<double> values, long weight, Span<byte> encoded) =>
+        TensorPrimitives.ConvertTruncating(values, MemoryMarshal.Cast<byte, float>(encoded)[at..Values]);
+
+    /// <inheritdoc />
+    public override void WriteDetails(UpdateDetails details, Span<byte> encoded)
     {
-        if (update.Length != Values || encoded.Length != Bytes)
-            throw new ArgumentException(
-                $"{Values} values and {Bytes} bytes are needed, not {update.Length} and {encoded.Length}.");
-        TensorPrimitives.ConvertTruncating(update, MemoryMarshal.Cast<byte, float>(encoded)[..Values]);
-        var tail = MemoryMarshal.Cast<byte, int>(encoded)[Values..];
-        (tail[0], tail[1], tail[2]) = (checked((int)weight), isShortened ? 1 : 0, hasFailed ? 1 : 0);
+        encoded[(ValueBytes * Values)..].Clear();
+        var reals = MemoryMarshal.Cast<byte, float>(encoded);
+        for (var i = 0; i < details.Statistics.Length; i++)
+            reals[Values + i] = RoundTowardsZero(details.Statistics[i]);
+        reals[LossAt] = RoundTowardsZero(details.Loss ?? 0);
+        var wholes = MemoryMarshal.Cast<byte, int>(encoded)[Reals..];
+        wholes[WeightAt] = checked((int)details.Weight);
+        wholes[ShortenedAt] = details.IsShortened ? 1 : 0;
+        wholes[FailedAt] = details.HasFailed ? 1 : 0;
+        wholes[HasLossAt] = details.Loss is null ? 0 : 1;
+        foreach (var tensor in details.TensorsBeyond)
+            wholes[TensorsAt + tensor] = 1;
     }
 
     /// <summary>The reason to refuse a received update, or null.</summary>
     /// <param name="encoded">Length <see cref="Bytes"/>.</param>
     public string? FaultOf(ReadOnlySpan<byte> encoded)
     {
-        if (!TensorPrimitives.IsFiniteAll(ValuesOf(encoded)))
+        if (!TensorPrimitives.IsFiniteAll(MemoryMarshal.Cast<byte, float>(encoded)[..Reals]))
             return $"{FaultNumber.NotFinite.Code()}: The update contains a value that is not finite.";
-        var (weight, shortened, failed) = TailOf(encoded);
-        return weight < 1 || weight > WeightCap || shortened is not (0 or 1) || failed is not (0 or 1)
+        var wholes = MemoryMarshal.Cast<byte, int>(encoded)[Reals..];
+        var weight = wholes[WeightAt];
+        return weight < 1 || weight > WeightCap || wholes[ShortenedAt..].ContainsAnyExceptInRange(0, 1)
             ? $"{FaultNumber.SecaggBadUpload.Code()}: The update has a weight that the plan does not allow, or a flag "
                 + "that is not 0 or 1."
             : null;
@@ -52,36 +87,71 @@ public sealed record SingleUpdateCode(int Values, int WeightCap)
     public ReadOnlySpan<float> ValuesOf(ReadOnlySpan<byte> encoded) =>
         MemoryMarshal.Cast<byte, float>(encoded)[..Values];
 
-    /// <summary>The hospital's weight, then 1 if it shortened its update, then 1 if its training failed.</summary>
-    public (int Weight, int Shortened, int Failed) TailOf(ReadOnlySpan<byte> encoded)
+    /// <summary>The details of an encoded update.</summary>
+    public UpdateDetails ReadDetails(ReadOnlySpan<byte> encoded)
     {
-        var tail = MemoryMarshal.Cast<byte, int>(encoded)[Values..];
-        return (tail[0], tail[1], tail[2]);
+        var reals = MemoryMarshal.Cast<byte, float>(encoded);
+        var wholes = MemoryMarshal.Cast<byte, int>(encoded)[Reals..].ToArray();
+        return new UpdateDetails(wholes[WeightAt])
+        {
+            IsShortened = wholes[ShortenedAt] == 1,
+            HasFailed = wholes[FailedAt] == 1,
+            Loss = wholes[HasLossAt] == 1 ? reals[LossAt] : null,
+            Statistics = [.. reals[Values..LossAt]],
+            TensorsBeyond = [.. Enumerable.Range(0, Tensors).Where(tensor => wholes[TensorsAt + tensor] == 1)],
+        };
     }
 
-    /// <summary>
-    /// Encodes the result of a round: d binary64 numbers, then the total weight and the numbers of hospitals, shortened
-    /// updates and failures, each with 64 bits.
-    /// </summary>
-    public byte[] Write(DecodedSum result)
+    /// <summary>Completes the result of a round. Loss and running statistics are medians over the hospitals, so that a
+    /// few wrong values cannot change them much.</summary>
+    /// <param name="updates">The details of all updates, at least one.</param>
+    /// <param name="result">Length <see cref="ResultBytes"/>: the rule's d doubles, then zeros.</param>
+    public void CompleteResult(IReadOnlyList<UpdateDetails> updates, Span<byte> result)
     {
-        var bytes = new byte[sizeof(double) * (Values + 4)];
-        result.Mean.CopyTo(MemoryMarshal.Cast<byte, double>(bytes.AsSpan()));
-        var tail = MemoryMarshal.Cast<byte, long>(bytes.AsSpan())[Values..];
-        (tail[0], tail[1], tail[2], tail[3]) =
-            (result.TotalWeight, result.Parties, result.Shortened, result.Failed);
-        return bytes;
+        var reals = MemoryMarshal.Cast<byte, double>(result);
+        for (var i = 0; i < Statistics; i++)
+            reals[Values + i] = FindMedian(updates.Select(update => update.Statistics[i]));
+        reals[LossAt] = FindMedian(updates.Select(update => update.Loss).OfType<double>());
+        var wholes = MemoryMarshal.Cast<byte, long>(result)[Reals..];
+        wholes[WeightAt] = updates.Sum(update => update.Weight);
+        wholes[ShortenedAt] = updates.Count(update => update.IsShortened);
+        wholes[FailedAt] = updates.Count(update => update.HasFailed);
+        wholes[PartiesAt] = updates.Count;
+        foreach (var tensor in updates.SelectMany(update => update.TensorsBeyond))
+            wholes[TensorsAt + tensor]++;
     }
 
     /// <summary>Reads a result. Returns null if the bytes are not a result of this many hospitals.</summary>
-    public DecodedSum? Read(ReadOnlySpan<byte> bytes, int parties)
+    /// <param name="result">The decoded sum keeps these bytes. They must not change.</param>
+    /// <param name="parties">The expected number of hospitals.</param>
+    public DecodedSum? Read(ReadOnlyMemory<byte> result, int parties)
     {
-        if (bytes.Length != sizeof(double) * (Values + 4))
+        if (result.Length != ResultBytes)
             return null;
-        var tail = MemoryMarshal.Cast<byte, long>(bytes)[Values..];
-        return tail[1] == parties
-            ? new DecodedSum([.. MemoryMarshal.Cast<byte, double>(bytes)[..Values]], tail[0], parties, (int)tail[2],
-                (int)tail[3])
-            : null;
+        var reals = MemoryMarshal.Cast<byte, double>(result.Span);
+        var wholes = MemoryMarshal.Cast<byte, long>(result.Span)[Reals..].ToArray();
+        if (wholes[PartiesAt] != parties)
+            return null;
+        var mean = MeanVector.FromDoubles(result[..(sizeof(double) * Values)]);
+        return new DecodedSum(mean, wholes[WeightAt], parties, (int)wholes[ShortenedAt], (int)wholes[FailedAt])
+        {
+            Loss = Math.Abs(reals[LossAt]) > DecodedSum.LargestLoss ? double.PositiveInfinity : reals[LossAt],
+            Statistics = [.. reals[Values..LossAt]],
+            TensorsBeyond = [.. Enumerable.Range(0, Tensors).Where(tensor => wholes[TensorsAt + tensor] > 0)],
+        };
+    }
+
+    private static float RoundTowardsZero(double number)
+    {
+        var nearest = (float)number;
+        if (Math.Abs(nearest) <= Math.Abs(number))
+            return nearest;
+        return nearest > 0 ? MathF.BitDecrement(nearest) : MathF.BitIncrement(nearest);
+    }
+
+    private static double FindMedian(IEnumerable<double> numbers)
+    {
+        var sorted = numbers.Order().ToArray();
+        return sorted.Length == 0 ? double.NaN : (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
     }
 }

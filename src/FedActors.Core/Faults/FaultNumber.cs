@@ -82,6 +82,8 @@ public enum FaultNumber
     WeightCapped = 4032,
     NotConverged = 4033,
     InputsChanged = 4034,
+    StatisticsBeyondRange = 4035,
+    UpdatesRounded = 4036,
     SameHospitalsOnly = 4020,
     MembersChanged = 4021,
     TrainerMissing = 4050,

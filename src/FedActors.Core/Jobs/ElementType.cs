@@ -26,6 +26,10 @@ public static class Elements
         _ => throw new ArgumentOutOfRangeException(nameof(type), type, "Unknown type of number."),
     };
 
+    /// <summary>The bytes of <paramref name="count"/> stored numbers, from the number with this index on.</summary>
+    public static Range Locate(this ElementType type, int index, int count) =>
+        new(type.Size() * index, type.Size() * (index + count));
+
     /// <summary>Reads stored numbers.</summary>
     /// <param name="bytes">The stored form of all <paramref name="numbers"/>.</param>
     /// <param name="numbers">Overwritten.</param>

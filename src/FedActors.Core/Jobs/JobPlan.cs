@@ -182,12 +182,15 @@ public sealed record SecureAggregationPlan(
     [Setting("Hospitals mask their updates, so that the hub can read only the sum. off: the hub can read every "
         + "update.", Default = "on")]
     bool Enabled,
-    [Setting("Bits of the integers in a sum: auto, 32 or 64. auto is 64 for newton, else 32.",
+    [Setting("Bits of the integers in a sum: auto, 32 or 64. auto is 64 for newton. For networks and programs, "
+        + "auto is 64 if 32 bits would round an update by more than 1.2e-7, as with more than 16 to 32 hospitals. "
+        + "Else auto is 32.",
         Default = "auto", Only = new[] { 32, 64 }, Word = "auto")]
     int RingBits,
     [Setting("Largest absolute value of an update's coordinate. A hospital shortens an update that is beyond it: one "
         + "factor for the whole update, so that its direction stays. The round's record says how many hospitals "
-        + "did so. The training loss is capped by itself.", Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
+        + "did so, and names the tensors. The loss and running statistics have their own range of 1e9.",
+        Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
     double Range,
     [Setting("Largest number of patients that one hospital counts for in a weighted mean.",
         Default = "4096", Minimum = 1, Maximum = 1 << 24)]

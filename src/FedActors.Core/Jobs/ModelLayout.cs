@@ -6,6 +6,7 @@
 
 using System.Collections.Immutable;
 using System.Globalization;
+using System.IO.Enumeration;
 using System.Runtime.InteropServices;
 using FedActors.Core.Numerics;
 
@@ -20,6 +21,8 @@ namespace FedActors.Core.Jobs;
 /// <param name="Outputs">Count of numbers in one prediction.</param>
 public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKind Outcome, int Outputs)
 {
+    private const string Scalar = "scalar";
+
     /// <summary>The type of the stored numbers.</summary>
     public ElementType Element { get; init; } = ElementType.Float64;
 
@@ -59,8 +62,8 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
     }
 
     /// <summary>A layout of any tensors.</summary>
-    /// <param name="tensors">Name and sizes of each: <c>conv1.weight 16x1x3x3</c>. A single number has the sizes
-    /// <c>1</c>.</param>
+    /// <param name="tensors">Name and sizes of each: <c>conv1.weight 16x1x3x3</c>. A tensor without
+    /// dimensions has the sizes <c>scalar</c>.</param>
     /// <exception cref="FormatException">A line has another form.</exception>
     /// <exception cref="OverflowException">The model is too large.</exception>
     public static ModelLayout Of(ImmutableArray<string> tensors, OutcomeKind outcome, int outputs)
@@ -69,9 +72,7 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
         foreach (var line in tensors)
         {
             var space = line.LastIndexOf(' ');
-            ImmutableArray<int> shape =
-                [.. line[(space + 1)..].Split('x')
-                    .Select(size => int.Parse(size, NumberStyles.None, CultureInfo.InvariantCulture))];
+            var shape = ParseShape(line[(space + 1)..]);
             var length = shape.Aggregate(1, (product, size) => checked(product * size));
             if (space < 1 || length < 1)
                 throw new FormatException($"'{line}' is not a tensor's name and sizes.");
@@ -83,7 +84,14 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
 
     /// <summary>The lines from which <see cref="Of"/> makes the same tensors.</summary>
     public ImmutableArray<string> Lines =>
-        [.. Tensors.Select(tensor => $"{tensor.Name} {(tensor.Shape.IsEmpty ? "1" : string.Join('x', tensor.Shape))}")];
+        [.. Tensors.Select(tensor => $"{tensor.Name} {WriteShape(tensor.Shape)}")];
+
+    /// <summary>The same layout, in which the tensors with matching names are running statistics.</summary>
+    /// <param name="patterns">As <see cref="ModelPlan.Statistics"/>.</param>
+    public ModelLayout MarkStatistics(ImmutableArray<string> patterns) => this with
+    {
+        Tensors = [.. Tensors.Select(tensor => tensor with { IsStatistic = patterns.Any(tensor.Matches) })],
+    };
 
     /// <summary>The parameters at the start of training.</summary>
     /// <param name="seed">The job's seed.</param>
@@ -100,6 +108,12 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
         }
         return ImmutableCollectionsMarshal.AsImmutableArray(parameters);
     }
+
+    private static ImmutableArray<int> ParseShape(string sizes) => sizes == Scalar
+        ? []
+        : [.. sizes.Split('x').Select(size => int.Parse(size, NumberStyles.None, CultureInfo.InvariantCulture))];
+
+    private static string WriteShape(ImmutableArray<int> shape) => shape.IsEmpty ? Scalar : string.Join('x', shape);
 }
 
 /// <summary>A named part of a model's vector.</summary>
@@ -117,4 +131,11 @@ public sealed record ModelTensor(string Name, int Offset, ImmutableArray<int> Sh
 
     /// <summary>The tensor's numbers at the start of training, if they are all the same.</summary>
     public double StartMean { get; init; }
+
+    /// <summary>Whether the hospitals measure the tensor instead of training it, as BatchNorm's running variance.
+    /// </summary>
+    public bool IsStatistic { get; init; }
+
+    /// <summary>Whether the tensor's name fits a pattern, in which * stands for any text.</summary>
+    public bool Matches(string pattern) => FileSystemName.MatchesSimpleExpression(pattern, Name, ignoreCase: false);
 }

@@ -97,12 +97,27 @@ public sealed record ModelPlan(
     /// prepares its inputs itself.</summary>
     public bool IsDecided => Kind == ModelKind.External || Preparation.Of(this).IsDecided;
 
+    /// <summary>The names of BatchNorm's running statistics in PyTorch and in Keras.</summary>
+    public static ImmutableArray<string> UsualStatistics { get; } =
+        ["*running_mean", "*running_var", "*moving_mean*", "*moving_variance*"];
+
+    [Setting("external only: the tensors that hold running statistics, such as those of BatchNorm. * stands for any "
+        + "text. They become plain weighted means. secure-aggregation.range and server optimisers do not apply to "
+        + "them. With noise, they keep their start values.", Of = ModelKind.External)]
+    public ImmutableArray<string> Statistics { get; init; } = UsualStatistics;
+
     /// <summary>Tensors and outcome of the model. They follow from its kind.</summary>
     /// <exception cref="OverflowException">The model is too large.</exception>
-    public ModelLayout Layout => Layouts.GetValue(this, plan => plan.OfKind() with { Element = plan.Element });
+    public ModelLayout Layout => Layouts.GetValue(this, plan => plan.CreateLayout());
 
     // Every hospital asks for the layout in every round. A plan never changes.
     private static readonly ConditionalWeakTable<ModelPlan, ModelLayout> Layouts = [];
+
+    private ModelLayout CreateLayout()
+    {
+        var layout = OfKind() with { Element = Element };
+        return Kind == ModelKind.External ? layout.MarkStatistics(Statistics) : layout;
+    }
 
     private ModelLayout OfKind() => Kind switch
     {

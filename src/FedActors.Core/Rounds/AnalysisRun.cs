@@ -92,7 +92,7 @@ public sealed class AnalysisRun(JobPlan job, IAnalysis analysis)
             return [.. sum.Counts.Select(count => (double)count)];
         // A sum with noise arrives as a mean over the public numbers of patients, in units of the clip.
         var unit = sum.TotalWeight * privacy.Clip / privacy.SamplingRate;
-        return [.. sum.Mean[..^1].Select(mean => mean * unit)];
+        return [.. sum.Mean.Select(mean => mean * unit)];
     }
 
     private static FaultException Mismatch(string what) => new(ExitCode.Failed, new Fault(

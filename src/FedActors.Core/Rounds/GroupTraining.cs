@@ -6,6 +6,7 @@
 //  Proof:    GroupTraining.md
 
 using System.Numerics.Tensors;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
@@ -48,6 +49,7 @@ public sealed class GroupTraining(ITrainsGroups trainer, TrainingTask task, Time
             if (await TrainAsync(patients.Span[i], update, stop))
             {
                 element.Read(update, numbers);
+                UpdateLayout.For(task.Job).ClearStatistics(numbers);
                 NormClipping.Clip(numbers, clip);
                 TensorPrimitives.Add(sum.Span, numbers, sum.Span);
             }

@@ -2,9 +2,8 @@
 //      charge -> train -> clip and add noise -> encode. The update is masked afterwards.
 //  Failures: a trainer may throw or return nonsense. The hospital then sends zeros with its usual weight, and adds one
 //            to a masked count of failures. An error would tell the hub something about patients.
-//  Noise:    PrivateTraining.cs
+//  Noise:    PrivateTraining.cs. Running statistics, the loss and the tensors beyond the range stay at the hospital.
 
-using System.Buffers;
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using FedActors.Core.Aggregation;
@@ -32,7 +31,12 @@ public sealed record RoundPrivacy(
 /// <param name="HasFailed">Whether training or evaluation ended early.</param>
 /// <param name="Cause">The exception that ended it; null if numbers were not finite.</param>
 /// <param name="Refusal">Why the ledger refused the round. If not null, there is no update.</param>
-public readonly record struct RoundOutcome(bool HasFailed, Exception? Cause, PrivacyRefusal? Refusal = null);
+public readonly record struct RoundOutcome(bool HasFailed, Exception? Cause, PrivacyRefusal? Refusal = null)
+{
+    /// <summary>For the hospital's log in a job with noise: the first tensor that exceeded the range, or null.
+    /// </summary>
+    public string? TensorBeyond { get; init; }
+}
 
 /// <summary>Makes a hospital's update for one round.</summary>
 /// <param name="Offer">With the plan of the step. In training, its round counts only the rounds of training.</param>
@@ -53,9 +57,12 @@ public sealed record HospitalRound(
 
     private JobPlan Plan => Offer.Plan;
 
+    private UpdateLayout Layout => UpdateLayout.For(Plan);
+
+    private ElementType Element => Plan.Model.Layout.Element;
+
     /// <summary>Bytes of an encoded update.</summary>
-    public static int BytesOf(JobPlan plan, FixedPointCode code) =>
-        plan.Training.Robust is null ? code.Bytes : RoundCode.SingleOf(code).Bytes;
+    public static int BytesOf(JobPlan plan, FixedPointCode code) => ChooseCode(plan, code).Bytes;
 
     /// <summary>Why a trainer cannot keep a job's promise of privacy; null if it can.</summary>
     public static Fault? Misfit(ITrainer trainer, JobPlan plan) =>
@@ -121,42 +128,51 @@ public sealed record HospitalRound(
         };
     }
 
+    private static UpdateCode ChooseCode(JobPlan plan, FixedPointCode code) =>
+        plan.Training.Robust is null ? code : RoundCode.SingleOf(code);
+
     private async ValueTask<RoundOutcome> MakePlainAsync(Memory<byte> encoded, CancellationToken stop)
     {
-        using var buffer = new UpdateBuffer(Code.Values);                       // the update, then the loss
-        var (result, cause) = await TrainAsync(buffer.Bytes[..^sizeof(double)], stop);
+        var code = ChooseCode(Plan, Code);
+        var encoder = new UpdateEncoder(Layout, code, Model)
+        {
+            Sent = Plan.Training.Algorithm == Algorithm.Scaffold ? AdvanceControl : null,
+        };
+        using var update = new UpdateBuffer(Layout, code, encoded);
+        var (result, cause) = await TrainAsync(update.Bytes, stop);
         var counts = Code.Counts == 0 ? [] : new long[Code.Counts];
         // A program that has crashed or hung would do so again.
         var notCounted = Code.Counts == 0 || cause is FaultException ? null : await CountAsync(counts, stop);
-        var hasFailed = result.HasFailed || notCounted is not null;
-        Encode(Numbers(buffer.Bytes.Span), result, counts, hasFailed, encoded.Span);
-        return new RoundOutcome(hasFailed, cause ?? notCounted);
+        // The cap limits the weight of a large hospital. A refusal would reveal its number of patients.
+        var details = new UpdateDetails(code.LimitWeight(result.Patients))
+        {
+            HasFailed = result.HasFailed || notCounted is not null,
+            Counts = ImmutableCollectionsMarshal.AsImmutableArray(counts),
+            Loss = double.IsFinite(result.Loss) ? result.Loss : null,
+        };
+        encoder.Encode(Element, update.Bytes.Span, details, encoded.Span);
+        return new RoundOutcome(details.HasFailed, cause ?? notCounted);
     }
 
-    private void Encode(
-        Span<double> values, TrainingResult result, ReadOnlySpan<long> counts, bool hasFailed, Span<byte> encoded)
+    // SCAFFOLD's control follows from the update as sent, which may have been shortened.
+    private void AdvanceControl(int at, ReadOnlySpan<double> sent)
     {
-        values[^1] = double.IsFinite(result.Loss) ? result.Loss : double.PositiveInfinity;
-        // The cap limits the weight of a large hospital. A refusal would reveal its number of patients.
-        var weight = (int)Math.Clamp(result.Patients, 1, Code.WeightCap);
-        var isShortened = Code.Shorten(values);
-        if (Plan.Training.Robust is null)
-            Code.Encode(values, weight, encoded, counts, isShortened, hasFailed);
-        else
-            RoundCode.SingleOf(Code).Encode(values, weight, encoded, isShortened, hasFailed);
-        // SCAFFOLD's control follows from the update as sent, which may have been shortened.
+        var server = new double[sent.Length];
+        Element.Read(Model.ToBytes().AsSpan()[Element.Locate(Model.Length + at, sent.Length)], server);
         var training = Plan.Training;
-        if (training.Algorithm == Algorithm.Scaffold)
-            Scaffold.Advance(Own, Model.State, values[..^1], training.LocalSteps, training.LearningRate);
+        Scaffold.Advance(Own.AsSpan(at, sent.Length), server, sent, training.LocalSteps, training.LearningRate);
     }
 
     private async ValueTask<RoundOutcome> ProtectHospitalAsync(
         PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
     {
-        using var buffer = new UpdateBuffer(Model.Length);
-        var (_, cause) = await TrainAsync(buffer.Bytes, stop);
+        using var trained = new UpdateBuffer(Layout, Code, encoded);
+        var (_, cause) = await TrainAsync(trained.Bytes, stop);
+        var update = new double[Model.Length];
+        Element.Read(trained.Bytes.Span, update);
+        Layout.ClearStatistics(update);
         var released = new long[Model.Length];
-        training.ReleaseUpdate(Numbers(buffer.Bytes.Span), released);
+        training.ReleaseUpdate(update, released);
         Code.EncodeWhole(released, 1, encoded.Span);
         return new RoundOutcome(cause is not null, cause);
     }
@@ -175,28 +191,20 @@ public sealed record HospitalRound(
             var sum = new long[weights.Length];
             await training.ReleaseAsync(trainer, weights, sum, stop);
             Code.EncodeWhole(sum, patients, encoded.Span);
+            return new RoundOutcome(training.Cause is not null, training.Cause);
         }
-        else
-        {
-            // The last value is the loss. With noise it is not sent, and shortened updates are not counted.
-            var values = new double[Code.Values];
-            await training.TrainAsync(trainer, patients, weights, values.AsMemory(0, weights.Length), stop);
-            Code.Shorten(values);
-            Code.Encode(values, patients, encoded.Span);
-        }
-        return new RoundOutcome(training.Cause is not null, training.Cause);
+        var update = new double[weights.Length];
+        await training.TrainAsync(trainer, patients, weights, update, stop);
+        var bytes = MemoryMarshal.AsBytes(update.AsSpan());
+        return EncodeNoisy(ElementType.Float64, bytes, patients, training.Cause, encoded.Span);
     }
 
     // The job declares that the hospital's program clips each patient and adds the noise. The node cannot check this.
     private async ValueTask<RoundOutcome> PassOnAsync(Memory<byte> encoded, CancellationToken stop)
     {
-        using var buffer = new UpdateBuffer(Code.Values);
-        var (_, cause) = await TrainAsync(buffer.Bytes[..^sizeof(double)], stop);
-        var values = Numbers(buffer.Bytes.Span);
-        values[^1] = 0;                                                         // the loss is not sent
-        Code.Shorten(values);
-        Code.Encode(values, Privacy!.NominalPatients, encoded.Span);
-        return new RoundOutcome(cause is not null, cause);
+        using var update = new UpdateBuffer(Layout, Code, encoded);
+        var (_, cause) = await TrainAsync(update.Bytes, stop);
+        return EncodeNoisy(Element, update.Bytes.Span, Privacy!.NominalPatients, cause, encoded.Span);
     }
 
     // Groups send results of training, not gradients. So their mean is the update. Each group has the weight 1.
@@ -206,57 +214,39 @@ public sealed record HospitalRound(
         var groups = new GroupTraining((ITrainsGroups)Trainer, NewTask(), Privacy!.Clock, Privacy.HidesTime);
         var sum = new long[weights.Length];
         await training.ReleaseAsync(groups, weights, sum, stop);
+        var cause = training.Cause ?? groups.Cause;
         if (Plan.Privacy.IsDistributed)
         {
             Code.EncodeWhole(sum, count, encoded.Span);
+            return new RoundOutcome(cause is not null, cause);
         }
-        else
-        {
-            var values = new double[Code.Values];
-            training.Grid.ToReals(sum, values.AsSpan(0, sum.Length));
-            TensorPrimitives.Divide(values, count, values);
-            Code.Shorten(values);
-            Code.Encode(values, count, encoded.Span);
-        }
-        var cause = training.Cause ?? groups.Cause;
-        return new RoundOutcome(cause is not null, cause);
+        var update = new double[weights.Length];
+        training.Grid.ToReals(sum, update);
+        TensorPrimitives.Divide(update, count, update);
+        return EncodeNoisy(ElementType.Float64, MemoryMarshal.AsBytes(update.AsSpan()), count, cause, encoded.Span);
     }
 
-    // The update is in binary64 for every layout type. It leaves out layers that stay at the hospital.
+    // Encodes an update that has all its noise. Only its values and the public weight leave the hospital.
+    private RoundOutcome EncodeNoisy(
+        ElementType element, Span<byte> update, long patients, Exception? cause, Span<byte> encoded)
+    {
+        var details = new UpdateDetails(Code.LimitWeight(patients));
+        var beyond = new UpdateEncoder(Layout, Code, Model).Encode(element, update, details, encoded);
+        var first = Layout.NameTensors(beyond).FirstOrDefault();
+        return new RoundOutcome(cause is not null, cause) { TensorBeyond = first };
+    }
+
+    // The update has the layout's type. It leaves out layers that stay at the hospital.
     private async ValueTask<(TrainingResult Result, Exception? Cause)> TrainAsync(
         Memory<byte> update, CancellationToken stop)
     {
-        var (plan, layout) = (Plan.Training, Plan.Model.Layout);
-        if (plan.LocalLayers.IsEmpty)
-        {
-            // Numbers in binary32 take the second half of the memory. A large model has no room for a copy.
-            var isSingle = layout.Element == ElementType.Float32;
-            var result = await TrainAsync(NewTask(), isSingle ? update[(update.Length / 2)..] : update, stop);
-            if (isSingle)
-                Widen(update.Span);
-            return result;
-        }
-        var start = Model.Parameters.ToArray();
-        SharedLayers.Scatter(plan, layout, Own, start, local: true);
-        var raw = new byte[layout.Element.Size() * start.Length];
-        layout.Element.Write(start, raw);
-        var task = NewTask() with { Model = raw.ToArray(), ModelHash = null };
-        var trained = await TrainAsync(task, raw, stop);
-        var (moved, own) = (start, new double[Own.Length]);
-        layout.Element.Read(raw, moved);
-        SharedLayers.Gather(plan, layout, moved, Numbers(update.Span), local: false);
-        SharedLayers.Gather(plan, layout, moved, own, local: true);
-        TensorPrimitives.Add(Own, own, Own);
+        if (Layout.Local.IsEmpty)
+            return await TrainAsync(NewTask(), update, stop);
+        var start = LocalLayers.Insert(Layout, Model.ParameterBytes().Span, Own);
+        var change = new byte[start.Length];
+        var trained = await TrainAsync(NewTask() with { Model = start, ModelHash = null }, change, stop);
+        LocalLayers.Split(Layout, start, change, update.Span, Own);
         return trained;
-    }
-
-    // Widens the numbers in place, from first to last. Each write only covers bytes that were already read.
-    private static void Widen(Span<byte> update)
-    {
-        var numbers = Numbers(update);
-        var singles = MemoryMarshal.Cast<byte, float>(update)[numbers.Length..];
-        for (var i = 0; i < numbers.Length; i++)
-            numbers[i] = singles[i];
     }
 
     private async ValueTask<(TrainingResult Result, Exception? Cause)> TrainAsync(
@@ -301,27 +291,7 @@ public sealed record HospitalRound(
         }
     }
 
-    private bool IsFinite(ReadOnlySpan<byte> update) => Plan.Model.Layout.Element == ElementType.Float64
+    private bool IsFinite(ReadOnlySpan<byte> update) => Element == ElementType.Float64
         ? TensorPrimitives.IsFiniteAll(MemoryMarshal.Cast<byte, double>(update))
         : TensorPrimitives.IsFiniteAll(MemoryMarshal.Cast<byte, float>(update));
-
-    private static Span<double> Numbers(Span<byte> bytes) => MemoryMarshal.Cast<byte, double>(bytes);
-
-    // Large buffers do not come from the pool. The pool rounds lengths up to powers of two and keeps returned buffers.
-    private readonly struct UpdateBuffer(int numbers) : IDisposable
-    {
-        private const int LongestRented = 1 << 25;
-
-        private readonly byte[] _array = sizeof(double) * numbers > LongestRented
-            ? new byte[sizeof(double) * numbers]
-            : ArrayPool<byte>.Shared.Rent(sizeof(double) * numbers);
-
-        public Memory<byte> Bytes => _array.AsMemory(0, sizeof(double) * numbers);
-
-        public void Dispose()
-        {
-            if (_array.Length <= LongestRented)
-                ArrayPool<byte>.Shared.Return(_array, clearArray: true);
-        }
-    }
 }

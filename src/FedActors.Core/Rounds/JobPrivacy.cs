@@ -109,6 +109,9 @@ public static class JobPrivacy
         var length = noise * Math.Sqrt(dimension);
         if (plan.Privacy.Declared)
             yield return $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}.";
+        if (plan.Model.Layout.Tensors.FirstOrDefault(tensor => tensor.IsStatistic) is { } statistic)
+            yield return $"With noise, running statistics such as '{PeerText.Safe(statistic.Name)}' do not leave the "
+                + "hospitals. The model keeps their start values. Freeze pretrained BatchNorm layers, or use GroupNorm.";
         if (plan.Privacy.Groups is { } groups)
         {
             var noises = cohort / (plan.Privacy.IsDistributed ? (double)plan.Privacy.HonestSharesOf(cohort) : 1);

@@ -40,7 +40,7 @@ public static class PlanCheck
                 $"{file}: job.evaluation.{(plan.Evaluation.Keep == KeptModel.Best ? "keep" : "patience")}",
                 "Set evaluation.by-hospitals = on with secure-aggregation on, privacy off and no local layers, "
                     + "or keep = last and patience = off.");
-        foreach (var fault in LayerFaults(plan, file))
+        foreach (var fault in LayerFaults(plan, file).Concat(FindUnusedPatterns(plan.Model, file)))
             yield return fault;
         if (plan.Training.Robust is { } robust && robust.LeastUpdates is var least
             && least > patients.Count)
@@ -59,15 +59,16 @@ public static class PlanCheck
         Fault[] privacy = [.. JobPrivacy.Faults(plan, cohort, file)];
         foreach (var fault in privacy)
             yield return fault;
+        var ringBits = RoundCode.ChooseRingBits(plan, Math.Max(1, patients.Count));
         if (privacy.Length == 0 && !HasRoom(plan, patients.Count, updateLength))
             yield return new Fault(FaultNumber.NotAllowedTogether,
-                $"A ring of {plan.SecureAggregation.RingBits} bits has no room for {patients.Count} hospitals "
+                $"A ring of {ringBits} bits has no room for {patients.Count} hospitals "
                     + $"of weight {plan.SecureAggregation.WeightCap} and range {plan.SecureAggregation.Range:R}.",
                 $"{file}: job.secure-aggregation.ring-bits", "Set ring-bits = 64, or a smaller range or weight-cap.");
         else if (plan.HospitalsEvaluate
             && FederatedEvaluation.FractionBits(plan, RoundCode.Of(plan, round: 1, patients.Count, updateLength)) < 0)
             yield return new Fault(FaultNumber.NotAllowedTogether,
-                $"A ring of {plan.SecureAggregation.RingBits} bits has no room for the evaluation counts of "
+                $"A ring of {ringBits} bits has no room for the evaluation counts of "
                     + $"{patients.Count} hospitals.",
                 $"{file}: job.evaluation.by-hospitals",
                 "Set secure-aggregation.ring-bits = 64, a smaller weight-cap, or evaluation.by-hospitals = off.");
@@ -89,6 +90,13 @@ public static class PlanCheck
                 "Every layer stays at the hospitals: nothing is left to train together.",
                 where, "Take at least one layer out of the list.");
     }
+
+    // The usual patterns need not match, because many networks have no running statistics.
+    private static IEnumerable<Fault> FindUnusedPatterns(ModelPlan model, string file) =>
+        from pattern in model.Statistics.Except(ModelPlan.UsualStatistics)
+        where !model.Layout.Tensors.Any(tensor => tensor.Matches(pattern))
+        select new Fault(FaultNumber.UnknownName, $"No tensor of the model matches '{pattern}'.",
+            $"{file}: job.model.statistics", "Write a tensor's whole name. * stands for any text.");
 
     private static bool HasRoom(JobPlan plan, int parties, int updateLength)
     {

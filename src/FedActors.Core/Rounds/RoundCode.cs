@@ -12,26 +12,52 @@ namespace FedActors.Core.Rounds;
 /// result.</summary>
 public static class RoundCode
 {
+    // Rounding then changes a hospital's update by at most 2^-23: one step of a weight near 1 in binary32.
+    private const double LeastStepsPerUnit = 1 << 22;
+
     /// <summary>The code that encodes updates.</summary>
     /// <param name="plan">Sets the ring, the range, the weight cap, and the rounds in which hospitals evaluate.</param>
     /// <param name="round">The round of training, from 1.</param>
     /// <param name="parties">Hospitals in the cohort.</param>
-    /// <param name="updateLength">The number of values in an update. The mean training loss follows as one more
-    /// value.</param>
+    /// <param name="updateLength">The number of values in an update.</param>
     /// <exception cref="ArgumentException">The ring has no room for so many parties.</exception>
     public static FixedPointCode Of(JobPlan plan, int round, int parties, int updateLength)
     {
-        var (rules, values) = (plan.SecureAggregation, updateLength + 1);
         if (plan is { IsSum: true, Privacy.Mode: PrivacyMode.Off })
             return new FixedPointCode(64, parties, weightCap: 1, range: 1, values: 1, updateLength, mostScaleBits: 8);
-        if (!plan.Privacy.IsDistributed && !plan.IsSum)
-            return new FixedPointCode(rules.RingBits, parties, rules.WeightCap, rules.Range, values,
-                plan.HospitalsEvaluateIn(round) ? FederatedEvaluation.Counts(plan) : 0,
-                mostScaleBits: RingSpec.MostFractionBits);
-        // Shared noise uses the grid of the code, and sums are in units of the clip.
-        var weightCap = plan.Privacy.Mode == PrivacyMode.Hospital ? 1 : rules.WeightCap;
-        return new FixedPointCode(rules.RingBits, parties, weightCap, range: 1, values,
-            mostScaleBits: NoisyGrid.BitsFor(JobPrivacy.NoiseMultiplier(plan)));
+        var rules = plan.SecureAggregation;
+        var ringBits = ChooseRingBits(plan, parties);
+        if (plan.Privacy.IsDistributed || plan.IsSum)
+        {
+            // Shared noise uses the grid of the code, and sums are in units of the clip.
+            var weightCap = plan.Privacy.Mode == PrivacyMode.Hospital ? 1 : rules.WeightCap;
+            return new FixedPointCode(ringBits, parties, weightCap, range: 1, updateLength,
+                mostScaleBits: NoisyGrid.BitsFor(JobPrivacy.NoiseMultiplier(plan)));
+        }
+        var code = new FixedPointCode(ringBits, parties, rules.WeightCap, rules.Range, updateLength,
+            plan.HospitalsEvaluateIn(round) ? FederatedEvaluation.Counts(plan) : 0,
+            RingSpec.MostFractionBits, ringBits == 32 ? FindUsualWeight(plan, parties) : null);
+        if (plan.Privacy.Mode != PrivacyMode.Off)
+            return code;
+        var layout = UpdateLayout.For(plan);
+        return code with { Statistics = layout.Statistics, Tensors = layout.Shared.Length };
+    }
+
+    /// <summary>The bits of the ring. The plan of a network or a program may leave them open. Its ring has 32 bits if
+    /// these are fine enough for an update of 1e-6.</summary>
+    /// <param name="parties">Hospitals in the cohort.</param>
+    public static int ChooseRingBits(JobPlan plan, int parties)
+    {
+        var rules = plan.SecureAggregation;
+        if (rules.RingBits != 0)
+            return rules.RingBits;
+        // Shared noise has its own grid. A robust rule has no ring.
+        if (plan.Privacy.IsDistributed || plan.Training.Robust is not null)
+            return 32;
+        if (FindUsualWeight(plan, parties) is not { } weight)
+            return 64;
+        var scaleBits = FixedPointCode.ChooseScaleBits(32, parties, weight, rules.Range);
+        return Math.ScaleB(weight, scaleBits) >= LeastStepsPerUnit ? 32 : 64;
     }
 
     /// <summary>The ring of a secure session, with room for the noise.</summary>
@@ -39,18 +65,31 @@ public static class RoundCode
     public static RingSpec RingOf(JobPlan plan, FixedPointCode code, int parties) => new(
         code.RingBits, code.Words, code.ConstantOneAt, code.ScaleBits, code.Range, code.WeightCap,
         // The chance that a draw lies beyond 12 standard deviations is 10^-32.
-        plan.Privacy.IsDistributed ? Math.Ceiling(12 * JobPrivacy.GridOf(plan, parties).ShareSigma) : 0);
+        plan.Privacy.IsDistributed ? Math.Ceiling(12 * JobPrivacy.GridOf(plan, parties).ShareSigma) : 0)
+    {
+        FullWeight = code.FullWeight < code.WeightCap ? code.FullWeight : null,
+        Statistics = code.Statistics,
+        Tensors = code.Tensors,
+    };
 
     /// <summary>The code that encodes the updates of a session, derived from its ring.</summary>
     public static FixedPointCode Of(RoundSpec spec)
     {
-        var (ring, values) = (spec.Ring, spec.Ring.ConstantOne - 1);
-        return new FixedPointCode(ring.WordBits, spec.Cohort.Length, (int)ring.WeightCap, ring.Range, values,
-            ring.Coordinates - values - FixedPointCode.HiddenCoordinates, ring.FractionBits);
+        var ring = spec.Ring;
+        return Create(counts: ring.Coordinates - Create(counts: 0).Words);
+
+        FixedPointCode Create(int counts) => new(
+            ring.WordBits, spec.Cohort.Length, (int)ring.WeightCap, ring.Range, ring.ConstantOne - 1, counts,
+            ring.FractionBits, usualWeight: 1)
+        {
+            Statistics = ring.Statistics,
+            Tensors = ring.Tensors,
+        };
     }
 
     /// <summary>The code of single updates, for a job with a robust rule.</summary>
-    public static SingleUpdateCode SingleOf(FixedPointCode code) => new(code.Values, code.WeightCap);
+    public static SingleUpdateCode SingleOf(FixedPointCode code) =>
+        new(code.Values, code.WeightCap, code.Range) { Statistics = code.Statistics, Tensors = code.Tensors };
 
     /// <summary>The secure session of an attempt. It depends only on journaled values, so a restarted hub gets the same
     /// session.</summary>
@@ -94,6 +133,16 @@ public static class RoundCode
     {
         var noisy = plan.Privacy.IsDistributed ? plan.Privacy.SurvivorsOf(hospitals) : 0;
         return Math.Max(Math.Max(Thresholds.LeastHospitals, plan.Cohort.Minimum), noisy);
+    }
+
+    // The weight of an average hospital, for the small steps of networks and programs. Null if the plan does not tell,
+    // and for the models of tables: their steps are long, so they keep the whole range at any weight.
+    private static int? FindUsualWeight(JobPlan plan, int parties)
+    {
+        if (plan.Model.Kind != ModelKind.External)
+            return null;
+        var average = plan.Privacy.Groups ?? Math.Ceiling(plan.Patients * plan.Cohort.Fraction / parties);
+        return average > 0 ? (int)Math.Min(average, plan.SecureAggregation.WeightCap) : null;
     }
 
     // If every update has its own noise, two sums may differ by one hospital. The hospital charged both.

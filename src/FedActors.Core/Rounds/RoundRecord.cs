@@ -7,8 +7,8 @@ namespace FedActors.Core.Rounds;
 
 /// <summary>The record of a committed round: the hospitals in the sum, the dropouts with their reasons, and the
 /// results.</summary>
-/// <param name="Loss">Mean training loss of the model at the start of the round, over the survivors' patients. The
-/// loss of each hospital is cut at the range.</param>
+/// <param name="Loss">Mean training loss of the model at the start of the round, over the patients of the
+/// survivors that sent a loss. NaN if none did; infinite if a loss was beyond 1e9.</param>
 /// <param name="Metrics">The metrics of the new model on held-out patients; null if not evaluated.</param>
 /// <param name="BytesUp">Payload bytes from the hospitals.</param>
 /// <param name="BytesDown">Payload bytes to the hospitals: one model for each.</param>
@@ -44,6 +44,9 @@ public sealed record RoundRecord(
 
     /// <inheritdoc cref="Studies.Step.Iteration"/>
     public int Iteration { get; init; }
+
+    /// <summary>The names of tensors that exceeded their range at a survivor. Empty with noise.</summary>
+    public ImmutableArray<string> TensorsBeyond { get; init; } = [];
 
     /// <summary>The rounds that improved the model, numbered from 1.</summary>
     public static ImmutableArray<RoundRecord> ListIterations(IEnumerable<RoundRecord> rounds) =>

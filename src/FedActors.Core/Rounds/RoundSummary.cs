@@ -83,14 +83,14 @@ public static class RoundSummary
         result = result with { Training = new TrainingSummary(algorithm, rounds.Length, plan.Training.L2, plan.Seed) };
 
         // A round measures the model that it starts from.
-        var points = rounds.Where(round => double.IsFinite(round.Loss))
+        var points = rounds.Where(round => double.IsFinite(round.Loss) || round.ByHospitals is not null)
             .Select(double[] (round) => [round.Iteration - 1, round.Loss, round.ByHospitals?.Main ?? double.NaN]);
         result = result.Add(new ResultCurve("training", ["round", "loss", "metric"], [.. points]));
         var included = CountRounds(rounds);
         var rows = result.Hospitals.Select(name => new ResultRow([name], [included.GetValueOrDefault(name)]));
         result = result.Add(new ResultTable("participation", ["hospital", "rounds"], [.. rows]));
 
-        if (!plan.IsExactFit && TrainingCheck.Of(plan, rounds) is { } fault)
+        foreach (var fault in TrainingCheck.ListWarnings(plan, rounds))
             result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
         if (plan.Privacy.Mode == PrivacyMode.Off)
             return result;
@@ -101,7 +101,7 @@ public static class RoundSummary
 
     private static SecureAggregationSummary DescribeSecurity(JobPlan plan, int cohort)
     {
-        var bits = plan.SecureAggregation.RingBits;
+        var bits = RoundCode.ChooseRingBits(plan, cohort);
         if (!plan.SecureAggregation.Enabled || cohort < RoundCode.LeastCohort(plan, cohort))
             return new SecureAggregationSummary(false, 0, bits, 0, 0);
         var limits = RoundCode.ThresholdsOf(plan, cohort);

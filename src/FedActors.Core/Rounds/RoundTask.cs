@@ -16,4 +16,8 @@ public sealed record RoundTask(AnalysisRun Run, State State, Step Step, Immutabl
 
     /// <summary>The model that a <see cref="TrainingStep"/> trains; else no model.</summary>
     public GlobalModel Model { get; init; } = GlobalModel.None;
+
+    /// <summary>As <see cref="RoundRecord.TensorsBeyond"/>.</summary>
+    public ImmutableArray<string> NameTensorsBeyond(DecodedSum sum) =>
+        Step is TrainingStep ? UpdateLayout.For(Step.Plan).NameTensors(sum.TensorsBeyond) : [];
 }

@@ -1,11 +1,12 @@
-//  Runaway training
-//      Detected from the losses of the committed rounds. This works with any job.secure-aggregation.range, which only
-//      limits the reported loss and the length of updates.
+//  Warnings about a training
+//      They follow from the records of the committed rounds. With noise, the records have no loss and no count.
 //  FA-4004:  the program of a hospital failed.
 //  FA-4030:  the training of a hospital diverged, or the median loss of the last rounds is 5 % above the first loss, or
 //            more than half of the gain is lost.
-//  FA-4031:  in more than half of the rounds, a hospital's update was longer than the range.
+//  FA-4031:  a hospital's update was longer than the range: in any round of a program, else in more than half of them.
 //  FA-4032:  a round without dropouts counted fewer patients than the job has, probably because of the weight cap.
+//  FA-4035:  a running statistic was beyond its range.
+//  FA-4036:  the updates of a network or a program were rounded to steps above 1e-6.
 
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
@@ -18,55 +19,93 @@ public static class TrainingCheck
 {
     private const int FewestRounds = 3;
     private const int LastRounds = 5;
+    private const int MostNamed = 3;
+    private const double LongestRoundingStep = 1e-6;
 
     // The default weight cap. A job with a smaller cap limits large hospitals on purpose.
     private const int UsualCap = 4096;
 
-    /// <param name="Loss">The loss of the model at the start of the round; NaN if hospitals do not report it.</param>
-    /// <param name="Shortened">The number of hospitals whose update was longer than the range.</param>
-    /// <param name="Failed">The number of hospitals whose training failed: weights or loss were not finite.</param>
-    public readonly record struct Course(double Loss, int Shortened, int Failed);
-
-    /// <summary>FA-4004, or FA-4030 to FA-4032. Null if training goes well, or if noise hides the losses.</summary>
-    /// <param name="plan">Null if it is not known.</param>
-    /// <param name="rounds">The committed rounds, from the first on.</param>
-    public static Fault? Of(JobPlan? plan, IReadOnlyList<RoundRecord> rounds) =>
-        plan?.Model.Kind == ModelKind.External && rounds.Count(record => record.Failed > 0) is > 0 and var failures
-            ? Divergence.OfPrograms with
-            {
-                What = $"In {failures:#,0} of {rounds.Count:#,0} rounds, the training program failed at a hospital. "
-                    + "A hospital without a result sends an update of zeros.",
-            }
-            : Of([.. rounds.Select(record => new Course(record.Loss, record.Shortened, record.Failed))])
-                ?? Capped(plan, rounds);
-
-    /// <summary>The same check for rounds that a result file describes.</summary>
-    public static Fault? Of(IReadOnlyList<Course> rounds)
+    /// <summary>The warnings, with the gravest first. Empty if training goes well, or if noise hides its course.
+    /// </summary>
+    /// <param name="plan">With its inputs decided.</param>
+    /// <param name="rounds">The committed rounds of training, from the first on.</param>
+    public static IEnumerable<Fault> ListWarnings(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
     {
-        if (rounds.Sum(round => round.Failed) is > 0 and var failed)
-            return RanAway($"The training of a hospital diverged {failed:#,0} times: weights or loss were not finite.");
+        if (plan.IsExactFit || plan.Privacy.Mode != PrivacyMode.Off)
+            return [];
+        var course = CheckFailures(plan, rounds) ?? CheckLosses(plan, rounds);
+        // If a model of FedActors diverges, a larger range would make it worse.
+        var shortened = course is null || plan.Model.IsUnknownProgram ? CheckShortened(plan, rounds) : null;
+        Fault?[] warnings =
+            [course, shortened, CheckStatistics(plan, rounds), CheckCap(plan, rounds), CheckRounding(plan, rounds)];
+        return warnings.OfType<Fault>();
+    }
+
+    private static Fault? CheckFailures(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    {
+        var failures = rounds.Sum(round => round.Failed);
+        if (failures == 0)
+            return null;
+        if (plan.Model.Kind != ModelKind.External)
+            return DescribeRunaway(
+                plan, $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite.");
+        return Divergence.OfPrograms with
+        {
+            What = $"In {rounds.Count(round => round.Failed > 0):#,0} of {rounds.Count:#,0} rounds, the training "
+                + "program failed at a hospital. A hospital without a result sends an update of zeros.",
+        };
+    }
+
+    private static Fault? CheckLosses(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (rounds.Any(round => double.IsInfinity(round.Loss)))
+            return DescribeRunaway(plan, $"The training loss of a hospital was beyond {DecodedSum.LargestLoss:0e0}.");
         var losses = rounds.Select(round => round.Loss).Where(double.IsFinite).ToArray();
         if (losses.Length < FewestRounds)
             return null;
-        var (first, lowest) = (losses[0], losses.Min());
+        var first = losses[0];
+        var lowest = losses.Min();
         var last = Median(losses[^Math.Min(LastRounds, losses.Length / 2)..]);
-        var lostAgain = lowest < 0.9 * first && last > (first + lowest) / 2;
-        if (last > 1.05 * first || lostAgain)
-            return RanAway($"The training loss rose from {(lostAgain ? lowest : first):0.0000} to {last:0.0000}.");
-        var shortened = rounds.Count(round => round.Shortened > 0);
-        return shortened <= rounds.Count / 2
-            ? null
-            : new Fault(FaultNumber.UpdatesShortened,
-                $"In {shortened:#,0} of {rounds.Count:#,0} rounds an update was longer than "
-                    + "job.secure-aggregation.range and was shortened.",
-                "job.training",
-                $"{Divergence.Checks} 4. Only if all three are right, raise job.secure-aggregation.range.");
+        // The loss of a program can be negative.
+        var hasRisen = last > first + 0.05 * Math.Abs(first);
+        var isGainLost = lowest < first - 0.1 * Math.Abs(first) && last > (first + lowest) / 2;
+        if (!hasRisen && !isGainLost)
+            return null;
+        var from = isGainLost ? lowest : first;
+        return DescribeRunaway(plan, $"The training loss rose from {from:0.0000} to {last:0.0000}.");
     }
 
-    private static Fault? Capped(JobPlan? plan, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckShortened(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
     {
-        if (plan is not { Privacy.Mode: PrivacyMode.Off, Cohort.Fraction: 1, Training.Robust: null }
-            || plan.Training.Algorithm is Algorithm.Newton or Algorithm.Sum)
+        var shortened = rounds.Count(round => round.Shortened > 0);
+        if (shortened == 0)
+            return null;
+        var what = $"In {shortened:#,0} of {rounds.Count:#,0} rounds an update was longer than "
+            + "job.secure-aggregation.range and was shortened. "
+            + $"Beyond the range: {NameTensors(plan, rounds, areStatistics: false)}.";
+        if (plan.Model.IsUnknownProgram)
+            return new Fault(FaultNumber.UpdatesShortened, what, "job.secure-aggregation.range",
+                "If such a tensor holds running statistics, add it to job.model.statistics. Else check the scale of "
+                    + "the program's inputs, or raise job.secure-aggregation.range.");
+        if (rounds.Count < FewestRounds || shortened <= rounds.Count / 2)
+            return null;
+        return new Fault(FaultNumber.UpdatesShortened, what, "job.training",
+            $"{Divergence.Checks} 4. Only if all three are right, raise job.secure-aggregation.range.");
+    }
+
+    private static Fault? CheckStatistics(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    {
+        var names = NameTensors(plan, rounds, areStatistics: true);
+        if (names.Length == 0)
+            return null;
+        return new Fault(FaultNumber.StatisticsBeyondRange,
+            $"A hospital cut running statistics to {ModelBound.Weight:0e0}: {names}.", "job.model.statistics",
+            "The model's predictions can be wrong. Scale the inputs of the network, for example to a deviation of 1.");
+    }
+
+    private static Fault? CheckCap(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (plan is not { Cohort.Fraction: 1, Training.Robust: null })
             return null;
         var (cap, counted) = (plan.SecureAggregation.WeightCap,
             rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight));
@@ -79,8 +118,41 @@ public static class TrainingCheck
             : null;
     }
 
-    private static Fault RanAway(string what) =>
-        new(FaultNumber.TrainingRanAway, $"Training ran away. {what}", "job.training", Divergence.Checks);
+    // The scale suits the job's rows. A program may name far fewer patients as its weight.
+    private static Fault? CheckRounding(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (plan is not { Model.Kind: ModelKind.External, Training.Robust: null })
+            return null;
+        var step = rounds.Select(round => MeasureRoundingStep(plan, round)).DefaultIfEmpty().Max();
+        if (step <= LongestRoundingStep)
+            return null;
+        return new Fault(FaultNumber.UpdatesRounded,
+            FormattableString.Invariant($"The hospitals' updates were rounded to steps of about {step:0.0e0}."),
+            "job.secure-aggregation.ring-bits",
+            "If the training needs smaller steps, as fine-tuning does, set job.secure-aggregation.ring-bits = 64.");
+    }
+
+    // The step of a hospital with the round's average weight.
+    private static double MeasureRoundingStep(JobPlan plan, RoundRecord round)
+    {
+        var cohort = round.Included.Length + round.Dropped.Length;
+        var code = RoundCode.Of(plan, round.Iteration, cohort, plan.UpdateLength);
+        return round.Included.Length / (code.Scale * round.TotalWeight);
+    }
+
+    // Empty if no tensor of this kind exceeded its range.
+    private static string NameTensors(JobPlan plan, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
+    {
+        var beyond = rounds.SelectMany(round => round.TensorsBeyond).ToHashSet();
+        var names = plan.Model.Layout.Tensors
+            .Where(tensor => tensor.IsStatistic == areStatistics && beyond.Contains(tensor.Name))
+            .Select(tensor => $"'{PeerText.Safe(tensor.Name)}'").ToList();
+        return string.Join(", ", names.Take(MostNamed)) + (names.Count > MostNamed ? " and others" : "");
+    }
+
+    private static Fault DescribeRunaway(JobPlan plan, string what) => plan.Model.IsUnknownProgram
+        ? new Fault(FaultNumber.TrainingRanAway, what, "job.model.trainer", Divergence.ChecksOfPrograms)
+        : new Fault(FaultNumber.TrainingRanAway, $"Training ran away. {what}", "job.training", Divergence.Checks);
 
     private static double Median(double[] values)
     {

@@ -1,5 +1,6 @@
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 
@@ -21,12 +22,10 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
     {
         var plan = planIn(before);
         var layout = plan.Model.Layout;
-        var strategy = AggregationStrategies.Create(plan, layout);
-        // A large model has no room for a copy.
-        if (!before.Weights.IsEmpty && strategy.FirstState(layout.Length).Length == 0)
-            return before;
-        var start = before.Weights.IsEmpty ? layout.Start(plan.Seed).AsSpan() : before.Weights.As(layout).Parameters;
-        return before with { Weights = NextGlobalModel.First(strategy, start, layout.Element) };
+        var start = before.Weights.IsEmpty
+            ? GlobalModel.Of(layout.Start(plan.Seed).AsSpan(), element: layout.Element)
+            : before.Weights;
+        return before with { Weights = NextGlobalModel.For(plan).Start(start) };
     }
 
     public Step? NextStep(State state) =>
@@ -37,8 +36,7 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
         var plan = planIn(state);
         var layout = plan.Model.Layout;
         var model = state.Weights.As(layout);
-        var strategy = AggregationStrategies.Create(plan, layout);
-        var next = NextGlobalModel.Of(strategy, model, sum.Decoded, isOfPrograms: plan.Model.Kind == ModelKind.External);
+        var next = Advance(plan, model, sum.Decoded);
         // The hospitals have evaluated the model that the round started from.
         if (plan.Evaluation.Selects
             && FederatedEvaluation.Of(plan, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
@@ -48,9 +46,7 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
         }
         if (IsOver(state, state.Sums + 1) && state.Find<ModelSelection>() is { KeepsBest: true } best)
             next = GlobalModel.FromBytes(best.Weights, layout.Length, layout.Element);
-        // With noise, hospitals do not report their loss.
-        var loss = plan.Privacy.Mode == PrivacyMode.Off ? sum.Decoded.Mean[^1] : double.NaN;
-        return state with { Weights = next, Loss = loss };
+        return state with { Weights = next, Loss = sum.Decoded.Loss };
     }
 
     public JobResult Finish(State state, JobResult result) => result with
@@ -58,6 +54,24 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
         ModelSha256 = $"{state.Weights.Hash}",
         KeptRound = state.Find<ModelSelection>() is { KeepsBest: true } best ? best.Round : null,
     };
+
+    private static GlobalModel Advance(JobPlan plan, GlobalModel model, DecodedSum sum)
+    {
+        // The model would not change, so the next round would fail in the same way.
+        if (sum.Failed == sum.Parties)
+            throw new FaultException(ExitCode.Failed, plan.Model.Kind == ModelKind.External
+                ? Divergence.OfPrograms
+                : Divergence.Fault("Training diverged at all hospitals."));
+        try
+        {
+            return NextGlobalModel.For(plan).Advance(model, sum);
+        }
+        catch (FaultException e) when (plan.Model.IsUnknownProgram)
+        {
+            throw new FaultException(
+                ExitCode.Failed, e.Faults[0] with { Where = "job.model.trainer", Fix = Divergence.ChecksOfPrograms });
+        }
+    }
 
     private bool IsOver(State state, int rounds) =>
         rounds >= job.LastRound || state.Find<ModelSelection>()?.IsExhausted(job.Evaluation) == true;

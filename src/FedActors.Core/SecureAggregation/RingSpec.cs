@@ -4,7 +4,7 @@ namespace FedActors.Core.SecureAggregation;
 
 //  Ring of a secure sum
 //      Residues mod 2^w of fixed-point numbers, wide enough that a sum over all hospitals cannot wrap.
-//  Bound:    n * (WeightCap * Range * 2^FractionBits + 1 + NoiseTail) < 2^(w-1), decided in exact arithmetic.
+//  Bound:    n * (FullWeight * Range * 2^FractionBits + 1 + NoiseTail) < 2^(w-1), decided in exact arithmetic.
 
 /// <summary>The format of the vectors of a round.</summary>
 /// <param name="WordBits">w: 32 or 64.</param>
@@ -20,6 +20,16 @@ public sealed record RingSpec(
 {
     /// <summary>The largest scale is 2^this.</summary>
     public const int MostFractionBits = 62;
+
+    /// <summary>The largest weight with the whole range. A larger weight has a proportionally smaller range. Null if
+    /// all weights have the whole range.</summary>
+    public int? FullWeight { get; init; }
+
+    /// <summary>The count of running statistics in a vector.</summary>
+    public int Statistics { get; init; }
+
+    /// <summary>The number of tensors for which a vector says whether they exceeded their range.</summary>
+    public int Tensors { get; init; }
 
     /// <summary>The length of a vector in bytes.</summary>
     public int Bytes => checked(Coordinates * (WordBits / 8));
@@ -38,6 +48,8 @@ public sealed record RingSpec(
         if (FractionBits is < 0 or > MostFractionBits || !double.IsFinite(Range) || Range <= 0 || WeightCap < 1
             || !double.IsFinite(NoiseTail) || NoiseTail < 0)
             return "fraction bits are 0 to 62, range is above 0, the weight cap at least 1, the noise tail not below 0";
+        if (FullWeight < 1 || FullWeight > WeightCap || Statistics < 0 || Tensors < 0)
+            return "the full weight is 1 to the weight cap, and the numbers of statistics and tensors are not below 0";
         return null;
     }
 
@@ -46,7 +58,8 @@ public sealed record RingSpec(
     {
         // Every double times 2^1074 is an integer, so this calculation is exact.
         var scale = BigInteger.One << 1074;
-        var each = WeightCap * Exact(Range) * (BigInteger.One << FractionBits) + scale + Exact(NoiseTail);
+        var weight = FullWeight ?? WeightCap;
+        var each = weight * Exact(Range) * (BigInteger.One << FractionBits) + scale + Exact(NoiseTail);
         return hospitals * each >= scale * (BigInteger.One << (WordBits - 1));
     }
 

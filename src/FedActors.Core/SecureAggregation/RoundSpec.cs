@@ -48,6 +48,7 @@ public sealed record RoundSpec(
             .Hospitals(Cohort)
             .Int32(Ring.WordBits).Int32(Ring.Coordinates).Int32(Ring.ConstantOne).Int32(Ring.FractionBits)
             .Double(Ring.Range).Int64(Ring.WeightCap).Double(Ring.NoiseTail)
+            .Int32(Ring.FullWeight ?? 0).Int32(Ring.Statistics).Int32(Ring.Tensors)
             .Int32(Thresholds.Hospitals).Int32(Thresholds.Corrupt)
             .Int32(Thresholds.Quorum).Int32(Thresholds.MinSurvivors)
             .Int32(Graph.Degree).Int32(Graph.Threshold).Int32(Graph.DropoutPercent)

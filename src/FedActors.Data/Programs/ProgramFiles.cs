@@ -43,7 +43,7 @@ public static class ProgramFiles
         try
         {
             using var file = File.OpenRead(program.Start);
-            return Digest.Of(Safetensors.ReadAll(file).Numbers);
+            return Digest.Of(Safetensors.ReadStart(file).Numbers);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {

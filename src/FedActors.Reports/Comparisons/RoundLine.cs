@@ -10,7 +10,7 @@ namespace FedActors.Reports.Comparisons;
 /// <param name="Attempt">From 1.</param>
 /// <param name="Included">Hospitals in the sum.</param>
 /// <param name="Loss">Mean training loss in nats of the model at the start of the round, over the patients of the
-/// included hospitals.</param>
+/// included hospitals that sent a loss; NaN if none did.</param>
 /// <param name="Auroc">The AUROC of the new model on the held-out patients; NaN if it was not evaluated.</param>
 /// <param name="Epsilon">The largest epsilon that a hospital has spent so far; 0 if privacy is off.</param>
 /// <param name="LogLoss">The log loss of the new model on the held-out patients, in nats; NaN if it was not

@@ -122,7 +122,8 @@ public sealed class RehearsedJob
         {
             job["patients"] = Plan.Patients;
             job["secure-aggregation"]!["weight-cap"] = Plan.SecureAggregation.WeightCap;
-            job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;
+            if (Plan.SecureAggregation.RingBits != 0)
+                job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;
         }
         // The nodes get the simulation's choice as a column held_out, and refuse a share beside it.
         if (Plan.Evaluation.HeldOut > 0)

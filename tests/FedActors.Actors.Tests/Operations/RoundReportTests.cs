@@ -120,7 +120,8 @@ public sealed class RoundReportTests
         Assert.That(line.Text, Does.Contain("training failed at 1 of 2 hospitals").And.Not.Contain("4.25")
             .And.Contain("AUROC 0.8125 of round 2's model on 60 records"));
         Assert.That(((int)line.Document["failed"]!, (double)line.Document["byHospitals"]!["auroc"]!), Is.EqualTo((1, 0.8125)));
-        Assert.That(TrainingCheck.Of(Plans.Small() with { Model = new ModelPlan(ModelKind.External, []) }, [record])!.What,
+        var plan = Plans.Small() with { Model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 1"] } };
+        Assert.That(TrainingCheck.ListWarnings(plan, [record]).First().What,
             Does.Contain("the training program failed"));
     }
 

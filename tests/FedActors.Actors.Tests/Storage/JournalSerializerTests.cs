@@ -167,11 +167,13 @@ public sealed class JournalSerializerTests : ActorTest
         {
             Shortened = 3,
             Failed = 2,
+            TensorsBeyond = ["bias"],
         };
         var again = (FederationEvent.RoundCommitted)Serializer.FromBinary(
             Serializer.ToBinary(new FederationEvent.RoundCommitted(At, record)), "round-committed/1");
 
         Assert.That((again.Record.Shortened, again.Record.Failed), Is.EqualTo((3, 2)));
+        Assert.That(again.Record.TensorsBeyond, Is.EqualTo(["bias"]));
     }
 
     /// <summary>The audit chain hashes these bits. If they changed, the hub would refuse its own journal.</summary>

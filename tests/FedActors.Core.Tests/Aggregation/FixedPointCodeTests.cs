@@ -38,7 +38,7 @@ public sealed class FixedPointCodeTests
                 for (var i = 0; i < length; i++)
                     truth[i] += weight * update[i];
             }
-            var decoded = code.Decode(sum.Words, c.Parties)!;
+            var decoded = code.Decode(sum.Words.ToArray(), c.Parties)!;
             var bound = c.Parties / (2 * code.Scale * total) + 1e-12 * c.Range;
             return decoded.TotalWeight == total
                 && decoded.Mean.Zip(truth, (mean, t) => Math.Abs(mean - t / total)).All(error => error <= bound);
@@ -75,52 +75,6 @@ public sealed class FixedPointCodeTests
     }
 
     [Test]
-    public void An_update_beyond_the_range_is_shortened_as_a_whole_so_that_its_direction_stays() =>
-        Gen.Select(Gen.Double[-300, 300], Gen.Double[-6, 6], Gen.Double[-1, 1].Array[1, 70]).Sample((log, range, x) =>
-        {
-            var code = new FixedPointCode(64, 4, 1, Math.Pow(10, range), x.Length + 1);
-            double[] update = [.. x.Select(one => one * Math.Pow(10, log))];
-            double[] values = [.. update, 0];
-            var isShortened = code.Shorten(values);
-            var largest = update.Max(Math.Abs);
-            return isShortened == largest > code.Range && values.All(x => Math.Abs(x) <= code.Range)
-                && update.Zip(values).All(pair => isShortened
-                    ? Math.Abs(pair.Second / code.Range - pair.First / largest) < 1e-7
-                    : pair.First == pair.Second);
-        });
-
-    [Test]
-    public void A_loss_beyond_the_range_is_capped_and_shortens_no_update()
-    {
-        var code = new FixedPointCode(32, 5, 100, 8, 3);
-        double[] values = [7, -8, 1e9];
-
-        Assert.That(code.Shorten(values), Is.False);
-        Assert.That(values, Is.EqualTo(new double[] { 7, -8, 8 }));
-    }
-
-    // Clipping each coordinate separately would leave only signs. The weights in the sum would then reveal the signs of
-    // each hospital's update.
-    [Test]
-    public void A_tiny_range_does_not_turn_a_sum_into_signs()
-    {
-        var code = new FixedPointCode(64, 3, 100, 1e-6, 3);
-        var sum = new ModularSum(64, code.Bytes);
-        foreach (var (update, weight) in ((double[], long)[])[([0.5, -0.25], 10), ([-0.1, -0.4], 20), ([0.3, 0.6], 40)])
-        {
-            double[] values = [.. update, 0];
-            var (residues, isShortened) = (new byte[code.Bytes], code.Shorten(values));
-            code.Encode(values, weight, residues, isShortened: isShortened);
-            sum.Add(residues);
-        }
-        var decoded = code.Decode(sum.Words, 3)!;
-
-        Assert.That((decoded.Shortened, decoded.Failed), Is.EqualTo((3, 0)));
-        Assert.That(decoded.Mean.Take(2).Select(mean => mean * 70 / 1e-6),
-            Is.EqualTo(new[] { 10 - 20 * 0.25 + 40 * 0.5, -10 * 0.5 - 20 + 40 }).Within(1e-6));
-    }
-
-    [Test]
     public void A_coordinate_that_is_not_finite_or_beyond_the_range_is_refused_wherever_it_stands(
         [Values(double.NaN, double.PositiveInfinity, double.NegativeInfinity, 8.01)] double bad,
         [Values(0, 19)] int place, [Values(32, 64)] int bits)
@@ -152,7 +106,7 @@ public sealed class FixedPointCodeTests
             code.Encode([1], weight, residues, [weight, code.CountCap]);
             sum.Add(residues);
         }
-        var decoded = code.Decode(sum.Words, 2)!;
+        var decoded = code.Decode(sum.Words.ToArray(), 2)!;
         Assert.That(decoded.Counts, Is.EqualTo(new[] { 101, 2 * code.CountCap }));
         Assert.That(decoded.Mean.Single(), Is.EqualTo(1));
 
@@ -170,10 +124,11 @@ public sealed class FixedPointCodeTests
         foreach (var (isShortened, hasFailed) in ((bool, bool)[])[(true, false), (true, true), (false, false)])
         {
             var residues = new byte[code.Bytes];
-            code.Encode([1], 1, residues, [5], isShortened, hasFailed);
+            code.WriteDetails(
+                new UpdateDetails(1) { Counts = [5], IsShortened = isShortened, HasFailed = hasFailed }, residues);
             sum.Add(residues);
         }
-        var decoded = code.Decode(sum.Words, 3)!;
+        var decoded = code.Decode(sum.Words.ToArray(), 3)!;
 
         Assert.That((decoded.Shortened, decoded.Failed, decoded.Counts.Single()), Is.EqualTo((2, 1, 15)));
     }
@@ -195,8 +150,8 @@ public sealed class FixedPointCodeTests
         sum.Add(residues);
         sum.Add(residues);
 
-        Assert.That(code.Decode(sum.Words, 3), Is.Null);
-        Assert.That(code.Decode(sum.Words, 2), Is.Not.Null);
+        Assert.That(code.Decode(sum.Words.ToArray(), 3), Is.Null);
+        Assert.That(code.Decode(sum.Words.ToArray(), 2), Is.Not.Null);
     }
 
     [Test]
@@ -215,7 +170,7 @@ public sealed class FixedPointCodeTests
             code.EncodeWhole([whole.Item1, whole.Item2], weight, residues);
             sum.Add(residues);
         }
-        var decoded = code.Decode(sum.Words, 3)!;
+        var decoded = code.Decode(sum.Words.ToArray(), 3)!;
         Assert.That(code.ScaleBits, Is.EqualTo(12));
         Assert.That(decoded.Mean, Is.EqualTo((double[])[-3999 / (4096.0 * 200), -67 / (4096.0 * 200), 0]));
         Assert.That((decoded.TotalWeight, decoded.Shortened, decoded.Failed), Is.EqualTo((200, 0, 0)));

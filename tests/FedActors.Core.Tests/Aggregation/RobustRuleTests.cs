@@ -28,7 +28,7 @@ public class RobustRuleTests
         if (algorithm is Algorithm.Newton or Algorithm.Sum)
             return;
         var training = new TrainingPlan(algorithm, 1, 1, 1, null, 1);
-        Assert.That(AggregationStrategies.Create(training, new LogisticRegression(1).Layout, patients: 1), Is.Not.Null);
+        Assert.That(AggregationStrategies.Create(training, patients: 1), Is.Not.Null);
     }
 
     [Test]
@@ -109,7 +109,7 @@ public class RobustRuleTests
     public void A_value_that_is_not_finite_is_refused_on_receipt_and_the_others_go_on(float bad)
     {
         HospitalId[] cohort = [new("a"), new("b"), new("c"), new("d")];
-        var code = new SingleUpdateCode(3, 100);
+        var code = new SingleUpdateCode(3, 100, 8);
         using var robust = new RobustCollection(new RobustPlan(Algorithm.Median, 1, null, null), code, null);
         var uploads = new UploadCollection(robust, cohort);
 
@@ -121,7 +121,7 @@ public class RobustRuleTests
 
         Assert.That(uploads.IsSettled);
         Assert.That(uploads.Complete, Is.EqualTo(new[] { cohort[0], cohort[1], cohort[3] }));
-        var sum = code.Read(uploads.Sum.AsSpan(), 3)!;
+        var sum = code.Read(uploads.Sum.AsMemory(), 3)!;
         Assert.That(sum.Mean, Is.EqualTo(new[] { 1, 2, 0.5 }));
         Assert.That((sum.TotalWeight, sum.Shortened, sum.Failed), Is.EqualTo((30, 3, 0)));
     }
@@ -129,7 +129,7 @@ public class RobustRuleTests
     [Test]
     public void A_weight_that_was_not_agreed_is_refused([Values(0, -1, 101)] int weight)
     {
-        var code = new SingleUpdateCode(1, 100);
+        var code = new SingleUpdateCode(1, 100, 8);
         var bytes = new byte[code.Bytes];
         code.Encode([1], weight, bytes);
         Assert.That(code.FaultOf(bytes), Does.StartWith("FA-5026"));
@@ -138,10 +138,13 @@ public class RobustRuleTests
     [Test]
     public void A_result_is_invalid_for_another_number_of_hospitals()
     {
-        var code = new SingleUpdateCode(1, 100);
-        var bytes = code.Write(new DecodedSum([1.5], 30, 3, 2, 1));
+        var code = new SingleUpdateCode(1, 100, 8);
+        var bytes = new byte[code.ResultBytes];
+        BitConverter.TryWriteBytes(bytes, 1.5);
+        var shortened = new UpdateDetails(10) { IsShortened = true };
+        code.CompleteResult([shortened, shortened, new UpdateDetails(10) { HasFailed = true }], bytes);
         Assert.That(code.Read(bytes, 4), Is.Null);
-        Assert.That(code.Read(bytes.AsSpan()[..^1], 3), Is.Null);
+        Assert.That(code.Read(bytes.AsMemory()[..^1], 3), Is.Null);
         var read = code.Read(bytes, 3)!;
         Assert.That((read.Mean.Single(), read.Shortened, read.Failed), Is.EqualTo((1.5, 2, 1)));
     }
@@ -152,7 +155,7 @@ public class RobustRuleTests
         var updates = AggregationKernelTests.MadeUp(7, 5, seed: 12);
         byte[] Result(IEnumerable<int> order)
         {
-            var code = new SingleUpdateCode(5, 100);
+            var code = new SingleUpdateCode(5, 100, 8);
             using var robust = new RobustCollection(new RobustPlan(rule, 1, null, null), code, new MemoryStream());
             var uploads =
                 new UploadCollection(robust, [.. Enumerable.Range(0, 7).Select(i => new HospitalId($"h{i}"))]);
@@ -185,7 +188,8 @@ public class RobustRuleTests
     private static UploadStep Send(UploadCollection uploads, SingleUpdateCode code, HospitalId hospital, float[] values)
     {
         var bytes = new byte[code.Bytes];
-        code.Encode([.. values.Select(x => (double)x)], 10, bytes, isShortened: true);
+        code.Encode([.. values.Select(x => (double)x)], 10, bytes);
+        code.WriteDetails(new UpdateDetails(10) { IsShortened = true }, bytes);
         return uploads.Accept(
             new RoundProtocol.UpdateChunk(new RoundId("job", 1, 1), hospital, 0, bytes.Length, Digest.Of(bytes),
                 new(bytes)));

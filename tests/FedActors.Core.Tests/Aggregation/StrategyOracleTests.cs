@@ -156,10 +156,10 @@ public class StrategyOracleTests
     public void A_local_layer_works_with_a_strategy_that_keeps_state()
     {
         var plan = Plan(Algorithm.FedAdam) with { LocalLayers = ["weights"] };
-        var strategy = AggregationStrategies.Create(plan, Model.Layout);
-        Assert.That(strategy.FirstState(D), Is.EqualTo(new[] { 0, 0.01 * 0.01 }));
-        var state = strategy.FirstState(D);
-        var next = strategy.Next([1, 2, 3, 4, 5], state, new AggregatedUpdate(new[] { 0.5 }, 10, 2));
+        var server = CreateServer(plan);
+        var first = server.Start(GlobalModel.Of([1, 2, 3, 4, 5]));
+        Assert.That(first.State.ToArray(), Is.EqualTo(new[] { 0, 0.01 * 0.01 }));
+        var next = server.Advance(first, new DecodedSum([0.5], 10, 2)).Parameters.ToArray();
         Assert.That(next[..Features], Is.EqualTo(new[] { 1, 2, 3, 4 }));
         Assert.That(next[Features], Is.EqualTo(5 + 0.4 * 0.15 / (Math.Sqrt(0.9 * 1e-4 + 0.1 * 0.25) + 0.01))
             .Within(1e-14));
@@ -169,8 +169,9 @@ public class StrategyOracleTests
     public void A_state_that_is_not_finite_ends_training_and_the_last_good_model_stays()
     {
         var model = GlobalModel.Of([0], [double.MaxValue]);
-        var sum = new DecodedSum([double.MaxValue, 0.1], 10, 2, 0);
-        Assert.That(() => NextGlobalModel.Of(new FedAvgM(1e-300, 0.5), model, sum),
+        var sum = new DecodedSum([double.MaxValue], 10, 2, 0);
+        var layout = new UpdateLayout(ModelLayout.Of(["weight 1"], OutcomeKind.Binary, 1), []);
+        Assert.That(() => new NextGlobalModel(new FedAvgM(1e-300, 0.5), layout).Advance(model, sum),
             Throws.InstanceOf<FaultException>().With.Message.Contains("FA-4004"));
         Assert.That(model.State.ToArray(), Is.EqualTo(new[] { double.MaxValue }));
     }
@@ -182,7 +183,7 @@ public class StrategyOracleTests
             [Algorithm.FedAvg, Algorithm.FedAvgM, Algorithm.FedAdam, Algorithm.FedAdagrad, Algorithm.Scaffold];
         foreach (var algorithm in algorithms)
         {
-            var strategy = AggregationStrategies.Create(Plan(algorithm), Model.Layout, 100);
+            var strategy = AggregationStrategies.Create(Plan(algorithm), 100);
             var state = new double[strategy.FirstState(D).Length + 1];
             Assert.That(() => strategy.Next(new double[D], state, new AggregatedUpdate(new double[D], 10, 2)),
                 Throws.ArgumentException, $"{algorithm}");
@@ -191,6 +192,9 @@ public class StrategyOracleTests
 
     private static TrainingPlan Plan(Algorithm algorithm) =>
         new(algorithm, Rounds, Steps, LocalRate, null, L2) { Server = Server };
+
+    private static NextGlobalModel CreateServer(TrainingPlan plan, long patients = 0) =>
+        new(AggregationStrategies.Create(plan, patients), new UpdateLayout(Model.Layout, plan.LocalLayers));
 
     private static void Add(double[] w, double[] update)
     {
@@ -256,15 +260,15 @@ public class StrategyOracleTests
     private static double[] Run(TrainingPlan plan, Func<int, int[]> present, out double[][] own, int rounds = Rounds)
     {
         long patients = Hospitals.Sum(hospital => hospital.Rows);
-        var strategy = AggregationStrategies.Create(plan, Model.Layout, patients);
-        var model = NextGlobalModel.First(strategy, [.. new double[D]]);
+        var server = CreateServer(plan, patients);
+        var model = server.Start(GlobalModel.Of(new double[D]));
         var kept = Hospitals.Select(_ => LocalRound.FirstOwn(plan, Model, new double[D])).ToArray();
         var update = new double[plan.UpdateLength(Model.Layout)];
         for (var round = 0; round < rounds; round++)
         {
             var hospitals = present(round);
             var weight = hospitals.Sum(h => Hospitals[h].Rows);
-            var mean = new double[update.Length + 1];
+            var mean = new double[update.Length];
             foreach (var h in hospitals)
             {
                 LocalRound.Train(
@@ -272,7 +276,7 @@ public class StrategyOracleTests
                 for (var i = 0; i < update.Length; i++)
                     mean[i] += (double)Hospitals[h].Rows / weight * update[i];
             }
-            model = NextGlobalModel.Of(strategy, model, new DecodedSum([.. mean], weight, hospitals.Length, 0));
+            model = server.Advance(model, new DecodedSum([.. mean], weight, hospitals.Length, 0));
         }
         own = kept;
         return [.. model.Parameters];

@@ -139,7 +139,7 @@ public class FederatedEvaluationTests
         for (var i = 0; i < hospitals; i++)
             sum.Add(residues);
 
-        var decoded = code.Decode(sum.Words, hospitals)!;
+        var decoded = code.Decode(sum.Words.ToArray(), hospitals)!;
 
         Assert.That(decoded.Counts, Is.EqualTo(counts.Select(count => count * hospitals)));
         Assert.That(FederatedEvaluation.Of(plan, decoded.Counts.AsSpan(), code)!.N, Is.EqualTo((long)hospitals * cap));

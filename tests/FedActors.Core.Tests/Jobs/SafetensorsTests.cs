@@ -26,6 +26,23 @@ public sealed class SafetensorsTests
     });
 
     [Test]
+    public void Start_weights_of_several_types_become_binary32_without_the_integers()
+    {
+        var header = """
+            {"a":{"dtype":"BF16","shape":[2],"data_offsets":[0,4]},"n":{"dtype":"I64","shape":[],"data_offsets":[4,12]},
+             "b":{"dtype":"F16","shape":[],"data_offsets":[12,14]},"c":{"dtype":"F32","shape":[1],"data_offsets":[14,18]}}
+            """u8;
+        byte[] stored = [0xC0, 0x3F, 0x00, 0xC0, 7, 0, 0, 0, 0, 0, 0, 0, 0x00, 0x34, .. BitConverter.GetBytes(0.1f)];
+        var file = new MemoryStream([.. BitConverter.GetBytes((long)header.Length), .. header, .. stored]);
+
+        var (layout, numbers) = Safetensors.ReadStart(file);
+
+        Assert.That(layout.Lines, Is.EqualTo(["a 2", "b scalar", "c 1"]));
+        Assert.That(numbers, Is.EqualTo(new[] { 1.5f, -2, 0.25f, 0.1f }.SelectMany(BitConverter.GetBytes)));
+        Assert.That(ModelLayout.Of(layout.Lines, OutcomeKind.Binary, 1).Tensors[1].Shape, Is.Empty);
+    }
+
+    [Test]
     public void The_order_in_the_file_does_not_matter()
     {
         var model = ModelLayout.Linear([2], "bias", 1, OutcomeKind.Binary);

@@ -143,7 +143,7 @@ public sealed class GroupTrainingTests
         Assert.That(outcome, Is.Default);
         var strategy = AggregationStrategies.Create(plan, plan.Model.Layout);
         return strategy.Next(new double[4], strategy.FirstState(4),
-            new AggregatedUpdate(sum.Mean.AsMemory()[..4], sum.TotalWeight, 1));
+            new AggregatedUpdate(sum.Mean.ToArray(), sum.TotalWeight, 1));
     }
 
     // Training code that sees all patients of a group. It may throw, or return huge, tiny or NaN values.

@@ -34,7 +34,8 @@ public sealed class HospitalRoundTests
         var (outcome, sum) = await RunAsync(plan, trainer);
 
         Assert.That(outcome, Is.EqualTo(new RoundOutcome(false, null)));
-        Assert.That(sum.Mean, Is.EqualTo([.. update, 0.5]).Within(1e-6));
+        Assert.That(sum.Mean, Is.EqualTo(update).Within(1e-6));
+        Assert.That(sum.Loss, Is.EqualTo(0.5));
         Assert.That((sum.TotalWeight, sum.Failed), Is.EqualTo((7, 0)));
     }
 
@@ -66,7 +67,7 @@ public sealed class HospitalRoundTests
         }));
 
         Assert.That(outcome, Is.EqualTo(new RoundOutcome(true, cause)));
-        Assert.That(sum.Mean.Take(4), Is.All.Zero);
+        Assert.That(sum.Mean, Is.All.Zero);
         Assert.That((sum.TotalWeight, sum.Failed), Is.EqualTo((Usual, 1)));
     }
 
@@ -81,7 +82,7 @@ public sealed class HospitalRoundTests
         }));
 
         Assert.That(outcome, Is.EqualTo(new RoundOutcome(true, null)));
-        Assert.That(sum.Mean.Take(4), Is.All.Zero);
+        Assert.That(sum.Mean, Is.All.Zero);
         Assert.That((sum.TotalWeight, sum.Failed), Is.EqualTo((Usual, 1)));
     }
 
@@ -111,7 +112,7 @@ public sealed class HospitalRoundTests
 
         var (_, sum) = await RunAsync(plan, trainer, own: own);
 
-        Assert.That(sum.Mean, Is.EqualTo(new[] { 1, 2, 3, 0.5 }).Within(1e-6), "three weights, then the loss");
+        Assert.That(sum.Mean, Is.EqualTo(new[] { 1, 2, 3 }).Within(1e-6));
         Assert.That(own, Is.EqualTo(new[] { 9.5 }));
     }
 
@@ -139,7 +140,8 @@ public sealed class HospitalRoundTests
         Assert.That(HospitalRound.Misfit(trainer, plan), Is.Null);
         var (_, sum) = await RunAsync(plan, trainer);
 
-        Assert.That(sum.Mean, Is.EqualTo(new[] { 0.5, -0.25, 2, 1, 0 }).Within(1e-3), "the loss is not sent");
+        Assert.That(sum.Mean, Is.EqualTo(new[] { 0.5, -0.25, 2, 1 }).Within(1e-3));
+        Assert.That(sum.Loss, Is.NaN);
         Assert.That(sum.TotalWeight, Is.EqualTo(100));
     }
 

@@ -36,7 +36,7 @@ internal static class BareFederation
     {
         var model = other ?? new LogisticRegression(data.Test.Features);
         long patients = data.Hospitals.Sum(hospital => hospital.Train.Rows);
-        var planned = AggregationStrategies.Create(plan, model.Layout, patients);
+        var planned = AggregationStrategies.Create(plan, patients);
         server ??= _ => planned;
         var parameters = new double[model.Layout.Length];
         model.Layout.Start(seed).CopyTo(parameters);

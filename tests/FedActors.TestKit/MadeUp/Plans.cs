@@ -55,11 +55,11 @@ public static class Plans
         var values = new double[code.Values];
         var outcome = LocalTraining.Run(
             plan.Training, plan.Patients, model, start.Parameters, site.Patients,
-            RoundSeed.Of(plan.Seed, site.Hospital, 1), values.AsSpan()[..^1], new TrainingScratch());
+            RoundSeed.Of(plan.Seed, site.Hospital, 1), values, new TrainingScratch());
         Assert.That(outcome.HasFailed, Is.False);
-        values[^1] = outcome.Loss;
         var update = new byte[code.Bytes];
-        code.Encode(values, site.Patients.Rows, update);
+        code.WriteValues(0, values, site.Patients.Rows, update);
+        code.WriteDetails(new UpdateDetails(site.Patients.Rows) { Loss = outcome.Loss }, update);
         return update;
     }
 

@@ -74,6 +74,8 @@ public static class RoundReport
             lines.AddRange(record.Dropped.SelectMany(drop => Out(drop, view)));
             if (record.Shortened > 0)
                 lines.Add($"{record.Shortened} hospitals scaled their update down to job.secure-aggregation.range.");
+            if (!record.TensorsBeyond.IsEmpty)
+                lines.Add($"These tensors exceeded their range: {string.Join(", ", record.TensorsBeyond)}.");
             if (record.Failed > 0)
                 lines.Add($"The {Failed(record)}. The log of such a hospital says why.");
             lines.Add($"Model {record.Model}");
