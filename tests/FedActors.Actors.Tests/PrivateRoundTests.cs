@@ -116,6 +116,16 @@ public sealed class PrivateRoundTests : ActorTest
         Assert.That(((TrainingWorker.Trained)other).Update, Is.EqualTo(((TrainingWorker.Trained)one).Update));
     }
 
+    [Test]
+    public void The_hospitals_own_log_names_a_tensor_beyond_the_range()
+    {
+        var plan = Plan(PrivacyMode.PatientLocal);
+        plan = plan with { SecureAggregation = plan.SecureAggregation with { Range = 1e-6 } };
+
+        EventFilter.Warning(contains: "the tensor 'weights' exceeded")
+            .ExpectOne(() => Run(plan, Site(Ledger(), SecureRandomSource.Instance)));
+    }
+
     private static JobPlan Plan(PrivacyMode mode, double epsilon = 2)
     {
         var plan = Plans.Small(secure: true);

@@ -1,7 +1,10 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using Akka.Actor;
+using FedActors.Actors.Operations;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
 
 namespace FedActors.Simulation.Tests;
@@ -21,7 +24,7 @@ public sealed class KnownStepsTests
             weights["weight"] += [1e-6, 1e-5]
             weights["bn.running_var"][:] = [15000, 0.05]
             weights["temperature"] += float(sys.argv[1])
-            fa.send(weights, patients=20)
+            fa.send(weights, patients=8)
         """;
 
     private static readonly ImmutableArray<string> Tensors = ["weight 2", "bn.running_var 2", "temperature scalar"];
@@ -69,14 +72,51 @@ public sealed class KnownStepsTests
             Does.Contain("Beyond the range: 'temperature'.").And.Not.Contain("learning-rate"));
     }
 
+    [Test]
+    public async Task Nodes_count_their_patients_first_and_reach_the_simulated_model()
+    {
+        var command = $"command = [{Needs.Python}, train.py, \"1\"]";
+        await using var federation = new SmallFederation();
+        WriteProgram(federation.Office.PathOf("hub"));
+        File.WriteAllText(federation.Office.PathOf("hub", "small.conf"), $$"""
+            job {
+              name = small, target = y
+              dataset = ward, {{SmallFederation.Dictionary}}
+              model { kind = external, trainer = steps, start = start.safetensors }
+              training.rounds = 5
+              data.trainer { {{command}} }
+            }
+            """);
+        var hub = await federation.StartHub("job = small.conf");
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            WriteProgram(federation.Office.PathOf(hospital));
+            await federation.StartHospital(hospital, $"trainers.steps {{ {command}, start = start.safetensors }}");
+        }
+
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromMinutes(2));
+        await RunAsync(stepOfTemperature: "1");
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        var result = federation.ReadResult("small")!;
+        Assert.That((result.Steps[0].Name, result.SecureAggregation!.RingBits), Is.EqualTo(("prepare", 32)));
+        Assert.That(result.ModelSha256, Is.EqualTo(ReadResult().ModelSha256));
+    }
+
     private JobResult ReadResult() => JobResult.Parse(File.ReadAllBytes(Path.Combine(_folder, "out", "result.json")));
 
+    private static void WriteProgram(string folder)
+    {
+        File.WriteAllText(Path.Combine(folder, "train.py"), Script);
+        var layout = ModelLayout.Of(Tensors, OutcomeKind.Binary, 1) with { Element = ElementType.Float32 };
+        using var start = File.Create(Path.Combine(folder, "start.safetensors"));
+        Safetensors.Write(start, layout, MemoryMarshal.AsBytes<float>([0, 0, 1, 1, 1]));
+    }
+
+    // Three hospitals with eight training patients each, as in a SmallFederation.
     private async Task<RunOutcome> RunAsync(string stepOfTemperature)
     {
-        File.WriteAllText(Path.Combine(_folder, "train.py"), Script);
-        var layout = ModelLayout.Of(Tensors, OutcomeKind.Binary, 1) with { Element = ElementType.Float32 };
-        using (var start = File.Create(Path.Combine(_folder, "start.safetensors")))
-            Safetensors.Write(start, layout, MemoryMarshal.AsBytes<float>([0, 0, 1, 1, 1]));
+        WriteProgram(_folder);
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job, $$"""
             job {
@@ -85,7 +125,7 @@ public sealed class KnownStepsTests
               training.rounds = 5
               data {
                 trainer.command = [{{Needs.Python}}, train.py, "{{stepOfTemperature}}"]
-                query = "SELECT 'h' || i % 3 AS hospital, i % 2 AS sick, i >= 60 AS held_out FROM range(75) numbers(i)"
+                query = "SELECT 'h' || i % 3 AS hospital, i % 2 AS sick, i >= 24 AS held_out FROM range(30) numbers(i)"
               }
             }
             """);

@@ -111,7 +111,7 @@ public static class JobPrivacy
             yield return $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}.";
         if (plan.Model.Layout.Tensors.FirstOrDefault(tensor => tensor.IsStatistic) is { } statistic)
             yield return $"With noise, running statistics such as '{PeerText.Safe(statistic.Name)}' do not leave the "
-                + "hospitals. The model keeps their start values. Freeze pretrained BatchNorm layers, or use GroupNorm.";
+                + "hospitals. The model keeps their start values. Use GroupNorm, or freeze pretrained BatchNorm.";
         if (plan.Privacy.Groups is { } groups)
         {
             var noises = cohort / (plan.Privacy.IsDistributed ? (double)plan.Privacy.HonestSharesOf(cohort) : 1);

@@ -2,6 +2,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
 using FedActors.Simulation;
 
@@ -52,6 +53,24 @@ public sealed class ExternalJobTests : IDisposable
         Assert.That(plan.Start, Is.EqualTo(submission.Start.Hash));
         Assert.That(plan.Model.Layout.Lines, Is.EqualTo(Layout.Lines));
         Assert.That(plan.Model.Program, Has.Length.EqualTo(64), "the version of the program");
+    }
+
+    [Test]
+    public void A_job_names_its_running_statistics_by_patterns()
+    {
+        var layout = Read(JobText("model.statistics = [\"*.bias\"]")).Model.Layout;
+
+        Assert.That(layout.Tensors.Single(tensor => tensor.IsStatistic).Name, Is.EqualTo("conv.bias"));
+    }
+
+    [Test]
+    public void The_ring_of_a_program_has_32_bits_once_its_patients_are_counted()
+    {
+        var plan = Read(JobText());
+
+        Assert.That(PatientTotal.IsMissing(plan));
+        Assert.That(RoundCode.ChooseRingBits(plan with { Patients = 60 }, parties: 3), Is.EqualTo(32));
+        Assert.That(RoundCode.ChooseRingBits(plan with { Patients = 60 }, parties: 60), Is.EqualTo(64));
     }
 
     [Test]

@@ -66,6 +66,8 @@ internal static class ReferenceFile
         TimeSpan time => $"{time.TotalSeconds}s",
         int or long or double => $"{value}".ToLowerInvariant(),
         string text => $"\"{text}\"",
+        IEnumerable<string> texts when texts.Any(text => text.Contains('*')) =>
+            $"[{string.Join(", ", texts.Select(text => TextOf(text, setting)))}]",
         IEnumerable list => $"[{string.Join(", ", list.Cast<object>())}]",
         _ => throw new InvalidOperationException($"This setting needs a Default or an Example: {setting.Meaning}"),
     };

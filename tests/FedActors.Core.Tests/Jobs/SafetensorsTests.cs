@@ -30,7 +30,8 @@ public sealed class SafetensorsTests
     {
         var header = """
             {"a":{"dtype":"BF16","shape":[2],"data_offsets":[0,4]},"n":{"dtype":"I64","shape":[],"data_offsets":[4,12]},
-             "b":{"dtype":"F16","shape":[],"data_offsets":[12,14]},"c":{"dtype":"F32","shape":[1],"data_offsets":[14,18]}}
+             "b":{"dtype":"F16","shape":[],"data_offsets":[12,14]},
+             "c":{"dtype":"F32","shape":[1],"data_offsets":[14,18]}}
             """u8;
         byte[] stored = [0xC0, 0x3F, 0x00, 0xC0, 7, 0, 0, 0, 0, 0, 0, 0, 0x00, 0x34, .. BitConverter.GetBytes(0.1f)];
         var file = new MemoryStream([.. BitConverter.GetBytes((long)header.Length), .. header, .. stored]);
@@ -73,7 +74,7 @@ public sealed class SafetensorsTests
             }
         });
 
-    [TestCase("""{"a":{"dtype":"I64","shape":[1],"data_offsets":[0,8]}}""", "I64")]
+    [TestCase("""{"a":{"dtype":"I64","shape":[2],"data_offsets":[0,16]}}""", "I64")]
     [TestCase("""{"a":{"dtype":"F64","shape":[1],"data_offsets":[0,8]},"b":{"dtype":"F64","shape":[1],"data_offsets":[0,8]}}""", "'b'")]
     [TestCase("""{"a":{"dtype":"F64","shape":[1],"data_offsets":[8,16]}}""", "'a'")]
     [TestCase("""{"a":{"dtype":"F64","shape":[2],"data_offsets":[0,8]}}""", "'a'")]

@@ -14,6 +14,9 @@ public sealed class NetworkTrainingTests
 {
     private const int Weight = 0, Mean = 2, Variance = 3, Temperature = 4;
 
+    private static readonly string[] Tensors =
+        ["conv.weight 2", "bn.running_mean 1", "bn.running_var 1", "temperature scalar"];
+
     private static readonly Algorithm[] Algorithms =
     [
         Algorithm.FedAvg, Algorithm.FedAvgM, Algorithm.FedAdam, Algorithm.FedYogi, Algorithm.FedAdagrad,
@@ -114,6 +117,17 @@ public sealed class NetworkTrainingTests
             var ring = RoundCode.RingOf(federation.Plan, federation.Code, patients.Length);
             return federation[Weight] is > 0.2499 and <= 8 && !ring.Overflows(patients.Length);
         });
+
+    [Test]
+    public void An_aggregator_derives_the_same_code_from_the_session()
+    {
+        var federation = new Federation([20, 20, 20]);
+        var spec = RoundCode.SpecOf(federation.Plan, new RoundId("job", 1, 1), default, default, default,
+            [new("a"), new("b"), new("c")], default, federation.Code);
+
+        Assert.That(spec.Fault(), Is.Null);
+        Assert.That(RoundCode.Of(spec), Is.EqualTo(federation.Code));
+    }
 
     [Test]
     public async Task Programs_that_name_far_fewer_patients_than_the_job_has_get_a_warning_about_rounding()
@@ -266,8 +280,7 @@ public sealed class NetworkTrainingTests
                 Model = new ModelPlan(ModelKind.External, [])
                 {
                     Element = ElementType.Float32,
-                    Tensors =
-                        [.. tensors ?? ["conv.weight 2", "bn.running_mean 1", "bn.running_var 1", "temperature scalar"]],
+                    Tensors = [.. tensors ?? Tensors],
                 },
                 SecureAggregation = plan.SecureAggregation with { RingBits = ringBits },
             };

@@ -82,7 +82,8 @@ public sealed class TrainingCheckTests
         var round = new RoundRecord(new RoundId("job", 1, 1), [],
             hasDropout ? [new Dropout(new HospitalId("a"), RoundPhase.Training, DropReason.Silent, "")] : [],
             default, 0.69, null, counted, 0, 0, TimeSpan.Zero, default);
-        Assert.That(TrainingCheck.ListWarnings(plan, [round]).SingleOrDefault()?.Number, Is.EqualTo(warns ? FaultNumber.WeightCapped : null));
+        Assert.That(TrainingCheck.ListWarnings(plan, [round]).SingleOrDefault()?.Number,
+            Is.EqualTo(warns ? FaultNumber.WeightCapped : null));
     }
 
     [Test]
