@@ -85,8 +85,8 @@ internal sealed class RoundProgress : IRunObserver
             {
                 var figure = _figure.Length == 0 ? "" : $"{_figure} {ResultText.Number(line.Main)}, ";
                 _terminal.ProgressText.WriteLine(string.Create(CultureInfo.InvariantCulture,
-                    $"round {round}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; loss "
-                        + $"{ResultText.Number(line.Loss)}, {figure}epsilon {epsilon}, sent {sent}"
+                    $"round {round}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; {Loss(line)}"
+                    + $"{figure}epsilon {epsilon}, sent {sent}"
                     + $"{(_isExactFit ? "" : $", {left} left")}{Without(line)}{ByHospitals(line)}"));
                 return;
             }
@@ -160,6 +160,9 @@ internal sealed class RoundProgress : IRunObserver
         var ends = ResultText.Between(figures.FindInterval(metric), end => ResultText.Number(end));
         return ends.Length > 0 ? $"{value} ({ends})" : value;
     }
+
+    private static string Loss(RoundLine line) =>
+        double.IsFinite(line.Loss) ? $"loss {ResultText.Number(line.Loss)}, " : "";
 
     private static string Out(RoundLine line) => line.Dropped.Length switch
     {

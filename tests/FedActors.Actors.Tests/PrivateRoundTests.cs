@@ -45,7 +45,7 @@ public sealed class PrivateRoundTests : ActorTest
             Assert.That(sum.TotalWeight, Is.EqualTo(mode == PrivacyMode.Hospital ? 1 : Nominal),
                 "the weight is the public number of patients");
             Assert.That((sum.Shortened, sum.Failed), Is.EqualTo((0, 0)), "no count");
-            Assert.That(sum.Mean.Skip(plan.Model.Layout.Length), Is.All.Zero, "no loss");
+            Assert.That(code.Words, Is.EqualTo(plan.Model.Layout.Length + 4), "no loss");
         }
     }
 
@@ -114,6 +114,16 @@ public sealed class PrivateRoundTests : ActorTest
         var one = Run(plan, Site(Ledger(), new Counted()));
         var other = Run(plan with { Seed = 99 }, Site(Ledger(), new Counted()));
         Assert.That(((TrainingWorker.Trained)other).Update, Is.EqualTo(((TrainingWorker.Trained)one).Update));
+    }
+
+    [Test]
+    public void The_hospitals_own_log_names_a_tensor_beyond_the_range()
+    {
+        var plan = Plan(PrivacyMode.PatientLocal);
+        plan = plan with { SecureAggregation = plan.SecureAggregation with { Range = 1e-6 } };
+
+        EventFilter.Warning(contains: "the tensor 'weights' exceeded")
+            .ExpectOne(() => Run(plan, Site(Ledger(), SecureRandomSource.Instance)));
     }
 
     private static JobPlan Plan(PrivacyMode mode, double epsilon = 2)
