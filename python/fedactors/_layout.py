@@ -40,13 +40,16 @@ class Layout:
         self._integers = {name: arrays[name].astype(kind) for name, kind in self._types.items() if kind.kind != "f"}
         return {name: arrays[name] for name in self._shapes if name not in self._integers}
 
-    def join(self, floats: Mapping[str, np.ndarray]) -> Dict[str, np.ndarray]:
+    def join(
+        self, floats: Mapping[str, np.ndarray], fault: str = "The job's weights differ from those given to init"
+    ) -> Dict[str, np.ndarray]:
         """Returns all weights in the script's types and order.
 
+        :param fault: the start of the error's message.
         :raises ValueError: the job trains a model with other names or shapes.
         """
         expected = {name: shape for name, shape in self._shapes.items() if name not in self._integers}
-        self._check("The job's weights differ from those given to init", expected, floats)
+        self._check(fault, expected, floats)
         return {
             name: self._integers[name].copy() if name in self._integers else floats[name].astype(kind, copy=False)
             for name, kind in self._types.items()

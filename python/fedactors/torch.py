@@ -1,12 +1,14 @@
-"""Weights between PyTorch and NumPy. PyTorch is imported only when ``to_torch`` is called."""
+"""Weights between PyTorch and NumPy. PyTorch is imported only when ``to_torch`` or ``load`` is called."""
 
 from __future__ import annotations
 
-from typing import Any, Dict, Mapping
+import os
+from typing import Any, Dict, Mapping, Union
 
 import numpy as np
 
-from ._layout import to_array
+from . import safetensors
+from ._layout import Layout, to_array
 
 
 def from_torch(state: Mapping[str, Any]) -> Dict[str, np.ndarray]:
@@ -19,3 +21,15 @@ def to_torch(weights: Mapping[str, np.ndarray]) -> Dict[str, Any]:
     import torch
 
     return {name: torch.from_numpy(array) for name, array in weights.items()}
+
+
+def load(model: Any, path: Union[str, "os.PathLike[str]"]) -> None:
+    """Loads a trained ``model.safetensors`` into a PyTorch module, strictly.
+
+    The file has no integer tensors, such as ``num_batches_tracked``. The module keeps its own.
+
+    :raises ValueError: a floating-point tensor is missing, unknown or has another shape. The module is not changed.
+    """
+    layout = Layout(model.state_dict())
+    weights = layout.join(safetensors.read(path), fault=f"The weights in {path} do not fit the model")
+    model.load_state_dict(to_torch(weights))

@@ -359,6 +359,38 @@ class TorchTests(ScriptTest):
         with contextlib.redirect_stderr(io.StringIO()):
             fa.send(fa.torch.from_torch(model.state_dict()), 1, torch.tensor(0.5), torch.ones(2, 1), torch.ones(2))
 
+    def test_load_fills_every_weight_although_the_file_has_no_integer_tensors(self) -> None:
+        trained, fresh = self.network(), self.network()
+        trained(torch.randn(4, 3))
+
+        fa.torch.load(fresh, self.export(trained))
+
+        for name, tensor in trained.state_dict().items():
+            self.assertEqual(torch.equal(fresh.state_dict()[name], tensor), tensor.is_floating_point(), name)
+
+    def test_load_refuses_a_missing_an_unknown_and_a_misshapen_tensor(self) -> None:
+        files = {
+            "1.running_var is missing": {"1.running_var": None},
+            "extra is unknown": {"extra": np.zeros(1)},
+            "0.bias has the shape": {"0.bias": np.zeros(3)},
+        }
+        for message, changes in files.items():
+            with self.subTest(message), self.assertRaisesRegex(ValueError, message):
+                fa.torch.load(self.network(), self.export(self.network(), changes))
+
+    @staticmethod
+    def network() -> torch.nn.Module:
+        return torch.nn.Sequential(torch.nn.Linear(3, 2), torch.nn.BatchNorm1d(2))
+
+    def export(self, model: torch.nn.Module, changes: dict | None = None) -> Path:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        weights = {**fa.torch.from_torch(model.state_dict()), **(changes or {})}
+        floats = {name: array for name, array in weights.items() if array is not None and array.dtype.kind == "f"}
+        path = Path(folder.name) / "model.safetensors"
+        safetensors.write(path, floats)
+        return path
+
     def test_bfloat16_weights_are_widened(self) -> None:
         array = fa.torch.from_torch({"w": torch.ones(2, dtype=torch.bfloat16, requires_grad=True)})["w"]
         self.assertEqual(array.dtype, np.float32)

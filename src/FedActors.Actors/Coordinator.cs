@@ -109,17 +109,15 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
     private void Start(JobProtocol.StartJob start)
     {
         var run = new AnalysisRun(start.Plan, _hub.Analyses(start.Plan));
-        var weights = GlobalModel.None;
-        if (!start.InitialParameters.IsEmpty)
-            weights = GlobalModel.Of(start.InitialParameters.AsSpan(), element: start.Plan.Model.Element);
-        var first = run.Start(weights);
+        var first = run.Start(start.Start);
         var decision = _state.DecideJob(start.Plan.Name, start.Identity, start.Roster, first.Weights.Hash, Now);
         if (decision is Decision<FederationEvent>.Rejected rejected)
         {
             Sender.Tell(new JobProtocol.JobRefused(start.Plan.Name, rejected.Reason));
             return;
         }
-        (_job, _submitter, _planHash, _run) = (start, Sender, PlanHash.Of(start.Plan), run);
+        _job = start with { Start = GlobalModel.None };                         // frees the weights after round 1
+        (_submitter, _planHash, _run) = (Sender, PlanHash.Of(start.Plan), run);
         (_isModelAnnounced, _abort, _analysis) = (false, null, State.Empty);
         (_submittedAt, _remembered, _leftOut) = (start.SubmittedAt ?? Now, start.Remembered ?? None, "");
         if (_state.Rounds.IsEmpty)
@@ -132,27 +130,33 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
     private void Store(State state, Action then)
     {
         var (findings, weights) = (state.Findings, state.Weights);
-        Store($"findings-{PersistenceId}", findings.Hash, findings.Bytes, _analysis.Findings.Hash, () =>
-            Store(PersistenceId, weights.Hash, weights.ToBytes(), _analysis.Weights.Hash, then));
+        Store($"findings-{PersistenceId}", findings.Hash, findings.Bytes, [_analysis.Findings.Hash], () =>
+            Store(PersistenceId, weights.Hash, weights.ToBytes(), ListModels(_analysis), then));
     }
 
-    private void Store(string owner, Digest name, ImmutableArray<byte> bytes, Digest committed, Action then)
+    private static ImmutableArray<Digest> ListModels(State state) => [state.Weights.Hash, state.Kept.Hash];
+
+    private void Store(
+        string owner, Digest name, ImmutableArray<byte> bytes, ImmutableArray<Digest> committed, Action then)
     {
-        if (name == committed || name == default)
+        if (committed.Contains(name) || name == default)
         {
             then();
             return;
         }
         _awaited = new AwaitedBlob(name, _ => then());
-        _hub.Blobs.Tell(new BlobStore.Put(name, bytes) { Models = new BlobStore.ModelsOf(owner, [committed]) });
+        _hub.Blobs.Tell(new BlobStore.Put(name, bytes) { Models = new BlobStore.ModelsOf(owner, committed) });
     }
 
-    private void Load(RoundRecord last, Action<State> then) => Load(last.Findings, findings =>
-        Load(last.Model, weights =>
-        {
-            var model = GlobalModel.Unread(weights, last.Model);
-            then(new State(Findings.Parse(findings), model) { Sums = last.Id.Round });
-        }));
+    private void Load(RoundRecord last, Action<State> then) => Load(last.Findings, bytes =>
+    {
+        var findings = Findings.Parse(bytes);
+        LoadModel(last.Model, model => LoadModel(findings.KeptModel, kept =>
+            then(new State(findings, model) { Kept = kept, Sums = last.Id.Round })));
+    });
+
+    private void LoadModel(Digest name, Action<GlobalModel> then) =>
+        Load(name, bytes => then(GlobalModel.Unread(bytes, name)));
 
     private void Load(Digest name, Action<byte[]> then)
     {
@@ -186,8 +190,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
     private void Publish(State state)
     {
         _analysis = state;
-        _hub.Models.Add(state.Weights);
-        _hub.Models.Add(state.Findings);
+        _hub.Models.Add(state);
     }
 
     private void OpenNext()
@@ -271,6 +274,7 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
     {
         if (_state.Job is null || ended.Id != _state.Next || _commit is not null)
             return;
+        UpdateBuffers.Settle(_analysis.Weights.Bytes);
         try
         {
             // A restarted round keeps its hospitals, even if this actor would now invite others.
@@ -398,8 +402,18 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
         result = RoundSummary.WarnOfUninvited(result, _state.Rounds, _state.Roster);
         var bytes = result.ToBytes();
         var name = Digest.Of(bytes);
-        Store($"result-{PersistenceId}", name, [.. bytes], committed: default, () =>
-            _submitter.Tell(new JobProtocol.JobFinished(_job!.Plan.Name, _analysis, result, name)));
+        var finished = new JobProtocol.JobFinished(_job!.Plan.Name, _analysis, result, name);
+        var models = new BlobStore.ModelsOf(PersistenceId, ListModels(_analysis));
+        _hub.Blobs.Tell(new BlobStore.Prune([models, BlobStore.ModelsOf.Sums(finished.Job)]));
+        Store($"result-{PersistenceId}", name, [.. bytes], committed: [], () => _submitter.Tell(finished));
+        ForgetState();
+    }
+
+    // The coordinator of an ended job still answers questions. It needs no weights for that.
+    private void ForgetState()
+    {
+        _analysis = State.Empty;
+        _round = null;
     }
 
     // Aborts the open attempt first. If its sum is already known, the round is committed before the job ends.
@@ -420,6 +434,8 @@ public sealed class Coordinator : JournalingActor<FederationEvent>
         // Only a recovery can show which events the journal holds.
         if (fault.Number == FaultNumber.JournalFailed)
             Context.Stop(Self);
+        else if (_supervisor.IsNobody() && _commit is null)
+            ForgetState();
     }
 
     private void Record(Decision<FederationEvent> decision, Action then)

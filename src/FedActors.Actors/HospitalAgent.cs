@@ -71,6 +71,13 @@ public sealed partial class HospitalAgent : JournalingActor<MaskingEvent>
         Command<MaskingWorker.Failed>(OnFailed);
         Command<RoundProtocol.SumPublished>(OnSumPublished);
         Command<MaskingWorker.NextModelComputed>(OnNextModel);
+        Command<NextStateAwaited>(awaited =>
+        {
+            if (_isApplyingSum)
+                Stash.Stash();
+            else
+                Sender.Tell(awaited);
+        });
         Command<MaskingWorker.StartChecked>(OnStartChecked);
         Command<RoundProtocol.SignatureWanted>(SignModel);
         Command<RoundProtocol.ModelProven>(OnModelProven);

@@ -116,10 +116,7 @@ public sealed class MaskingWorker : ReceiveActor
             return null;
         try
         {
-            var next = task.Round.Run.Fold(task.Round, sum);
-            var name = new StateName(next.Hash, next.Weights.ParametersHash);
-            task.Models.Remember(step, name);
-            return name;
+            return task.Models.Remember(step, task.Round.Run.Fold(task.Round, sum));
         }
         catch (FaultException)
         {

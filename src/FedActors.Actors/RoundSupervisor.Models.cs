@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 
@@ -19,8 +20,20 @@ public sealed partial class RoundSupervisor
             Finish(opened);
         }
         else if (!Timers.IsTimerActive(nameof(NotApplied)))
-            Timers.StartSingleTimer(
-                nameof(NotApplied), new NotApplied(), _order!.Plan.SecureAggregation.PhaseDeadline);
+            AwaitConfirmations();
+    }
+
+    private void AwaitConfirmations() => Timers.StartSingleTimer(
+        nameof(NotApplied), new NotApplied(_hub.Hospitals.SumBytesSent), _order!.Plan.SecureAggregation.PhaseDeadline);
+
+    // The download of a large sum may take longer than the deadline, as long as it makes progress.
+    private void OnNotApplied(NotApplied waited)
+    {
+        if (_hub.Hospitals.SumBytesSent != waited.SumBytesSent)
+            AwaitConfirmations();
+        else
+            Abort(FaultNumber.SecaggTooFew, $"The sum is open, but only {_applied.Count} hospitals confirmed the next "
+                + $"model. {RoundWords.RaisePhaseDeadline}");
     }
 
     // n_c + 1: at least one of so many hospitals is honest.

@@ -23,7 +23,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
 {
     private sealed record DeadlinePassed : INoSerializationVerificationNeeded;
 
-    private sealed record NotApplied : INoSerializationVerificationNeeded;
+    private sealed record NotApplied(long SumBytesSent) : INoSerializationVerificationNeeded;
 
     private sealed record Look : INoSerializationVerificationNeeded;
 
@@ -68,7 +68,8 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
         Command<SupervisionProtocol.CollectionEnded>(ended =>
         {
             _collected = ended;
-            _hub.Blobs.Tell(new BlobStore.Put(ended.Name, ended.Accumulator));
+            var sums = BlobStore.ModelsOf.Sums(_id.Job);
+            _hub.Blobs.Tell(new BlobStore.Put(ended.Name, ended.Accumulator) { Models = sums });
         });
         Command<BlobStore.Stored>(stored =>
         {
@@ -90,8 +91,7 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
             _applied = _applied.Add(applied.Hospital);
             FinishIfFollowed();
         });
-        Command<NotApplied>(_ => Abort(FaultNumber.SecaggTooFew,
-            $"The sum is open, but only {_applied.Count} hospitals confirmed the next model."));
+        Command<NotApplied>(OnNotApplied);
         Command<RoundProtocol.ModelUnknown>(OnModelUnknown);
         Command<RoundProtocol.ModelSigned>(signed => _proofs.ContainsKey(signed.Claim), signed =>
             Pass(_proofs[signed.Claim].Receive(signed, _hub.Identity!.Roster)));
@@ -397,7 +397,13 @@ public sealed partial class RoundSupervisor : JournalingActor<RoundEvent>, IWith
     {
         var collected = _collected!;
         Timers.Cancel(nameof(DeadlinePassed));
-        Record(_state.DecideSurvivors(collected.Complete, collected.Name, collected.BytesReceived, Now), GoOn);
+        Record(_state.DecideSurvivors(collected.Complete, collected.Name, collected.BytesReceived, Now), () =>
+        {
+            GoOn();
+            // The aggregator has its own copy, and the blob store has another.
+            if (IsLarge && _state.Accumulator is not null)
+                _collected = null;
+        });
     }
 
     // After a restart, the survivor set is in the journal, and the sum so far was read from the disk.

@@ -51,6 +51,7 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
     private SignedLedgerHead? _ahead;
     private bool _isWaitingForJournal;
     private bool _hasWaitedTooLong;
+    private bool _hasDeadlinePassed;
     private int _dropoutsTold;
     private long _bytesReceived;
 
@@ -76,8 +77,10 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
         });
         Receive<PhaseOver>(over =>
         {
-            if (over.Phase == _session.Phase && !_isWaitingForJournal)
-                Apply(_session.DeadlinePassed());
+            if (over.Phase != _session.Phase || _isWaitingForJournal)
+                return;
+            _hasDeadlinePassed = true;
+            Apply(_session.DeadlinePassed());
         });
     }
 
@@ -126,6 +129,12 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
         _isWaitingForJournal = false;
         foreach (var hospital in Awaited.ToArray())
             Tell(hospital, _session.MessagesFor(hospital));
+        StartDeadline();
+        Step();
+    }
+
+    private void StartDeadline()
+    {
         var deadlines = _task.Spec.Deadlines;
         var time = _session.Phase switch
         {
@@ -137,7 +146,6 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
             _ => throw new InvalidOperationException($"Unknown phase: {_session.Phase}."),
         };
         Timers.StartSingleTimer(nameof(PhaseOver), new PhaseOver(_session.Phase), time);
-        Step();
     }
 
     private void Tell(HospitalId hospital, ImmutableArray<FromCoordinator> messages)
@@ -303,11 +311,15 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
             LogRefusal(upload.Masked.IsWhole ? _session.Add(upload.Masked) : decision);
             _uploads.Remove(chunk.Hospital);
             upload.Masked.Dispose();
+            UpdateBuffers.Settle(upload.Masked.Length);
             BeginUploads();
             Step();
         }
         else if (upload.Masked.NextChunk >= upload.GrantedUntil)
         {
+            // A large vector may take longer than the deadline, as long as it keeps arriving.
+            if (_session.Phase == AggregationPhase.Masking && !_isWaitingForJournal)
+                StartDeadline();
             Grant(upload.Masked);
         }
     }
@@ -375,6 +387,8 @@ public sealed class SecureAggregator : ReceiveActor, IWithTimers
                 + $"sets differ at least in {string.Join(", ", _differing.Select(InOrOut))}."
             : $"{char.ToUpperInvariant(why.Sentence[0])}{why.Sentence[1..]}"
                 + (_session.Suspects.IsEmpty ? "." : $"; {WrongShares}.");
+        if (!conflict && _hasDeadlinePassed)
+            sentence += $" {RoundWords.RaisePhaseDeadline}";
         return new SupervisionProtocol.SumRefused(
             _task.Id, (conflict ? AbortCode.LedgerConflict : why.Code).ToFaultNumber(), sentence);
     }

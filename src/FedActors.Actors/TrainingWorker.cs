@@ -145,6 +145,7 @@ public sealed class TrainingWorker : ReceiveActor
             return new Refused(task.Offer, _site.Privacy?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
         var (kept, own) = training.KeepsOwnState ? OwnFor(task) : (OwnState.Empty, []);
         var code = task.Round.Code;
+        UpdateBuffers.Settle(task.Round.Model.Bytes);                           // the last round's model and sum
         var update = UpdateBuffers.Rent(HospitalRound.BytesOf(plan, code));
         // The ledger keeps one grant for each plan. So the training and a later sum each have their own.
         var offer = task.Offer with

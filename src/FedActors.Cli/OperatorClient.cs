@@ -1,8 +1,10 @@
+using System.Net;
 using System.Net.Http.Json;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 
@@ -11,6 +13,9 @@ namespace FedActors.Cli;
 /// <summary>Runs operator commands through a hub's management endpoint.</summary>
 internal static class OperatorClient
 {
+    private const int PieceBytes = 1 << 18;
+    private const string NotAnEndpoint = "the program at this address is not a management endpoint";
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
     /// <summary>Runs a command at a node and returns its answers one by one.</summary>
@@ -23,6 +28,7 @@ internal static class OperatorClient
         using var message = WriteMessage(command, node, request);
         using var response = await ReachAsync(node, () => WhileAliveAsync(
             http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancel), node, command.IsChange, cancel));
+        await ThrowIfFailedAsync(node, response, cancel);
         await using var stream = await ReachAsync(node, () => response.Content.ReadAsStreamAsync(cancel));
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
         {
@@ -44,14 +50,67 @@ internal static class OperatorClient
 
     /// <summary>Stores the weights that a job will start from at a hub.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the weights.</exception>
-    public static async Task SendWeightsAsync(Uri node, GlobalModel weights, CancellationToken cancel)
+    public static async Task SendWeightsAsync(
+        Uri node, GlobalModel weights, TransferProgress progress, CancellationToken cancel)
     {
         using var http = NewClient();
-        using var content = new ReadOnlyMemoryContent(weights.ParameterBytes());
+        using var content = new Upload(weights.ParameterBytes(), progress);
         using var response = await ReachAsync(node, () => WhileAliveAsync(
             http.PutAsync(new Uri(node, $"weights/{weights.Hash}"), content, cancel), node, isChange: false, cancel));
-        if (!response.IsSuccessStatusCode)
-            ReplyOf(node, await ReachAsync(node, () => response.Content.ReadAsStringAsync(cancel)));
+        await ThrowIfFailedAsync(node, response, cancel);
+    }
+
+    /// <summary>Downloads a job's newest model with its result.</summary>
+    /// <exception cref="FaultException">The node cannot be reached, or the job has no model.</exception>
+    public static async Task<ExportedModel> FetchModelAsync(
+        Uri node, string job, TransferProgress progress, CancellationToken cancel)
+    {
+        using var http = NewClient();
+        var address = new Uri(node, $"models/{Uri.EscapeDataString(job)}");
+        using var response = await ReachAsync(node, () => WhileAliveAsync(
+            http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, cancel), node, isChange: false, cancel));
+        await ThrowIfFailedAsync(node, response, cancel);
+        if (response.Content.Headers.ContentLength is not { } length || length > Array.MaxLength)
+            throw Unreachable(node, NotAnEndpoint);
+        var file = await ReachAsync(node, () => WhileAliveAsync(
+            ReadAsync(response.Content, (int)length, progress, cancel), node, isChange: false, cancel));
+        try
+        {
+            return ExportedModel.Read(new MemoryStream(file, writable: false));
+        }
+        catch (Exception e) when (e is FormatException or JsonException)
+        {
+            throw Unreachable(node, NotAnEndpoint);
+        }
+    }
+
+    private static async Task<byte[]> ReadAsync(
+        HttpContent content, int length, TransferProgress progress, CancellationToken cancel)
+    {
+        await using var body = await content.ReadAsStreamAsync(cancel);
+        var bytes = new byte[length];
+        for (var done = 0; done < length;)
+        {
+            var piece = bytes.AsMemory(done, Math.Min(PieceBytes, length - done));
+            await body.ReadExactlyAsync(piece, cancel);
+            done += piece.Length;
+            progress.Report(done, length);
+        }
+        return bytes;
+    }
+
+    // A hub explains a failure in JSON. A server error without JSON means that the hub could not even do that.
+    private static async Task ThrowIfFailedAsync(Uri node, HttpResponseMessage response, CancellationToken cancel)
+    {
+        if (response.IsSuccessStatusCode)
+            return;
+        var isJson = response.Content.Headers.ContentType?.MediaType == "application/json";
+        if (!isJson && response.StatusCode >= HttpStatusCode.InternalServerError)
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.EndpointFailed,
+                $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
+                    + "reason.", node.Authority, "Read the hub's log. Check that --node names the hub."));
+        ReplyOf(node, await ReachAsync(node, () => response.Content.ReadAsStringAsync(cancel)));
+        throw Unreachable(node, NotAnEndpoint);
     }
 
     // A loopback address is never behind a proxy.
@@ -108,7 +167,7 @@ internal static class OperatorClient
         catch (Exception e) when (
             e is JsonException or InvalidOperationException or NullReferenceException or FormatException)
         {
-            throw Unreachable(node, "the program at this address is not a management endpoint");
+            throw Unreachable(node, NotAnEndpoint);
         }
     }
 
@@ -130,4 +189,25 @@ internal static class OperatorClient
         FaultNumber.EndpointUnreachable, $"The hub's management endpoint cannot be reached: {reason}.", node.Authority,
         "Run this on the hub's machine, or through 'ssh -L 7072:127.0.0.1:7072 HUB'. Name the endpoint with --node or "
             + $"in the environment variable {OperatorCommands.NodeVariable}. The hub's log shows the port."));
+
+    /// <summary>Sends bytes piece by piece, and reports each piece.</summary>
+    private sealed class Upload(ReadOnlyMemory<byte> bytes, TransferProgress progress) : HttpContent
+    {
+        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
+        {
+            for (var done = 0; done < bytes.Length;)
+            {
+                var piece = bytes.Slice(done, Math.Min(PieceBytes, bytes.Length - done));
+                await stream.WriteAsync(piece);
+                done += piece.Length;
+                progress.Report(done, bytes.Length);
+            }
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = bytes.Length;
+            return true;
+        }
+    }
 }

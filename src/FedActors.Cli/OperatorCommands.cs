@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Storage;
 using FedActors.Analyses.Export;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
@@ -84,7 +85,7 @@ internal static class OperatorCommands
     /// <summary>Submits a job file, as <c>job submit</c> does.</summary>
     public static async Task SubmitAsync(string node, string file, Terminal terminal, CancellationToken cancel)
     {
-        var request = await PrepareAsync(node, OperatorRequest.SubmitJob.Read(file), cancel);
+        var request = await PrepareAsync(node, OperatorRequest.SubmitJob.Read(file), terminal, cancel);
         await AnswerAsync(node, request, cancel);
     }
 
@@ -95,20 +96,25 @@ internal static class OperatorCommands
     /// <summary>Fetches a job's result from the hub, and writes its files into a folder.</summary>
     /// <param name="story">The words of the report.</param>
     public static async Task<JobResult> ExportAsync(
-        string node, string job, string folder, DataStory story, CancellationToken cancel)
+        string node, string job, string folder, DataStory story, Terminal terminal, CancellationToken cancel)
     {
-        var answer = (await AnswerAsync(node, new OperatorRequest.ExportJob(job), cancel)).AsObject();
-        var parameters = answer["parameters"].Deserialize<double[]>();
-        answer.Remove("parameters");
+        var answer = await AnswerAsync(node, new OperatorRequest.ExportJob(job), cancel);
         var result = answer.Deserialize<JobResult>(ResultJson.Indented)!;
+        ExportedModel? exported = null;
+        if (result.ModelSha256 is not null)
+        {
+            var progress = ShowProgress("Downloading the trained model", terminal);
+            exported = await OperatorClient.FetchModelAsync(UriOf(node), job, progress, cancel);
+            result = exported.Result;
+        }
         var files = new ResultFolder(folder);
         if (result.Description is not null)
             files.WritePatients(new DescribedPatients(result, story, IsSimulation: false));
         else
             files.WriteResult(result);
-        if (parameters is null)
+        if (exported is null)
             return result;
-        var model = TrainedModel.Read(result, parameters);
+        var model = TrainedModel.Read(result, exported.Weights);
         files.WriteModel(model);
         files.WriteReport(new ModelView(result, model.Model, story));
         return result;
@@ -132,7 +138,7 @@ internal static class OperatorCommands
             {
                 if (JobFile.Of(job.File, job.FilePath, []).QueryNotice is { } notice)
                     terminal.Notes([notice]);
-                request = await PrepareAsync(endpoint, job, cancel);
+                request = await PrepareAsync(endpoint, job, terminal, cancel);
             }
             if (request is OperatorRequest.ExportJob export && parsed.GetValue(output) is { } folder)
                 return await ExportAsync(endpoint, export.Name, folder, terminal, parsed.GetValue(json), cancel);
@@ -168,7 +174,7 @@ internal static class OperatorCommands
         string node, string job, string folder, Terminal terminal, bool isJson, CancellationToken cancel)
     {
         new ResultFolder(folder).ProtectSimulation();
-        var result = await ExportAsync(node, job, folder, DataStory.None, cancel);
+        var result = await ExportAsync(node, job, folder, DataStory.None, terminal, cancel);
         terminal.Notes(result.Warnings.Select(warning => $"{warning}"));
         var document = new JsonObject { ["job"] = job, ["modelSha256"] = result.ModelSha256, ["folder"] = folder };
         terminal.OutputText.WriteLine(isJson ? document.ToJsonString() : $"The result of {job} is in {folder}.");
@@ -177,13 +183,17 @@ internal static class OperatorCommands
 
     // A job of the hospitals' own program starts from weights that only this machine has.
     private static async Task<OperatorRequest.SubmitJob> PrepareAsync(
-        string node, OperatorRequest.SubmitJob job, CancellationToken cancel)
+        string node, OperatorRequest.SubmitJob job, Terminal terminal, CancellationToken cancel)
     {
         var submission = JobSubmission.Of(job.File, job.FilePath, ProgramFiles.DigestOf);
+        var progress = ShowProgress("Uploading the start weights", terminal);
         if (submission.Start is { } start)
-            await OperatorClient.SendWeightsAsync(UriOf(node), start, cancel);
+            await OperatorClient.SendWeightsAsync(UriOf(node), start, progress, cancel);
         return job with { File = submission.Text };
     }
+
+    private static TransferProgress ShowProgress(string activity, Terminal terminal) =>
+        new(activity, terminal.ProgressText.WriteLine, terminal.Clock);
 
     private static Uri UriOf(string node) =>
         Uri.TryCreate($"http://{node}/", UriKind.Absolute, out var uri) && uri.PathAndQuery == "/"

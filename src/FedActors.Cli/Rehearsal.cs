@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Simulation.Rehearsals;
 
@@ -110,7 +111,7 @@ internal sealed class Rehearsal : IAsyncDisposable
             // A second submission of the same job changes nothing.
             await OperatorCommands.SubmitAsync(Endpoint, file, _terminal, cancel);
             await WatchAsync(_job.Plan.Name, cancel);
-            return await OperatorCommands.ExportAsync(Endpoint, _job.Plan.Name, _folder, story, cancel);
+            return await OperatorCommands.ExportAsync(Endpoint, _job.Plan.Name, _folder, story, _terminal, cancel);
         }, cancel);
         var warnings = result.Warnings.Select(warning => $"{warning}").Concat(_dropouts.Values);
         var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
@@ -260,6 +261,8 @@ internal sealed class Rehearsal : IAsyncDisposable
         if (level == "error" && node.Name != Hub)
             _failure.TrySetResult(NodeLog.ExplainError(node.Name, node.Lines, node.LogFile));
         else if (level == "warning" && _shownWarnings.TryAdd(message, true))
+            Say($"  [{node.Name}] {message}");
+        else if (TransferProgress.IsProgress(message))
             Say($"  [{node.Name}] {message}");
     }
 

@@ -120,7 +120,7 @@ internal sealed class ProgramComparison(
         {
             var plan = PlanFor(hospitals);
             await PrepareAsync(trainer, cancel);
-            var model = (job.Start ?? plan.Model.Layout.Start(plan.Seed)).ToArray();
+            var model = job.Start?.Parameters.ToArray() ?? [.. plan.Model.Layout.Start(plan.Seed)];
             var change = new double[model.Length];
             var update = new byte[job.Plan.Model.Element.Size() * model.Length];
             for (var round = 1; round <= job.Plan.Training.Rounds; round++)

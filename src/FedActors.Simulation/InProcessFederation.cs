@@ -9,6 +9,7 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -161,12 +162,12 @@ public sealed class InProcessFederation : IAsyncDisposable
     /// <exception cref="FaultException">The journal holds another job, or the job cannot continue.</exception>
     public async Task<ImmutableArray<RoundRecord>> RunAsync(
         JobPlan plan, Digest identity, ImmutableArray<HospitalId> roster, Action<JobProtocol.IJobMessage> watch,
-        CancellationToken cancel, ImmutableArray<double>? initial = null)
+        CancellationToken cancel, GlobalModel? initial = null)
     {
         var done = new TaskCompletionSource<ImmutableArray<RoundRecord>>(
             TaskCreationOptions.RunContinuationsAsynchronously);
         await using var _ = cancel.Register(() => done.TrySetCanceled(cancel));
-        var start = new JobProtocol.StartJob(plan, identity, roster, initial ?? []);
+        var start = new JobProtocol.StartJob(plan, identity, roster, initial ?? GlobalModel.None);
         _system.ActorOf(Props.Create<Submitter>(start, _coordinator, _hospitals, _ledgers, watch, done), "submitter");
         return await done.Task;
     }

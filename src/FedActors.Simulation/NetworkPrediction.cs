@@ -45,7 +45,7 @@ public static class NetworkPrediction
     // Starts the program with these rows as its held-out patients.
     private static async Task<T> AskAsync<T>(
         TrainedModel model, Table table, int[] rows, ImmutableArray<string> folders,
-        Func<ProgramTrainer, byte[], Task<T>> ask, CancellationToken cancel)
+        Func<ProgramTrainer, ReadOnlyMemory<byte>, Task<T>> ask, CancellationToken cancel)
     {
         table = WithTarget(table, model.Preparation.Target.Column);
         // The program needs a patient to train on. Only its predictions are used.
@@ -58,8 +58,6 @@ public static class NetworkPrediction
             new CohortPlan(1, 1, TimeSpan.FromDays(1), [], 0, 1),
             new SecureAggregationPlan(false, RingBits: 64, Range: 8, WeightCap: 1, TimeSpan.FromMinutes(1)),
             new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
-        var weights = new byte[model.Model.Element.Size() * model.Parameters.Length];
-        model.Model.Element.Write(model.Parameters.AsSpan(), weights);
         var work = Directory.CreateTempSubdirectory("fedactors-predict-");
         try
         {
@@ -67,7 +65,7 @@ public static class NetworkPrediction
                 new ProgramTrainer(ImagePrograms.Torch("model.json"), folder, work.FullName, _ => { });
             return (await trainer.PrepareAsync(job, cancel)).Fault is { } fault
                 ? throw new FaultException(fault)
-                : await ask(trainer, weights);
+                : await ask(trainer, model.Weights.ParameterBytes());
         }
         finally
         {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
 
 namespace FedActors.Simulation;
@@ -16,7 +17,7 @@ public sealed record OpenedJob(
     PatientSource Source,
     Cohort Cohort,
     ImmutableArray<string> Notes,
-    ImmutableArray<double>? Start,
+    GlobalModel? Start,
     TrainerProgram? Program)
 {
     /// <summary>All patients and columns of the query.</summary>

@@ -44,7 +44,7 @@ internal static class RunMetrics
             record.ByHospitals is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
         return new RunSummary(
             plan.Name, plan.Seed, Names.Of(plan.Training.Algorithm), hospitals.Length, records.Length,
-            file.Parameters.Length,
+            file.Weights.Length,
             records.Sum(record => record.Duration.TotalSeconds),
             federated,
             ComparedMetrics.Of(baselines.Pooled, federated.N, baselines.PooledFailed) with

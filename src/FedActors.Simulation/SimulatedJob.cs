@@ -7,6 +7,7 @@ using FedActors.Analyses.Export;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -325,14 +326,13 @@ public sealed record SimulatedJob(
         if (plan.Model.Kind != ModelKind.External)
             notes.AddRange(FormsOf(cohort, preparation.Target.Columns
                 .Concat(preparation.Inputs.Select(input => input.Column)).Select(cohort.Table.Find).OfType<Column>()));
-        var start = earlier?.Parameters
-            ?? (file.Start is { } given ? [.. given.Model.Parameters] : null);
+        var start = earlier?.Weights ?? file.Start?.Model;
         return new(plan, source, cohort, [.. notes], start, program) { Dataset = dataset };
     }
 
     /// <summary>The parameters that training starts from: an earlier job's, or those of a program. Null: they follow
     /// from the seed.</summary>
-    public ImmutableArray<double>? Start { get; private init; }
+    public GlobalModel? Start { get; private init; }
 
     private static void CheckHoldout(JobPlan plan, Table table, SimulationOptions options)
     {

@@ -63,8 +63,10 @@ public static class SimulationRun
         var (plan, story, data) = (job.Plan, job.Source.Story, job.Data);
         using var folder = OutputFolder.Open(options.FolderOf(plan), options.Fresh);
         var initial = job.Start;
-        if (initial is { } start)
-            plan = plan with { Start = GlobalModel.Of(start.AsSpan(), element: plan.Model.Element).Hash };
+        if (initial is not null && initial.Element != plan.Model.Element)
+            initial = GlobalModel.Of(initial.Parameters, element: plan.Model.Element);
+        if (initial is not null)
+            plan = plan with { Start = initial.Hash };
         var patients = HashPatients(job);
         var setup = $"{Identify(WithoutEnding(plan), patients)}";
         if (CanRepeat(job, setup, folder))
@@ -119,7 +121,7 @@ public static class SimulationRun
             return new RunOutcome(stored, storedLines, words, folder.Path, AlreadyFinished: true, committedBefore);
         }
         var result = model!.Result;
-        var file = TrainedModel.Read(result, [.. model.State.Weights.As(plan.Model.Layout).Parameters]);
+        var file = TrainedModel.Read(result, model.State.Weights.As(plan.Model.Layout));
         results.WriteModel(lines, file);
         results.WriteResult(result);
         if (comparing is { IsCompleted: false })
@@ -232,7 +234,7 @@ public static class SimulationRun
     private static IEnumerable<string> SwappedTargets(SimulatedJob job, TrainedModel trained) =>
         job.Program is not null || job.Plan.Privacy.Mode != PrivacyMode.Off ? [] : job.Data.Hospitals
             .Where(one => HospitalChecks.IsWorseThanChance(
-                ModelCatalog.Create(trained.Model).Predict(trained.Parameters.AsSpan(), one.Train)))
+                ModelCatalog.Create(trained.Model).Predict(trained.Weights.Parameters, one.Train)))
             .Select(one => $"{one.Hospital}");
 
     // Hospitals of one process cannot go away. On a busy machine they may be slow, and must not drop out for that.

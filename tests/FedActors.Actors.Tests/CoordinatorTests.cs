@@ -81,7 +81,7 @@ public sealed class CoordinatorTests : ActorTest
         // The coordinator also replies if it fails before it has stored the requester.
         var small = Plans.Small();
         var unknown = small with { Model = small.Model with { Kind = (ModelKind)99 } };
-        coordinator.Tell(new JobProtocol.StartJob(unknown, default, Roster, []), TestActor);
+        coordinator.Tell(new JobProtocol.StartJob(unknown, default, Roster, GlobalModel.None), TestActor);
 
         Assert.That(ExpectMsg<JobProtocol.JobFailed>().Fault.Number, Is.EqualTo(FaultNumber.Unexpected));
     }
@@ -190,7 +190,7 @@ public sealed class CoordinatorTests : ActorTest
     }
 
     [Test]
-    public async Task A_job_keeps_its_two_newest_models_and_goes_on_from_the_newest()
+    public async Task A_job_keeps_its_two_newest_models_until_it_is_done_and_then_only_the_last()
     {
         AttachHospitals(site => site);
         var folder = Directory.CreateTempSubdirectory("fedactors-");
@@ -201,13 +201,13 @@ public sealed class CoordinatorTests : ActorTest
         var coordinator = Start(stopping, Plans.Small(rounds: 6));
         var models = Reported(4);
         ExpectMsg<JobProtocol.JobFailed>();
-        AssertKept();
+        AssertKept(2);
 
         await coordinator.GracefulStop(TimeSpan.FromSeconds(10));
         coordinator = Start(hub, Plans.Small(rounds: 6));
         models.AddRange(Reported(2));
         ExpectMsg<JobProtocol.JobFinished>();
-        AssertKept();
+        AssertKept(1);
         coordinator.Tell(new JobProtocol.ModelWanted(), TestActor);
         Assert.That(ExpectMsg<BlobStore.Found>().Name, Is.EqualTo(models[^1]));
 
@@ -221,12 +221,12 @@ public sealed class CoordinatorTests : ActorTest
             return [.. Enumerable.Range(0, rounds).Select(_ => ExpectMsg<JobProtocol.RoundReported>().Record.Model)];
         }
 
-        void AssertKept()
+        void AssertKept(int count)
         {
             foreach (var model in models)
                 hub.Blobs.Tell(new BlobStore.Get(model), TestActor);
             Assert.That(models.Select(_ => ExpectMsg<object>() is BlobStore.Found),
-                Is.EqualTo(models.Select((_, round) => round >= models.Count - 2)));
+                Is.EqualTo(models.Select((_, round) => round >= models.Count - count)));
         }
     }
 
@@ -244,7 +244,7 @@ public sealed class CoordinatorTests : ActorTest
     }
 
     private static JobProtocol.StartJob Order(JobPlan plan) =>
-        new(plan, PlanHash.Of(plan), Roster, [.. new double[5]]);
+        new(plan, PlanHash.Of(plan), Roster, GlobalModel.Of(new double[5]));
 
     private static void FailAttempt(IActorRef coordinator, int attempt) => coordinator.Tell(
         new SupervisionProtocol.RoundFailed(new RoundId("small", 1, attempt), FaultNumber.TooFewHospitals, "Few.", []));

@@ -82,7 +82,7 @@ public sealed class WrittenSecretsTests
             ActorRefs.Nobody, consortium.Hub);
         var inbox = Inbox.Create(system);
         inbox.Send(system.ActorOf(Coordinator.Props(hub)), new JobProtocol.StartJob(
-            Plan, PlanHash.Of(Plan), cohort, Plan.Model.Layout.Start(Plan.Seed)));
+            Plan, PlanHash.Of(Plan), cohort, GlobalModel.None));
         object told;
         do
         {

@@ -140,7 +140,7 @@ internal static class ConnectionBench
                 directory, hub.ActorOf(BlobStore.Props(database)), models, TimeProvider.System, ActorRefs.Nobody, identity);
             var ended = new TaskCompletionSource();
             hub.ActorOf(Props.Create<Submitter>(services, new JobProtocol.StartJob(
-                plan, PlanHash.Of(plan), [.. ids], plan.Model.Layout.Start(plan.Seed)), ended));
+                plan, PlanHash.Of(plan), [.. ids], GlobalModel.None), ended));
             await ended.Task;
             // In the first span, the runtime still compiles the code of the rounds.
             for (var span = 1; span <= 3; span++)

@@ -135,6 +135,24 @@ public sealed class OperatorCommandsTests
     }
 
     [Test]
+    public async Task A_server_error_without_a_reason_is_reported_with_its_status()
+    {
+        using var hub = new HttpListener();
+        var at = $"127.0.0.1:{FreePorts.Reserve()}";
+        hub.Prefixes.Add($"http://{at}/");
+        hub.Start();
+        var command = Task.Run(() => Fedactors.RunHere("job", "export", "big", "--node", at));
+
+        var asked = await hub.GetContextAsync();
+        asked.Response.StatusCode = 500;
+        asked.Response.Close();
+
+        var (exit, _, error) = await command;
+        Assert.That(exit, Is.EqualTo(1));
+        Assert.That(error, Does.StartWith("FA-7180").And.Contain("status 500"));
+    }
+
+    [Test]
     public async Task Watching_ends_when_the_reader_stops()
     {
         using var hub = new HttpListener();

@@ -75,7 +75,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var finished = await InProcessFederation.AnalyseAsync(simulated.Submitted, AnalysisCatalog.Create, hospitals);
         var expected = finished.State.Find<Baseline>()!;
         Assert.That(expected.CumulativeHazard[^1], Is.Positive);
-        Assert.That($"{ExportOf(hub).Baseline?.ToJson()}", Is.EqualTo($"{expected.ToJson()}"));
+        var model = await ExportAsync(hub);
+        Assert.That($"{model.Baseline?.ToJson()}", Is.EqualTo($"{expected.ToJson()}"));
     }
 
     private string WriteSurvivalJob()
@@ -86,12 +87,10 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         return job;
     }
 
-    private static TrainedModel ExportOf(Node hub)
+    private static async Task<TrainedModel> ExportAsync(Node hub)
     {
-        var answer = OperatorPalette.RunAsync(hub.Operators!, new OperatorRequest.ExportJob("small"), default)
-            .ToBlockingEnumerable().Single().Document;
-        return TrainedModel.Read(
-            answer.Deserialize<JobResult>(ResultJson.Indented)!, answer["parameters"].Deserialize<double[]>()!);
+        var exported = await OperatorPalette.ExportModelAsync(hub.Operators!, "small", default);
+        return TrainedModel.Read(exported.Result, exported.Weights);
     }
 
     [TestCase("Round 1 is committed")]

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 
 namespace FedActors.Actors.Configuration;
@@ -18,7 +19,8 @@ public sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel Mo
         {
             using var file = File.OpenRead(path);
             var (layout, numbers) = Safetensors.ReadAll(file);
-            return new StartWeights(layout.Lines, GlobalModel.FromBytes(numbers, layout.Length, layout.Element));
+            var model = GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);
+            return new StartWeights(layout.Lines, model);
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {

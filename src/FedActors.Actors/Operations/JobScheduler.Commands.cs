@@ -32,6 +32,9 @@ public sealed partial class JobScheduler
             return;
         }
         var job = plan.Name;
+        var wasUploaded = plan.Start is { } start && _uploaded.Remove(start);
+        if (wasUploaded && _state.Find(job) is { Stage: JobStage.Done })
+            PruneStarts();
         var isNew = _state.Find(job) is null;
         var (decision, sender) = (DecideSubmit(plan, submit), Sender);
         if (decision is Decision<SchedulerEvent>.Rejected rejected)

@@ -1,7 +1,8 @@
-using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -81,11 +82,17 @@ public sealed partial class JobScheduler
     }
 
     /// <summary>Reads a stored model of a job.</summary>
-    internal static GlobalModel ModelOf(JobPlan plan, ImmutableArray<byte> bytes)
+    internal static GlobalModel ModelOf(JobPlan plan, BlobStore.Found found) =>
+        GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(found.Bytes)!, found.Name).As(plan.Model.Layout);
+
+    // A job that has failed or was aborted can be submitted again. It then reads its start weights again.
+    private BlobStore.ModelsOf ListNeededStarts()
     {
-        var layout = plan.Model.Layout;
-        return GlobalModel.FromBytes(bytes.AsSpan(), layout.Length, layout.Element);
+        var named = _state.Jobs.Where(job => job.Stage != JobStage.Done).Select(job => ShownPlanOf(job)?.Start);
+        return new BlobStore.ModelsOf("starts", [.. named.OfType<Digest>(), .. _uploaded]);
     }
+
+    private void PruneStarts() => _hub.Blobs.Tell(new BlobStore.Prune([ListNeededStarts()]));
 
     private void End(JobStage stage, string reason, Digest? result = null)
     {
@@ -100,6 +107,7 @@ public sealed partial class JobScheduler
             job.Name, stage, reason, _hub.Clock.GetUtcNow(), rounds, result);
         Record(decision.Events, () =>
         {
+            PruneStarts();
             _waits.Remove(job.Name);
             _rests.Remove(job.Name);
             if (_plan?.Name == job.Name)

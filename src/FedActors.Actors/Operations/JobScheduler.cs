@@ -64,6 +64,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     private readonly Dictionary<HospitalId, long> _nominalPatients = [];        // from the answers about ledgers
     private readonly HashSet<HospitalId> _askedForSurvivors = [];
     private readonly List<(IActorRef Operator, string Job)> _accepted = [];     // operators that wait for an answer
+    private readonly HashSet<Digest> _uploaded = [];                            // start weights that await their job
     private readonly Dictionary<string, JobPlan?> _plans = [];
     private readonly Dictionary<string, (DateTimeOffset Since, string Reason)> _waits = [];
     private readonly Dictionary<string, JobProgress> _progress = [];
@@ -87,11 +88,11 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
     {
         (_hub, _hospitals, _own, JournalPluginId) = (hub, hospitals, own, hub.Journal);
         Command<Submit>(TakeIn);
-        Command<KeepStart>(keep => _hub.Blobs.Forward(new BlobStore.Put(keep.Name, keep.Weights)
+        Command<KeepStart>(keep =>
         {
-            // No round of a job deletes these weights.
-            Models = new BlobStore.ModelsOf($"start-{keep.Name}", []),
-        }));
+            _uploaded.Add(keep.Name);
+            _hub.Blobs.Forward(new BlobStore.Put(keep.Name, keep.Weights) { Models = ListNeededStarts() });
+        });
         Command<Abort>(AbortJob);
         Command<Pause>(PauseJob);
         Command<Resume>(resume => OfJob(resume.Job, (job, now) => _state.DecideResume(job, now),
@@ -154,7 +155,7 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         });
         Command<JobProtocol.JobRecords>(OnRecordsOfEarlier);
         Command<BlobStore.Found>(found => found.Name == _start && _isRunning, found =>
-            Begin([.. ModelOf(_plan!, found.Bytes).Parameters]));
+            Begin(ModelOf(_plan!, found).WithoutState()));
         Command<BlobStore.Missing>(missing => missing.Name == _start && _isRunning, _ =>
             End(JobStage.Failed, $"{FaultNumber.BlobDamaged.Code()}: the model to start from is missing or damaged."));
         Command<BlobStore.Failed>(failed => failed.Name == _start && _isRunning, failed =>
@@ -283,28 +284,25 @@ public sealed partial class JobScheduler : JournalingActor<SchedulerEvent>, IWit
         else if (_plan.Start is { } given)
             _hub.Blobs.Tell(new BlobStore.Get((_start = given).Value));
         else
-            Begin([]);
+            Begin(GlobalModel.None);
     }
 
     // While the scheduler waited for answers, an operator may have aborted or paused the job. The Coordinator cannot
     // know.
-    private void Begin(ImmutableArray<double> initial)
+    private void Begin(GlobalModel initial)
     {
         if (Turn is { IsToEnd: true } ended)
             End(JobStage.Aborted, ended.Reason);
         else if (Turn is { IsPaused: true })
             _isRunning = false;
         else if (_plan!.StartFrom is not null && Turn!.Start is null)
-        {
-            var start = GlobalModel.Of(initial.AsSpan(), element: _plan.Model.Element);
-            Record([new SchedulerEvent.StartChosen(_hub.Clock.GetUtcNow(), _plan.Name, start.Hash)],
+            Record([new SchedulerEvent.StartChosen(_hub.Clock.GetUtcNow(), _plan.Name, initial.Hash)],
                 () => Start(initial));
-        }
         else
             Start(initial);
     }
 
-    private void Start(ImmutableArray<double> initial)
+    private void Start(GlobalModel initial)
     {
         _plan = _plan! with { Start = Turn!.Start ?? _plan.Start };
         CoordinatorOf(_plan.Name).Tell(

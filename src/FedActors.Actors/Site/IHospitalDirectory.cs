@@ -31,6 +31,9 @@ public interface IHospitalDirectory
     /// </summary>
     bool IsGone(HospitalId hospital) => false;
 
+    /// <summary>How far the hospitals have downloaded the newest open sum, in bytes.</summary>
+    long SumBytesSent => 0;
+
     /// <summary>The hospitals that an operator has left out of the rounds.</summary>
     ImmutableHashSet<HospitalId> Suspended => [];
 

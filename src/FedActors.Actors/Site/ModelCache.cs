@@ -12,18 +12,48 @@ namespace FedActors.Actors.Site;
 
 /// <summary>
 /// The newest weights and findings of this process, by hash. All hospitals of the process share one copy. The cache
-/// also keeps those before, because a hospital may still work with them when the next round opens.
+/// also keeps those before, because a hospital may still work with them when the next round opens. It keeps
+/// no earlier model that is large.
 /// </summary>
 public sealed class ModelCache
 {
+    private const int LargeBytes = 1 << 25;
+
     private volatile GlobalModel[] _models = [];
+    private volatile GlobalModel _kept = GlobalModel.None;
     private volatile Findings[] _findings = [];
     private volatile RoundTask? _round;
-    private volatile Tuple<FoldInputs, StateName>? _next;
+    private volatile Computed? _next;
     private volatile ModelClaim? _trusted;
 
     /// <summary>Only one thread may add at a time: the coordinator, or the fetch of a hospital.</summary>
-    public void Add(GlobalModel model) => _models = [model, .. _models.Where(one => one.Hash != model.Hash).Take(1)];
+    public void Add(GlobalModel model) =>
+        _models = [model, .. _models.Where(one => one.Hash != model.Hash && one.Bytes <= LargeBytes).Take(1)];
+
+    /// <inheritdoc cref="Add(GlobalModel)"/>
+    public void Add(State state)
+    {
+        Keep(state.Kept);
+        Add(state.Weights);
+        Add(state.Findings);
+    }
+
+    /// <summary>Holds a state's <see cref="State.Kept"/> weights. They replace the earlier ones.</summary>
+    public void Keep(GlobalModel model) => _kept = model;
+
+    /// <summary>Adds the offered state if this process has computed it. Then nothing must be downloaded.</summary>
+    public void AddIfComputed(RoundProtocol.RoundOffered offer)
+    {
+        if (_next is { } next && next.Name.State == State.Name(offer.Findings, offer.Model))
+            Add(next.State);
+    }
+
+    /// <summary>The hash of the kept weights that a hospital needs for an offer; default if it needs none. Only with
+    /// secure sums does a hospital compute the next state.</summary>
+    public Digest FindKeptHash(RoundProtocol.RoundOffered offer) =>
+        offer.Plan.SecureAggregation.Enabled && FindFindings(offer.Findings) is { } findings
+            ? findings.KeptModel
+            : default;
 
     /// <inheritdoc cref="Add(GlobalModel)"/>
     public void Add(Findings findings) =>
@@ -31,7 +61,7 @@ public sealed class ModelCache
 
     public bool TryGet(Digest hash, [NotNullWhen(true)] out GlobalModel? model)
     {
-        model = hash == default ? GlobalModel.None : Array.Find(_models, one => one.Hash == hash);
+        model = hash == default ? GlobalModel.None : _models.Append(_kept).FirstOrDefault(one => one.Hash == hash);
         return model is not null;
     }
 
@@ -54,15 +84,23 @@ public sealed class ModelCache
             return null;
         if (known is not null && ReferenceEquals(known.State.Weights, weights) && IsOffered(known, offer))
             return known;
+        if (!TryGet(FindKeptHash(offer), out var kept))
+            return null;
         var run = known?.Run ?? new AnalysisRun(offer.Plan, analyses(offer.Plan));
-        return _round = run.PlanRound(new State(findings, weights) { Sums = offer.Id.Round - 1 }, offer.Cohort);
+        var state = new State(findings, weights) { Kept = kept, Sums = offer.Id.Round - 1 };
+        return _round = run.PlanRound(state, offer.Cohort);
     }
 
     /// <summary>The next state, if this process has already computed it.</summary>
-    public StateName? NextOf(FoldInputs fold) => _next is { } next && next.Item1 == fold ? next.Item2 : null;
+    public StateName? NextOf(FoldInputs fold) => _next is { } next && next.Fold == fold ? next.Name : null;
 
     /// <summary>Keeps the newest result. Safe to call from any thread: all callers compute the same result.</summary>
-    public void Remember(FoldInputs fold, StateName next) => _next = Tuple.Create(fold, next);
+    public StateName Remember(FoldInputs fold, State next)
+    {
+        var name = new StateName(next.Hash, next.Weights.ParametersHash);
+        _next = new Computed(fold, name, next);
+        return name;
+    }
 
     /// <summary>
     /// Whether a hospital of this process has already checked the newest state, or the hub of this process has
@@ -77,6 +115,8 @@ public sealed class ModelCache
         round.State.Sums == offer.Id.Round - 1
         && round.State.Findings.Hash == offer.Findings
         && round.Cohort.SequenceEqual(offer.Cohort);
+
+    private sealed record Computed(FoldInputs Fold, StateName Name, State State);
 }
 
 /// <param name="State">The hash of a state.</param>

@@ -3,13 +3,15 @@ using System.Data;
 using System.Data.Common;
 using System.Runtime.InteropServices;
 using Akka.Actor;
+using Akka.Event;
 using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Storage;
 
 /// <summary>
 /// Stores models and running sums by their SHA-256, in the journal's database. The actor has its own dispatcher,
-/// because it waits for the disk. Parent: none. Children: none.
+/// because it waits for the disk. A blob lies in rows of one megabyte, because a database copies a whole row several
+/// times. Parent: none. Children: none.
 /// </summary>
 public sealed class BlobStore : ReceiveActor
 {
@@ -28,7 +30,15 @@ public sealed class BlobStore : ReceiveActor
     /// </summary>
     /// <param name="Journal">The job's journal. If another job has the same model, its bytes are kept.</param>
     /// <param name="Needed">The earlier models to keep.</param>
-    public sealed record ModelsOf(string Journal, ImmutableArray<Digest> Needed);
+    public sealed record ModelsOf(string Journal, ImmutableArray<Digest> Needed)
+    {
+        /// <summary>The running sums of a job. A new sum replaces all earlier ones.</summary>
+        public static ModelsOf Sums(string job) => new($"sums-{job}", []);
+    }
+
+    /// <summary>Requester → store. Deletes the models that these owners no longer need, and gives the free space back
+    /// to the file system. There is no answer.</summary>
+    public sealed record Prune(ImmutableArray<ModelsOf> Owners) : INoSerializationVerificationNeeded;
 
     public sealed record Stored(Digest Name) : INoSerializationVerificationNeeded;
 
@@ -49,6 +59,8 @@ public sealed class BlobStore : ReceiveActor
     /// <summary>The database could not be read or written.</summary>
     public sealed record Failed(Digest Name, string Reason) : INoSerializationVerificationNeeded;
 
+    private const int PartBytes = 1 << 20;
+
     private readonly StateDatabase _database;
     private readonly StorageTrouble _storage = StorageTrouble.Of(Context.System);
 
@@ -66,22 +78,19 @@ public sealed class BlobStore : ReceiveActor
         {
             using var transaction = connection.BeginTransaction();
             DeleteUnneeded(connection);
-            connection.Execute(
-                "INSERT INTO blobs (sha256, bytes) VALUES (@name, @bytes) ON CONFLICT (sha256) DO NOTHING",
-                ("@name", put.Name), ("@bytes", ImmutableCollectionsMarshal.AsArray(put.Bytes)!));
+            // Delete first, so that the new blob can use the space of the old ones.
             if (put.Models is { } models)
-                KeepNeededModels(connection, models, put.Name);
+                AddModel(connection, models, put.Name);
+            Insert(connection, put);
             transaction.Commit();
             _unneeded.Clear();
             return new Stored(put.Name);
         }));
         Receive<Get>(get => Try(get.Name, isWrite: false, connection =>
-        {
-            using var command = connection.Command("SELECT bytes FROM blobs WHERE sha256 = @name", ("@name", get.Name));
-            return command.ExecuteScalar() is byte[] bytes && Digest.Of(bytes) == get.Name
+            Read(connection, get.Name) is { } bytes && Digest.Of(bytes) == get.Name
                 ? new Found(get.Name, ImmutableCollectionsMarshal.AsImmutableArray(bytes))
-                : new Missing(get.Name);
-        }));
+                : new Missing(get.Name)));
+        Receive<Prune>(FreeSpace);
         Receive<Remove>(remove => _unneeded.Add(remove.Name));
     }
 
@@ -105,6 +114,73 @@ public sealed class BlobStore : ReceiveActor
         }
     }
 
+    private static void Insert(DbConnection connection, Put put)
+    {
+        var parts = Math.Max(1, (put.Bytes.Length + PartBytes - 1L) / PartBytes);
+        byte[] buffer = [];
+        for (var part = 0; part < parts; part++)
+        {
+            var rest = put.Bytes.AsSpan()[(part * PartBytes)..];
+            var length = Math.Min(PartBytes, rest.Length);
+            if (buffer.Length != length)
+                buffer = new byte[length];
+            rest[..length].CopyTo(buffer);
+            connection.Execute(
+                "INSERT INTO blobs (sha256, part, bytes) VALUES (@name, @part, @bytes) ON CONFLICT DO NOTHING",
+                ("@name", put.Name), ("@part", part), ("@bytes", buffer));
+        }
+    }
+
+    // Null if there is no such blob. The caller checks the hash.
+    private static byte[]? Read(DbConnection connection, Digest name)
+    {
+        using var measure =
+            connection.Command("SELECT sum(length(bytes)) FROM blobs WHERE sha256 = @name", ("@name", name));
+        if (measure.ExecuteScalar() is not long length || length > Array.MaxLength)
+            return null;
+        var bytes = new byte[length];
+        using var command =
+            connection.Command("SELECT bytes FROM blobs WHERE sha256 = @name ORDER BY part", ("@name", name));
+        using var rows = command.ExecuteReader();
+        var rest = bytes.AsSpan();
+        while (rows.Read())
+        {
+            if (rows.GetValue(0) is not byte[] part || !part.AsSpan().TryCopyTo(rest))
+                return null;
+            rest = rest[part.Length..];
+        }
+        return bytes;
+    }
+
+    private void FreeSpace(Prune prune)
+    {
+        try
+        {
+            var connection = Connect();
+            using (var transaction = connection.BeginTransaction())
+            {
+                DeleteUnneeded(connection);
+                foreach (var owner in prune.Owners)
+                    DeleteOtherModels(connection, owner);
+                transaction.Commit();
+            }
+            _unneeded.Clear();
+            _database.Shrink(connection);
+        }
+        catch (DbException e)
+        {
+            Context.GetLogger().Warning("Old models could not be deleted, and still take space: {Reason}", e.Message);
+        }
+    }
+
+    private DbConnection Connect()
+    {
+        if (_connection is { State: ConnectionState.Open })
+            return _connection;
+        _connection?.Dispose();
+        return _connection = _database.Connect();
+    }
+
     private void DeleteUnneeded(DbConnection connection)
     {
         foreach (var name in _unneeded)
@@ -115,12 +191,7 @@ public sealed class BlobStore : ReceiveActor
     {
         try
         {
-            if (_connection is not { State: ConnectionState.Open })
-            {
-                _connection?.Dispose();
-                _connection = _database.Connect();
-            }
-            var answer = work(_connection);
+            var answer = work(Connect());
             // Note the success before answering. Else the note could erase a failure of the sender's next write.
             if (isWrite)
                 _storage.EndWithWrite();
@@ -138,16 +209,21 @@ public sealed class BlobStore : ReceiveActor
 
     // This runs in the same transaction as the write to the blobs. So a server that refuses a former leader's write
     // also refuses this one.
-    private static void KeepNeededModels(DbConnection connection, ModelsOf models, Digest newest)
+    private static void AddModel(DbConnection connection, ModelsOf models, Digest newest)
     {
         connection.Execute("INSERT INTO models (journal, sha256) VALUES (@journal, @name) ON CONFLICT DO NOTHING",
             ("@journal", models.Journal), ("@name", newest));
+        DeleteOtherModels(connection, models with { Needed = models.Needed.Add(newest) });
+    }
+
+    private static void DeleteOtherModels(DbConnection connection, ModelsOf models)
+    {
         using var command =
             connection.Command("SELECT sha256 FROM models WHERE journal = @journal", ("@journal", models.Journal));
         string[] kept;
         using (var rows = command.ExecuteReader())
             kept = [.. rows.Cast<IDataRecord>().Select(row => row.GetString(0))];
-        foreach (var name in kept.Except(models.Needed.Append(newest).Select(needed => $"{needed}")))
+        foreach (var name in kept.Except(models.Needed.Select(needed => $"{needed}")))
         {
             connection.Execute("DELETE FROM models WHERE journal = @journal AND sha256 = @name",
                 ("@journal", models.Journal), ("@name", name));

@@ -36,6 +36,9 @@ public sealed class Download
 
     public Digest Name { get; }
 
+    /// <summary>Hears of each piece; null if nobody watches.</summary>
+    public TransferProgress? Progress { get; init; }
+
     /// <summary>The number of bytes that are here. The download continues with the next one.</summary>
     public int Received { get; private set; }
 
@@ -62,6 +65,7 @@ public sealed class Download
                 var count = await rest.ReadAtLeastAsync(
                     piece, Math.Min(piece.Length, LeastBytes), throwOnEndOfStream: false, stop);
                 Received += count > 0 ? count : throw new EndOfStreamException("The connection ended early.");
+                Progress?.Report(Received, total);
                 if (hashing.IsCompleted && Received - hashed >= PieceBytes)
                 {
                     var (from, to) = (hashed, hashed = Received);

@@ -155,7 +155,7 @@ public static class PostgresDatabase
 
     private static StateDatabase Of(string connection) =>
         new(Provider, connection, () => new NpgsqlConnection(connection),
-            "(sha256 TEXT PRIMARY KEY, bytes BYTEA NOT NULL)")
+            "(sha256 TEXT NOT NULL, part INTEGER NOT NULL, bytes BYTEA NOT NULL, PRIMARY KEY (sha256, part))")
         {
             Claim = Claim,
         };

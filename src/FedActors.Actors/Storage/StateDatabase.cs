@@ -16,6 +16,9 @@ public sealed class StateDatabase
 
     private const string Memory = ":memory:";
 
+    // One megabyte. The next writes soon use less free space than this.
+    private const long LeastFreePages = 256;
+
     // PostgreSQL's codes unique_violation, duplicate_table and duplicate_object (appendix A of its manual).
     private static readonly string[] MadeMeanwhile = ["23505", "42P07", "42710"];
 
@@ -66,6 +69,8 @@ public sealed class StateDatabase
         {
             JournalFormat.CheckFile(path);
             PrivateFile.Make(path);
+            if (new FileInfo(path).Length == 0)
+                database.AllowShrinking();
             using var connection = database.Connect();
             // WAL mode is stored in the file, not in the connection. A write takes 1.2 ms instead of 4.2 ms.
             connection.Execute("PRAGMA journal_mode = WAL");
@@ -108,6 +113,28 @@ public sealed class StateDatabase
             connection.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Gives the free space of a SQLite file back to the file system. PostgreSQL vacuums by itself.</summary>
+    /// <exception cref="DbException">The database cannot be written.</exception>
+    internal void Shrink(DbConnection connection)
+    {
+        if (_provider != FileProvider)
+            return;
+        using var count = connection.Command("PRAGMA freelist_count");
+        if ((long)count.ExecuteScalar()! < LeastFreePages)
+            return;
+        connection.Execute("PRAGMA incremental_vacuum");
+        // The write-ahead log is as long as the longest write. The checkpoint must wait for a write of the journal.
+        connection.Execute("PRAGMA busy_timeout = 5000; PRAGMA wal_checkpoint(TRUNCATE); PRAGMA busy_timeout = 0");
+    }
+
+    // SQLite accepts this setting only before a file has its first table.
+    private void AllowShrinking()
+    {
+        using var connection = _connect();
+        connection.Open();
+        connection.Execute("PRAGMA auto_vacuum = INCREMENTAL");
     }
 
     /// <summary>The settings of a second journal in this database, with its own plugin id.</summary>
@@ -161,7 +188,7 @@ public sealed class StateDatabase
         var connection = new SqliteConnectionStringBuilder { DataSource = path, DefaultTimeout = 120 }.ToString();
         return new StateDatabase(
             FileProvider, connection, () => new SqliteConnection(connection),
-            "(sha256 TEXT PRIMARY KEY, bytes BLOB NOT NULL) WITHOUT ROWID")
+            "(sha256 TEXT NOT NULL, part INTEGER NOT NULL, bytes BLOB NOT NULL, PRIMARY KEY (sha256, part))")
         {
             IsFlushed = isFlushed,
         };

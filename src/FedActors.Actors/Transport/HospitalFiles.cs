@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Actors.Site;
 using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
@@ -17,11 +18,15 @@ public sealed class HospitalFiles
 {
     private readonly ConcurrentDictionary<HospitalId, (Digest[] Newest, Digest[] Before)> _offered = new();
     private readonly ConcurrentDictionary<HospitalId, RequestedFile> _requested = new();
+    private readonly ConcurrentDictionary<HospitalId, long> _sumSent = new();   // the farthest byte of the open sum
     private volatile ModelCache? _models;
     private volatile OpenSum? _sum;
 
     /// <summary>Whether this node leads the hub.</summary>
     public bool IsOpen => _models is not null;
+
+    /// <summary>How far the hospitals have downloaded the open sum, in bytes. Repeated bytes do not count.</summary>
+    public long SumBytesSent => _sumSent.Values.Sum();
 
     /// <summary>This node leads the hub from now on.</summary>
     public void Open(ModelCache models) => _models = models;
@@ -48,7 +53,9 @@ public sealed class HospitalFiles
         // All hospitals get the same message. Its bytes are hashed once and stored once.
         var known = _sum is { } last && last.Residues == sum.Residues
             ? last
-            : new OpenSum(Digest.Of(sum.Residues.AsSpan()), sum.Residues, []);
+            : new OpenSum(sum.Id, Digest.Of(sum.Residues.AsSpan()), sum.Residues, []);
+        if (known.Hospitals.IsEmpty)
+            _sumSent.Clear();
         _sum = known with { Hospitals = known.Hospitals.Add(hospital) };
         return sum with { Residues = [], Fetched = known.Hash };
     }
@@ -58,14 +65,28 @@ public sealed class HospitalFiles
     {
         if (_sum is { } sum && sum.Hash == name && sum.Hospitals.Contains(hospital))
             return sum.Residues;
-        var isOffered = _offered.TryGetValue(hospital, out var last) && last.Newest.Concat(last.Before).Contains(name);
-        return isOffered ? _models?.FindBytes(name) : null;
+        if (_models is not { } models || !_offered.TryGetValue(hospital, out var last))
+            return null;
+        // Offered findings can name the weights of an earlier round.
+        var isOffered = last.Newest.Concat(last.Before)
+            .Any(file => file == name || models.FindFindings(file)?.KeptModel == name);
+        return isOffered ? models.FindBytes(name) : null;
+    }
+
+    /// <summary>Notes that a hospital got a file up to this byte.</summary>
+    public void NoteSent(HospitalId hospital, Digest name, long end)
+    {
+        if (_sum?.Hash == name)
+            _sumSent.AddOrUpdate(hospital, end, (_, farthest) => Math.Max(farthest, end));
     }
 
     /// <summary>An aggregator requests the next bytes of a hospital's update.</summary>
     /// <returns>Whether the hospital must be told. False if it is already sending these bytes.</returns>
     public bool Request(HospitalId hospital, RoundProtocol.UploadRequested request, IActorRef aggregator)
     {
+        // The next sum is being collected, and needs the memory of the last one.
+        if (_sum is { Residues.Length: > RoundProtocol.LargeBytes } sum && sum.Id != request.Id)
+            _sum = null;
         if (_requested.TryGetValue(hospital, out var known) && known.TryContinue(request, aggregator))
             return false;
         known?.End();
@@ -95,7 +116,8 @@ public sealed class HospitalFiles
             ? await file.TakeAsync(from, body, stop)
             : -1;
 
-    private sealed record OpenSum(Digest Hash, ImmutableArray<byte> Residues, ImmutableHashSet<HospitalId> Hospitals);
+    private sealed record OpenSum(
+        RoundId Id, Digest Hash, ImmutableArray<byte> Residues, ImmutableHashSet<HospitalId> Hospitals);
 
     /// <summary>An update that an aggregator has requested, and how much of it has arrived.</summary>
     private sealed class RequestedFile(HospitalId hospital, RoundProtocol.UploadRequested first, IActorRef aggregator)

@@ -77,6 +77,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             Forget();
             (_open, _acceptor) = (open, new SessionAcceptor(identity.Key, open.Nonce, open.Epoch));
             files.Open(open.Models);
+            open.Hospitals.Files = files;
         });
         Receive<Close>(_ =>
         {

@@ -8,6 +8,7 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Provisioning;
+using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using Microsoft.AspNetCore.Builder;
@@ -251,6 +252,19 @@ public sealed class HospitalPort : IAsyncDisposable
             // The connection has failed, or the client was too slow. If it can, it continues later.
             context.Abort();
         }
+        // The web server would answer 500 and log nothing. The exception's message could quote data.
+        catch (Exception e)
+        {
+            _log.Error("{Number}: an unexpected error ended a {Method} request of {Hospital}: {Place}",
+                FaultNumber.Unexpected.Code(), context.Request.Method, member.Hospital, Unforeseen.PlaceOf(e));
+            if (context.Response.HasStarted)
+                context.Abort();
+            else
+            {
+                context.Response.Headers.Clear();
+                context.Response.StatusCode = StatusCodes.Status500InternalServerError;
+            }
+        }
     }
 
     // A new list of members, and the end of a certificate, also count for connections that are already open.
@@ -307,6 +321,7 @@ public sealed class HospitalPort : IAsyncDisposable
             patience.CancelAfter(2 * Patience);
             await response.BodyWriter.FlushAsync(patience.Token);
             next += length;
+            _files.NoteSent(member.Hospital, name, next);
         }
         return StatusCodes.Status206PartialContent;
     }

@@ -202,6 +202,9 @@ public sealed class HubClient : IHubClient
                 new HubException(new Fault(FaultNumber.FileNotOffered,
                 "The hub does not offer or expect this file.", $"{_hub}",
                 "Ignore this error if it happens once. The round may be over."), isFinal: true),
+            HttpStatusCode.InternalServerError => new HubException(new Fault(FaultNumber.EndpointFailed,
+                "An unexpected error occurred at the hub (HTTP status 500).", $"{_hub}",
+                "The hospital tries again. If this does not end, ask the hub's operator to read the hub's log.")),
             var status => Unreadable($"The answer has the status {(int)status}."),
         };
     }

@@ -27,9 +27,14 @@ internal sealed class HubInbox : ReceiveActor
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    /// <param name="Result">A model, findings, or a message with its sum. Null if the file did not arrive.</param>
+    // If the agent has not computed the next model by then, the hospital downloads it.
+    private static readonly TimeSpan LongestComputation = TimeSpan.FromMinutes(5);
+
+    /// <param name="Result">A part of a state, or a message with its sum. Null if the file did not arrive.</param>
     private sealed record Fetched(CancellationTokenSource Fetch, object? Result, Exception? Failure)
         : INoSerializationVerificationNeeded;
+
+    private sealed record KeptWeights(GlobalModel Model);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly IActorRef _connection = Context.Parent;
@@ -41,6 +46,8 @@ internal sealed class HubInbox : ReceiveActor
     private readonly Queue<Letter> _waiting = new();
     private CancellationTokenSource? _fetch;
     private CancellationTokenSource? _upload;
+    private bool _mayBeComputing;                                               // the agent got a sum
+    private bool _isAwaitingAgent;
 
     /// <param name="downloads">The folder for an unfinished <see cref="Download"/>.</param>
     public HubInbox(HubConnection.Settings settings, IActorRef agent, ModelCache models, string downloads)
@@ -52,6 +59,11 @@ internal sealed class HubInbox : ReceiveActor
             PassOn();
         });
         Receive<Fetched>(OnFetched);
+        Receive<NextStateAwaited>(_ =>
+        {
+            _isAwaitingAgent = false;
+            PassOn();
+        });
     }
 
     protected override void PostStop()
@@ -65,24 +77,29 @@ internal sealed class HubInbox : ReceiveActor
     {
         if (_waiting.TryPeek(out var first) && IsOver(first.Message))
             _fetch?.Cancel();
-        while (_fetch is null && _waiting.TryPeek(out var next))
+        while (_fetch is null && !_isAwaitingAgent && _waiting.TryPeek(out var next))
         {
+            if (next.Message is RoundProtocol.RoundOffered offered)
+                _models.AddIfComputed(offered);
             switch (next.Message)
             {
-                case RoundProtocol.RoundOffered offer when !_models.TryGet(offer.Model, out _):
+                case RoundProtocol.RoundOffered offer when !HasState(offer):
                     if (IsOver(offer))
                         break;
-                    BeginFetch(offer.Model, bytes => GlobalModel.Unread(bytes, offer.Model));
-                    return;
-                case RoundProtocol.RoundOffered offer when _models.FindFindings(offer.Findings) is null:
-                    if (IsOver(offer))
-                        break;
-                    BeginFetch(offer.Findings, bytes => Findings.Parse(bytes));
+                    if (_mayBeComputing)
+                        AwaitAgent();
+                    else
+                        FetchMissingPart(offer);
                     return;
                 case RoundProtocol.SumPublished { Fetched: { } name } sum:
-                    BeginFetch(name, bytes =>
+                    _mayBeComputing = true;
+                    BeginFetch(name, $"the sum of {sum.Id}", bytes =>
                         sum with { Residues = ImmutableCollectionsMarshal.AsImmutableArray(bytes), Fetched = null });
                     return;
+                case RoundProtocol.SumPublished:
+                    _mayBeComputing = true;
+                    _agent.Tell(next.Message, RelayOf(next.Conversation));
+                    break;
                 case RoundProtocol.UploadRequested { File: { } file, Total: { } total } request:
                     BeginUpload(request, file, total, next.Conversation);
                     break;
@@ -94,17 +111,53 @@ internal sealed class HubInbox : ReceiveActor
         }
     }
 
+    // The hub may open the next round while the agent still computes its model. Waiting saves the download.
+    private void AwaitAgent()
+    {
+        _mayBeComputing = false;
+        _isAwaitingAgent = true;
+        var awaited = new NextStateAwaited();
+        _agent.Ask<NextStateAwaited>(awaited, LongestComputation).PipeTo(Self, failure: _ => awaited);
+    }
+
+    private bool HasState(RoundProtocol.RoundOffered offer) =>
+        _models.TryGet(offer.Model, out _) && _models.FindFindings(offer.Findings) is not null
+        && _models.TryGet(_models.FindKeptHash(offer), out _);
+
+    private void FetchMissingPart(RoundProtocol.RoundOffered offer)
+    {
+        var kept = _models.FindKeptHash(offer);
+        if (!_models.TryGet(offer.Model, out _))
+            BeginFetch(offer.Model, $"the model of {offer.Id}", bytes => GlobalModel.Unread(bytes, offer.Model));
+        else if (_models.FindFindings(offer.Findings) is null)
+            BeginFetch(offer.Findings, $"the findings of {offer.Id}", bytes => ParseFindings(offer, bytes));
+        else
+            BeginFetch(kept, "the best model so far", bytes => new KeptWeights(GlobalModel.Unread(bytes, kept)));
+    }
+
+    // Findings with another hash than the offer's would be downloaded again and again.
+    private static Findings ParseFindings(RoundProtocol.RoundOffered offer, byte[] bytes)
+    {
+        var findings = Findings.Parse(bytes);
+        if (findings.Hash != offer.Findings)
+            throw new InvalidDataException("The findings are malformed.");
+        return findings;
+    }
+
+    private TransferProgress LogProgress(string activity) =>
+        new(activity, line => _log.Info("{Progress}", line), _settings.Clock);
+
     // The model of a round that is over would only delay the next round.
     private bool IsOver(IWireMessage message) => message is RoundProtocol.RoundOffered { Id: var id }
         && _waiting.Any(later => later.Message is RoundProtocol.RoundClosed closed && closed.Id == id
             || later.Message is RoundProtocol.RoundOffered next && next.Id != id);
 
-    private void BeginFetch(Digest name, Func<byte[], object> complete)
+    private void BeginFetch(Digest name, string what, Func<byte[], object> complete)
     {
         var fetch = _fetch = new CancellationTokenSource();
         Task.Run(async () =>
         {
-            var file = new Download(_downloads, name, _settings.Clock);
+            var file = new Download(_downloads, name, _settings.Clock) { Progress = LogProgress($"Downloading {what}") };
             try
             {
                 await _settings.Hub.FetchAsync(file, fetch.Token);
@@ -132,19 +185,34 @@ internal sealed class HubInbox : ReceiveActor
         var isOver = fetched.Failure is not null && fetched.Fetch.IsCancellationRequested;
         if (fetched.Failure is not null && !isOver)
             _log.Error("A file of the hub cannot be fetched: {Reason}", fetched.Failure.Message);
-        if (fetched.Result is GlobalModel model)
+        // The offer still waits, because another part of its state may be missing too.
+        if (TryAddPart(fetched.Result))
         {
-            // The offer still waits, because its findings may be missing too.
-            _models.Add(model);
             PassOn();
             return;
         }
-        if (fetched.Result is Findings findings)
-            _models.Add(findings);
         var (conversation, waiting) = _waiting.Dequeue();
         if (!isOver && (waiting is RoundProtocol.RoundOffered ? waiting : fetched.Result) is { } message)
             _agent.Tell(message, RelayOf(conversation));
         PassOn();
+    }
+
+    private bool TryAddPart(object? part)
+    {
+        switch (part)
+        {
+            case GlobalModel model:
+                _models.Add(model);
+                return true;
+            case KeptWeights kept:
+                _models.Keep(kept.Model);
+                return true;
+            case Findings findings:
+                _models.Add(findings);
+                return true;
+            default:
+                return false;
+        }
     }
 
     // The hub's last request counts, because the hub knows which bytes it has.
@@ -152,11 +220,12 @@ internal sealed class HubInbox : ReceiveActor
     {
         _upload?.Cancel();
         var upload = _upload = new CancellationTokenSource();
+        var progress = LogProgress($"Uploading the update of {request.Id}");
         Task.Run(async () =>
         {
             try
             {
-                await _settings.Hub.SendAsync(file, request.FromOffset, total, PieceAt, upload.Token);
+                await _settings.Hub.SendAsync(file, request.FromOffset, total, ReportPieceAt, upload.Token);
             }
             catch (OperationCanceledException) when (upload.IsCancellationRequested)
             {
@@ -167,6 +236,13 @@ internal sealed class HubInbox : ReceiveActor
                 _log.Warning("The update of {RoundId} did not reach the hub: {Fault}", request.Id, trouble.Fault);
             }
         });
+
+        async Task<ByteString> ReportPieceAt(long offset, CancellationToken stop)
+        {
+            var piece = await PieceAt(offset, stop);
+            progress.Report(offset + piece.Length, total);
+            return piece;
+        }
 
         async Task<ByteString> PieceAt(long offset, CancellationToken stop)
         {

@@ -33,6 +33,11 @@ public sealed class RemoteHospitals(
     /// <summary>The hospitals that an operator has suspended. Rounds treat them as absent.</summary>
     public ImmutableHashSet<HospitalId> Suspended { get; set; } = [];
 
+    public long SumBytesSent => Files?.SumBytesSent ?? 0;
+
+    /// <summary>The files of the gateway; null until the gateway serves these hospitals.</summary>
+    internal HospitalFiles? Files { get; set; }
+
     /// <summary>Set once, before the first round.</summary>
     public void Open(IActorRef gateway) => _gateway = gateway;
 

@@ -20,7 +20,7 @@ public static class OnnxFile
         var inputs = graph.Join([.. model.Preparation.Inputs.SelectMany(input => input.Kind == ColumnKind.Number
             ? Number(graph, input)
             : Category(graph, input))]);
-        var predictions = ModelCatalog.Create(model.Model).Export(graph, model.Parameters.AsSpan(), inputs);
+        var predictions = ModelCatalog.Create(model.Model).Export(graph, model.Weights.Parameters, inputs);
         var answers = InTargetUnits(graph, model, predictions);
         return graph.ToBytes(model.Job, Output, answers, model.Model.Layout.Outputs);
     }

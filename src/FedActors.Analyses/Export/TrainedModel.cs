@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 
@@ -16,12 +17,15 @@ namespace FedActors.Analyses.Export;
 /// or the baseline of the target.
 /// </summary>
 /// <param name="Job">The name of the job.</param>
-/// <param name="Parameters">In the order of the model's layout.</param>
+/// <param name="Weights">In the order and the number type of the model's layout.</param>
 /// <param name="Sha256">Identifies the parameters.</param>
-public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<double> Parameters, string Sha256)
+public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weights, string Sha256)
 {
     private const string Schema = "fedactors.model/2";
     private const string WeightsFile = "model.safetensors";
+
+    // The weights of a larger model, and of any model of a program, are only in model.safetensors.
+    private const int MostWeightsInJson = 100_000;
 
     private static readonly JsonSerializerOptions Json = new()
     {
@@ -56,9 +60,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
 
     public Preparation Preparation => Preparation.Of(Model);
 
-    /// <summary>The parameters by tensor.</summary>
-    public IEnumerable<(ModelTensor Tensor, ImmutableArray<double> Values)> Tensors =>
-        Model.Layout.Tensors.Select(tensor => (tensor, Parameters.Slice(tensor.Offset, tensor.Length)));
+    /// <summary>A copy of the weights as doubles. For a network, use <see cref="Weights"/>.</summary>
+    public ImmutableArray<double> Parameters => [.. Weights.Parameters];
 
     /// <summary>The content of <c>model.json</c>.</summary>
     public byte[] ToJson()
@@ -78,13 +81,11 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
             ["inputs"] = new JsonArray([.. Model.Features.Select(feature => JsonValue.Create(feature))]),
             ["columns"] = inputs,
             ["target"] = JsonNode.Parse(Model.Meaning[^1]),
-            ["tensors"] = new JsonArray([.. Tensors.Select(one => new JsonObject
+            ["tensors"] = new JsonArray([.. Model.Layout.Tensors.Select(tensor => new JsonObject
             {
-                ["name"] = one.Tensor.Name,
-                ["shape"] = new JsonArray([.. one.Tensor.Shape.Select(size => JsonValue.Create(size))]),
-                // The weights of such a model are only in model.safetensors, because there may be millions.
-                ["values"] =
-                    isExternal ? null : new JsonArray([.. one.Values.Select(value => JsonValue.Create(value))]),
+                ["name"] = tensor.Name,
+                ["shape"] = new JsonArray([.. tensor.Shape.Select(size => JsonValue.Create(size))]),
+                ["values"] = HasWeightsInJson(Model) ? ListValues(tensor) : null,
             })]),
             ["modelSha256"] = Sha256,
         };
@@ -110,8 +111,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
     }
 
     /// <summary>The model of a job's result.</summary>
-    /// <exception cref="FaultException">FA-4008: the parameters do not fit the result.</exception>
-    public static TrainedModel Read(JobResult result, double[] parameters)
+    /// <exception cref="FaultException">FA-4008: the weights do not fit the result.</exception>
+    public static TrainedModel Read(JobResult result, GlobalModel weights)
     {
         var json = result.Model!.DeepClone();
         json["schema"] = Schema;
@@ -119,12 +120,12 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         json["modelSha256"] = result.ModelSha256;
         // A warning about the test of a model says nothing about its predictions.
         string[] aboutTests = [FaultNumber.MetricsTooGood.Code(), FaultNumber.NotEvaluated.Code()];
-        var model = Read(() => json, file: "", parameters);
+        var model = Read(() => json, file: "", weights);
         var warnings = result.Warnings.RemoveAll(one => aboutTests.Contains(one.Code) || one.Text == model.Caveat);
         return warnings.IsEmpty ? model : model with { Warning = string.Join(' ', warnings) };
     }
 
-    private static TrainedModel Read(Func<JsonNode> parse, string file, double[]? weights = null)
+    private static TrainedModel Read(Func<JsonNode> parse, string file, GlobalModel? weights = null)
     {
         try
         {
@@ -142,12 +143,13 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
                     Element = EnumText.Parse<ElementType>((string)json["numbers"]!),
                 };
             else if (model.Kind == ModelKind.External)
-                (model, weights) =
-                    WithWeights(model, Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, WeightsFile));
+            {
+                (var stored, weights) = ReadWeightsBeside(file);
+                model = model with { Tensors = stored.Lines, Element = stored.Element };
+            }
             model = Preparation.Of(model).In(model);
-            var parameters = weights
-                ?? json["tensors"]!.AsArray().SelectMany(tensor => Numbers<double>(tensor!["values"]));
-            var trained = new TrainedModel((string)json["job"]!, model, [.. parameters], (string)json["modelSha256"]!)
+            weights ??= HasWeightsInJson(model) ? ReadValues(json, model) : ReadWeightsBeside(file).Weights;
+            var trained = new TrainedModel((string)json["job"]!, model, weights, (string)json["modelSha256"]!)
             {
                 Threshold = (double?)json["threshold"] ?? Preparation.Of(model).Target.Share,
                 WantedHorizon = (double?)json["wantedHorizon"],
@@ -157,7 +159,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
                         [.. Numbers<double>(baseline["cumulativeHazard"])], (double)baseline["horizon"]!)
                     : null,
             };
-            return trained.Parameters.Length == model.Layout.Length ? trained : throw new FormatException();
+            var fits = weights.Length == model.Layout.Length && weights.Element == model.Layout.Element;
+            return fits ? trained : throw new FormatException();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or FormatException
             or NullReferenceException or InvalidOperationException or ArgumentException)
@@ -169,13 +172,26 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         }
     }
 
-    private static (ModelPlan Model, double[] Weights) WithWeights(ModelPlan model, string file)
+    private static bool HasWeightsInJson(ModelPlan model) =>
+        model.Kind != ModelKind.External && model.Layout.Length <= MostWeightsInJson;
+
+    private JsonArray ListValues(ModelTensor tensor)
     {
-        using var stream = File.OpenRead(file);
+        var values = Weights.Parameters.Slice(tensor.Offset, tensor.Length).ToArray();
+        return new JsonArray([.. values.Select(value => JsonValue.Create(value))]);
+    }
+
+    private static GlobalModel ReadValues(JsonNode json, ModelPlan model)
+    {
+        double[] values = [.. json["tensors"]!.AsArray().SelectMany(tensor => Numbers<double>(tensor!["values"]))];
+        return GlobalModel.Of(values, element: model.Layout.Element);
+    }
+
+    private static (ModelLayout Layout, GlobalModel Weights) ReadWeightsBeside(string file)
+    {
+        using var stream = File.OpenRead(Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, WeightsFile));
         var (layout, bytes) = Safetensors.ReadAll(stream);
-        var weights = new double[layout.Length];
-        layout.Element.Read(bytes, weights);
-        return (model with { Tensors = layout.Lines, Element = layout.Element }, weights);
+        return (layout, GlobalModel.Own(bytes, Digest.Of(bytes), layout.Length, layout.Element));
     }
 
     private static ImmutableArray<string> Lines(JsonNode array) =>
@@ -241,7 +257,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
         var patients = PreparedTable.InputsOf(preparation, new Records(table, rows, rows), "the new patients");
         var answers = new double[table.Rows * Model.Layout.Outputs];
-        ModelCatalog.Create(Model).Predict(Parameters.AsSpan(), patients, answers);
+        ModelCatalog.Create(Model).Predict(Weights.Parameters, patients, answers);
         var target = Preparation.Target;
         for (var i = 0; i < answers.Length; i++)
             answers[i] = Model.Outcome switch
@@ -256,15 +272,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, ImmutableArray<do
         return answers;
     }
 
-    /// <summary>The content of <c>model.safetensors</c>, in binary64.</summary>
-    public byte[] ToSafetensors()
-    {
-        using var file = new MemoryStream();
-        Safetensors.Write(file, Model.Layout with { Element = ElementType.Float64 },
-            MemoryMarshal.AsBytes(Parameters.AsSpan()),
-            ("format", Schema), ("job", Job), ("kind", EnumText.Of(Model.Kind)), ("modelSha256", Sha256));
-        return file.ToArray();
-    }
+    /// <summary>Writes <c>model.safetensors</c>, in the model's own number type.</summary>
+    public void WriteSafetensors(Stream file) => Safetensors.Write(file, Model.Layout, Weights.ParameterBytes().Span,
+        ("format", Schema), ("job", Job), ("kind", EnumText.Of(Model.Kind)), ("modelSha256", Sha256));
 
     private string Formula => Model.Kind == ModelKind.External
         ? $"the program {Model.Trainer} knows what the tensors in model.safetensors mean"

@@ -237,6 +237,7 @@ public enum FaultNumber
     ProxyLoginNeeded = 7170,
     HubNotGenuine = 7171,
     HospitalNotAdmitted = 7172,
+    EndpointFailed = 7180,
 
     RehearsalNodeFailed = 8001,
     RehearsalTooLarge = 8002,

@@ -29,6 +29,15 @@ public static class Safetensors
             throw new ArgumentException(
                 $"A model of {layout.Length} numbers has {size * layout.Length} bytes, not {numbers.Length}.",
                 nameof(numbers));
+        file.Write(WriteHeader(layout, metadata));
+        file.Write(numbers);
+    }
+
+    /// <summary>The bytes of a file before its numbers.</summary>
+    /// <param name="metadata">Texts for people who open the file.</param>
+    public static byte[] WriteHeader(ModelLayout layout, params IEnumerable<(string Key, string Value)> metadata)
+    {
+        var size = layout.Element.Size();
         var header = new JsonObject();
         var texts = new JsonObject([.. metadata.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value))]);
         if (texts.Count > 0)
@@ -46,8 +55,19 @@ public static class Safetensors
         start.AsSpan().Fill((byte)' ');
         BinaryPrimitives.WriteUInt64LittleEndian(start, (ulong)(start.Length - sizeof(ulong)));
         text.CopyTo(start, sizeof(ulong));
-        file.Write(start);
-        file.Write(numbers);
+        return start;
+    }
+
+    /// <summary>One text of a file's metadata; null if the file has no such text.</summary>
+    /// <param name="file">Can seek.</param>
+    /// <exception cref="FormatException">The file is damaged.</exception>
+    public static string? ReadMetadata(Stream file, string key)
+    {
+        var header = new byte[Open(file).Start - sizeof(ulong)];
+        file.Position = sizeof(ulong);
+        file.ReadExactly(header);
+        var texts = JsonNode.Parse(header)![Metadata] as JsonObject;
+        return texts?[key] is JsonValue value && value.TryGetValue(out string? text) ? text : null;
     }
 
     /// <summary>The layout of the model in a file: its tensors in the order of their numbers.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -28,10 +29,9 @@ public static class JobProtocol
     /// <summary>Submitter → coordinator. Train <paramref name="Plan"/>, or continue from the end of the
     /// journal.</summary>
     /// <param name="Identity">The plan's hash, with everything else that must be the same to continue a run.</param>
-    /// <param name="InitialParameters">The weights that <see cref="JobPlan.Start"/> names; else empty.</param>
-    public sealed record StartJob(
-        JobPlan Plan, Digest Identity, ImmutableArray<HospitalId> Roster, ImmutableArray<double> InitialParameters)
-            : IJobMessage
+    /// <param name="Start">The weights that <see cref="JobPlan.Start"/> names; else no model.</param>
+    public sealed record StartJob(JobPlan Plan, Digest Identity, ImmutableArray<HospitalId> Roster, GlobalModel Start)
+        : IJobMessage
     {
         /// <summary>Heads of privacy ledgers that the hub knows from other jobs.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];

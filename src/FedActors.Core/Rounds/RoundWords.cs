@@ -3,6 +3,10 @@ namespace FedActors.Core.Rounds;
 /// <summary>Describes phases and drop reasons for operators.</summary>
 public static class RoundWords
 {
+    /// <summary>The advice if the deadline of a phase has ended a secure sum.</summary>
+    public const string RaisePhaseDeadline =
+        "If the hospitals are only slow, raise job.secure-aggregation.phase-deadline.";
+
     /// <summary>Describes a phase. The text follows "the round is".</summary>
     public static string Of(RoundPhase phase) => phase switch
     {
@@ -25,7 +29,7 @@ public static class RoundWords
         DropReason.Silent => ("It did not answer in time, or the hub could not reach it.",
             "See 'hospitals list'. If the hospital is suspended, run 'hospitals resume'. If it is away, check its "
                 + "process and its connection. If it is attached, its training takes longer than job.cohort.deadline, "
-                + "or its upload takes longer than job.secure-aggregation.phase-deadline."),
+                + "or it makes no progress for longer than job.secure-aggregation.phase-deadline."),
         DropReason.Refused => ("Its own rules or its data do not fit this job.",
             "The detail begins with an error number. Look it up in docs/errors.md to see what to change."),
         DropReason.ModelUnavailable => ("It could not get the round's model.",

@@ -44,10 +44,17 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
             && FederatedEvaluation.Of(plan, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
         {
             var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
-            state = state.With(selection.After(state.Sums, metrics.Of(plan.Evaluation.Metric), model, plan.Evaluation));
+            state = state.With(selection.After(state.Sums, metrics.Of(plan.Evaluation.Metric), plan.Evaluation));
         }
-        if (IsOver(state, state.Sums + 1) && state.Find<ModelSelection>() is { KeepsBest: true } best)
-            next = GlobalModel.FromBytes(best.Weights, layout.Length, layout.Element);
+        var best = state.Find<ModelSelection>() ?? ModelSelection.None;
+        if (best.IsKept && best.Round == state.Sums)
+            state = state.KeepWeights();
+        if (IsOver(state, state.Sums + 1))
+        {
+            if (best.KeepsBest)
+                next = state.Kept.As(layout);
+            state = state.DropKept();
+        }
         // With noise, hospitals do not report their loss.
         var loss = plan.Privacy.Mode == PrivacyMode.Off ? sum.Decoded.Mean[^1] : double.NaN;
         return state with { Weights = next, Loss = loss };

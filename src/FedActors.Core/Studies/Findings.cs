@@ -15,6 +15,9 @@ namespace FedActors.Core.Studies;
 /// double. A record must not contain a collection without a fixed order.</remarks>
 public sealed class Findings
 {
+    // No type has this name.
+    private const string KeptModelName = "kept-model";
+
     private static readonly JsonSerializerOptions Json = new()
     {
         NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
@@ -38,6 +41,12 @@ public sealed class Findings
 
     public ImmutableArray<byte> Bytes => _encoded.Value.Bytes;
 
+    /// <summary>SHA-256 of <see cref="State.Kept"/>; default if the job keeps no earlier model.</summary>
+    public Digest KeptModel =>
+        _entries.TryGetValue(KeptModelName, out var entry) && Digest.TryParse(entry.Text.Trim('"'), out var hash)
+            ? hash
+            : default;
+
     /// <summary>Reads <see cref="Bytes"/>. Other bytes give findings with another hash than their own.</summary>
     public static Findings Parse(ReadOnlySpan<byte> bytes)
     {
@@ -60,6 +69,11 @@ public sealed class Findings
 
     /// <summary>The findings without the record of this type.</summary>
     public Findings Without<T>() where T : class => new(_entries.Remove(typeof(T).Name));
+
+    /// <summary>The findings with another <see cref="KeptModel"/>.</summary>
+    internal Findings WithKeptModel(Digest hash) => hash == default
+        ? new(_entries.Remove(KeptModelName))
+        : new(_entries.SetItem(KeptModelName, new Entry($"\"{hash}\"")));
 
     private (ImmutableArray<byte>, Digest) Encode()
     {

@@ -20,6 +20,10 @@ public sealed record State(Findings Findings, GlobalModel Weights)
     /// so no question may depend on it.</summary>
     public double Loss { get; init; } = double.NaN;
 
+    /// <summary>The weights of an earlier round that the job may return to; else no model. The findings hold only
+    /// their hash: <see cref="Findings.KeptModel"/>.</summary>
+    public GlobalModel Kept { get; init; } = GlobalModel.None;
+
     /// <summary>Identifies findings and weights.</summary>
     public Digest Hash => Name(Findings.Hash, Weights.Hash);
 
@@ -35,4 +39,11 @@ public sealed record State(Findings Findings, GlobalModel Weights)
 
     /// <summary>The state with this finding. It replaces an earlier one of its type.</summary>
     public State With<T>(T finding) where T : class => this with { Findings = Findings.With(finding) };
+
+    /// <summary>The state that keeps its present weights for later. Call this before a fold changes them.</summary>
+    public State KeepWeights() => this with { Kept = Weights, Findings = Findings.WithKeptModel(Weights.Hash) };
+
+    /// <summary>The state without <see cref="Kept"/> weights.</summary>
+    public State DropKept() =>
+        Kept.IsEmpty ? this : this with { Kept = GlobalModel.None, Findings = Findings.WithKeptModel(default) };
 }

@@ -1,8 +1,6 @@
 using System.Net.ServerSentEvents;
 using System.Runtime.InteropServices;
-using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using Microsoft.AspNetCore.Builder;
@@ -16,16 +14,20 @@ namespace FedActors.Management;
 /// <summary>
 /// The operator commands as minimal APIs at <c>/fed/GROUP/NAME</c>. GET reads, and takes its request from the query.
 /// POST changes, and takes its request from a JSON body. An answer is JSON, or a stream of server-sent events.
+/// Weights never travel as JSON: <c>PUT /weights/SHA256</c> takes start weights, and <c>GET /models/JOB</c> gives an
+/// <see cref="ExportedModel"/>.
 /// </summary>
 internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub hub) : IOperatorRoutes
 {
     private const long LongestWeights = 1L << 30;
+    private const int PieceBytes = 1 << 18;
 
     public void AddAll()
     {
         foreach (var command in OperatorPalette.All)
             command.AddTo(this);
         routes.MapPut("/weights/{hash}", KeepStartAsync).WithMetadata(new RequestSizeLimitAttribute(LongestWeights));
+        routes.MapGet("/models/{job}", SendModelAsync);
     }
 
     public void Add<TRequest>(OperatorCommand<TRequest> command) where TRequest : OperatorRequest
@@ -72,6 +74,19 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         yield return last.Value;
     }
 
+    private async Task SendModelAsync(string job, HttpResponse response, CancellationToken cancel)
+    {
+        var model = await OperatorPalette.ExportModelAsync(hub, job, cancel);
+        var header = model.WriteHeader();
+        var numbers = model.Weights.ParameterBytes();
+        response.ContentType = "application/octet-stream";
+        response.ContentLength = (long)header.Length + numbers.Length;
+        await response.Body.WriteAsync(header, cancel);
+        // The web server copies all bytes of one write.
+        for (var at = 0; at < numbers.Length; at += PieceBytes)
+            await response.Body.WriteAsync(numbers.Slice(at, Math.Min(PieceBytes, numbers.Length - at)), cancel);
+    }
+
     // The weights that a job will start from. The job names them by their SHA-256.
     private async Task<NoContent> KeepStartAsync(string hash, HttpRequest request, CancellationToken cancel)
     {
@@ -83,8 +98,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         var name = Digest.Of(bytes);
         if (name.ToString() != hash)
             throw RequestGuard.NotUnderstood("The weights do not have the SHA-256 of the path.", "Send them again.");
-        await hub.AskAsync<BlobStore.Stored>(
-            new JobScheduler.KeepStart(name, ImmutableCollectionsMarshal.AsImmutableArray(bytes)), cancel);
+        await hub.KeepStartAsync(name, ImmutableCollectionsMarshal.AsImmutableArray(bytes), cancel);
         return TypedResults.NoContent();
     }
 }

@@ -31,8 +31,9 @@ internal sealed class RequestGuard(RequestDelegate next, NodePlan plan, ILogger<
         {
             // The exception's message could quote data.
             var fault = new Fault(FaultNumber.Unexpected, $"An unexpected error occurred: {Unforeseen.PlaceOf(e)}.",
-                "management endpoint", "Try again. If the error comes back, please report it.");
-            log.LogWarning("{Fault}", fault);
+                $"management endpoint: {context.GetEndpoint()?.DisplayName}",
+                "Try again. If the error comes back, please report it.");
+            log.LogError("{Fault}", fault);
             var failure = new FaultException(ExitCode.Failed, fault);
             await RefuseAsync(context, failure, StatusCodes.Status500InternalServerError);
         }

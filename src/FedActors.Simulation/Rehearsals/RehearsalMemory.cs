@@ -18,8 +18,8 @@ public sealed record RehearsalMemory(int Hospitals, long Cells, long UpdateLengt
     // A hospital holds the query's result, the table, and the prepared inputs.
     private const long BytesOfCell = 3 * sizeof(double);
 
-    private const long BytesOfNumberAtHospital = 8 * sizeof(double);
-    private const long BytesOfNumberAtHub = 25 * sizeof(double);
+    private const long BytesOfNumberAtHospital = 4 * sizeof(double);
+    private const long BytesOfNumberAtHub = 5 * sizeof(double);
 
     /// <summary>The bytes that the machine, or its container, has left now.</summary>
     public static long MeasureFreeBytes()

@@ -32,7 +32,7 @@ public sealed class ResultFolder(string path)
     public void WriteModel(TrainedModel model)
     {
         Write("model.json", model.ToJson());
-        Write("model.safetensors", model.ToSafetensors());
+        Write("model.safetensors", model.WriteSafetensors);
         // Only the program knows how to compute with its tensors.
         if (model.Model.Kind != ModelKind.External)
             Write("model.onnx", OnnxFile.Of(model));
@@ -167,7 +167,9 @@ public sealed class ResultFolder(string path)
 
     private string PathOf(string name) => Path.Combine(path, name);
 
-    private void Write(string name, byte[] content)
+    private void Write(string name, byte[] content) => Write(name, file => file.Write(content));
+
+    private void Write(string name, Action<Stream> write)
     {
         // The temporary file is in the same folder, because a rename is atomic only there.
         var temporary = PathOf($".{name}.{Environment.ProcessId}.tmp");
@@ -176,7 +178,7 @@ public sealed class ResultFolder(string path)
             Directory.CreateDirectory(path);
             using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
             {
-                file.Write(content);
+                write(file);
                 file.Flush(flushToDisk: true);
             }
             File.Move(temporary, PathOf(name), overwrite: true);

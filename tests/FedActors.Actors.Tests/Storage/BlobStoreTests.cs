@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.TestKit;
 using FedActors.Actors.Storage;
@@ -36,6 +37,26 @@ public sealed class BlobStoreTests : ActorTest
         await ExpectMsgAsync<BlobStore.Missing>();
     }
 
+    [Test]
+    public async Task The_file_shrinks_when_large_models_are_no_longer_needed()
+    {
+        const int Size = 3_000_001;
+        var store = Sys.ActorOf(BlobStore.Props(StateDatabase.Open(Path.Combine(_folder.FullName, "state.db"))));
+        byte[][] models = [.. Enumerable.Range(0, 3).Select(_ => RandomNumberGenerator.GetBytes(Size))];
+        ImmutableArray<Digest> names = [.. models.Select(model => Digest.Of(model))];
+        foreach (var (name, model) in names.Zip(models))
+        {
+            store.Tell(new BlobStore.Put(name, [.. model]) { Models = new BlobStore.ModelsOf("a", names) }, TestActor);
+            await ExpectMsgAsync<BlobStore.Stored>();
+        }
+
+        store.Tell(new BlobStore.Prune([new BlobStore.ModelsOf("a", [names[2]])]));
+
+        store.Tell(new BlobStore.Get(names[2]), TestActor);
+        await ExpectMsgAsync<BlobStore.Found>();
+        Assert.That(_folder.GetFiles().Sum(file => file.Length), Is.InRange(Size, 1.2 * Size));
+    }
+
     /// <summary>This check applies to every kind of database.</summary>
     internal static void KeepsWhatIsNeeded(TestKitBase test, StateDatabase database)
     {
@@ -56,6 +77,16 @@ public sealed class BlobStoreTests : ActorTest
         store = test.Sys.ActorOf(BlobStore.Props(database));
         Put("b", 6, 2);
         AssertKept(2, 3, 4, 6);
+
+        store.Tell(new BlobStore.Prune([new BlobStore.ModelsOf("a", [NameOf(4)])]));
+        AssertKept(2, 4, 6);
+
+        // A long blob has several rows.
+        var wide = RandomNumberGenerator.GetBytes(2_500_000);
+        store.Tell(new BlobStore.Put(Digest.Of(wide), [.. wide]), test.TestActor);
+        test.ExpectMsg<BlobStore.Stored>();
+        store.Tell(new BlobStore.Get(Digest.Of(wide)), test.TestActor);
+        Assert.That(test.ExpectMsg<BlobStore.Found>().Bytes.AsSpan().SequenceEqual(wide));
 
         void Put(string job, byte model, params byte[] needed)
         {

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Pattern;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using Microsoft.Data.Sqlite;
@@ -48,7 +49,7 @@ public sealed class StorageTroubleTests : ActorTest
 
         var plan = Plans.Small();
         coordinator.Tell(new JobProtocol.StartJob(plan, Core.Identity.Digest.Of([1]),
-            [.. Plans.Sites().Select(site => site.Hospital)], plan.Model.Layout.Start(1)));
+            [.. Plans.Sites().Select(site => site.Hospital)], GlobalModel.None));
 
         FishForMessage(message => message is Terminated);
         Assert.That(StorageTrouble.Of(Sys).Now?.Number, Is.EqualTo(FaultNumber.JournalFailed));

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
@@ -56,7 +57,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
         var blobs = Sys.ActorOf(Props.Create<MemoryBlobs>(new ConcurrentDictionary<Digest, ImmutableArray<byte>>()));
         var hub = new HubServices(Lines, blobs, _models, TimeProvider.System, ActorRefs.Nobody, _consortium.Hub);
         Sys.ActorOf(Coordinator.Props(hub, $"hub-{plan.Name}")).Tell(
-            new JobProtocol.StartJob(plan, PlanHash.Of(plan), Cohort, [.. new double[5]]), TestActor);
+            new JobProtocol.StartJob(plan, PlanHash.Of(plan), Cohort, GlobalModel.Of(new double[5])), TestActor);
     }
 
     protected static JobPlan Plan(

@@ -4,7 +4,7 @@ using Akka.Actor;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
-using FedActors.Analyses.Models;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
@@ -66,7 +66,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         }
 
         var told = await FollowAsync(
-            actors, lines, new JobProtocol.StartJob(plan, PlanHash.Of(plan), cohort, Initial(plan)));
+            actors, lines, new JobProtocol.StartJob(plan, PlanHash.Of(plan), cohort, GlobalModel.None));
 
         Assert.That(told[^1], Is.InstanceOf<JobProtocol.JobFinished>(), string.Join(Environment.NewLine, told));
         Assert.That(told.OfType<JobProtocol.RoundReported>().Select(round => round.Record.Id.Round),
@@ -119,13 +119,5 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
                 model = finished.Model;
         }, CancellationToken.None);
         return model;
-    }
-
-    private static ImmutableArray<double> Initial(JobPlan plan)
-    {
-        var model = ModelCatalog.Create(plan.Model);
-        var initial = new double[model.Layout.Length];
-        model.Layout.Start(plan.Seed).CopyTo(initial);
-        return [.. initial];
     }
 }

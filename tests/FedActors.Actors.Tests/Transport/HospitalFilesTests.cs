@@ -5,6 +5,7 @@ using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors.Tests.Transport;
 
@@ -32,6 +33,33 @@ public sealed class HospitalFilesTests
 
         Assert.That(Models.Select(model => Has(Berlin, model)), Is.EqualTo((bool[])[false, true, true]));
         Assert.That(Models.Select(model => Has(Paris, model)), Is.All.False);
+    }
+
+    [Test]
+    public void A_hospital_may_have_the_kept_model_that_its_offered_findings_name()
+    {
+        var state = new State(Findings.None, Models[0]).KeepWeights() with { Weights = Models[1] };
+        _files.Open(_cache);
+        _cache.Add(state);
+
+        _files.Offer(Berlin, state.Weights.Hash, state.Findings.Hash);
+        _files.Offer(Paris, state.Weights.Hash);
+
+        Assert.That((Has(Berlin, Models[0]), Has(Paris, Models[0])), Is.EqualTo((true, false)));
+    }
+
+    [Test]
+    public void Bytes_of_a_sum_that_a_hospital_downloads_again_are_no_progress()
+    {
+        var sum = new RoundProtocol.SumPublished(new RoundId("small", 1, 1), [1, 2, 3, 4]);
+        var name = _files.Publish(Berlin, sum).Fetched!.Value;
+
+        _files.NoteSent(Berlin, name, 3);
+        _files.NoteSent(Berlin, name, 2);
+        _files.NoteSent(Paris, name, 1);
+        _files.NoteSent(Paris, Models[0].Hash, 8);
+
+        Assert.That(_files.SumBytesSent, Is.EqualTo(4));
     }
 
     [Test]

@@ -3,12 +3,15 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Akka.Actor;
+using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.Time.Testing;
@@ -82,6 +85,25 @@ public sealed class HospitalPortTests : ActorTest
         var gateway = ActorOfAsTestActorRef<HospitalGateway>(HospitalGateway.Props(hub, TimeProvider.System, _files));
 
         Assert.That(() => gateway.Receive(new KitWatch.Changed([new HospitalId("a")])), Throws.Nothing);
+    }
+
+    [Test]
+    public async Task An_unexpected_error_is_logged_without_its_message_and_the_hospital_hears_of_it()
+    {
+        var errors = CreateTestProbe();
+        Sys.EventStream.Subscribe(errors, typeof(Error));
+        using var key = PrivateFile.Read(_office.KeyOf("berlin"));
+        using var berlin = new HubClient(
+            Kit.Open(_office.KitOf("berlin")), key, [new HostPort("127.0.0.1", _port.Port)], new ProxyPlan(), _clock);
+        var hello = new SessionProtocol.Hello(new HospitalId("berlin"), Digest.Of([1]));
+
+        var answer = berlin.AskAsync(hello, TimeSpan.FromMinutes(1), CancellationToken.None);
+        await ExpectMsgAsync<SessionProtocol.Hello>();
+        LastSender.Tell(new Status.Failure(new InvalidOperationException("secret")), TestActor);
+
+        var logged = $"{(await errors.ExpectMsgAsync<Error>()).Message}";
+        Assert.That(logged, Does.Contain("berlin: InvalidOperationException").And.Not.Contain("secret"));
+        Assert.That(Assert.ThrowsAsync<HubException>(() => answer)!.Fault.Number, Is.EqualTo(FaultNumber.EndpointFailed));
     }
 
     [TestCase("POST /v1/messages", "Message: hello/1\r\nContent-Length: 3", "abc", "400")]

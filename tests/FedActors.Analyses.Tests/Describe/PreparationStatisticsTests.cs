@@ -3,6 +3,7 @@ using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
@@ -63,7 +64,7 @@ public class PreparationStatisticsTests
         Question.Answer(PreparationStatistics.Before(open).Questions, new Records(table, rows, rows), sums);
         var result = new JobResult("job", "train", []).WithModel(PreparationStatistics.Complete(open, sums));
 
-        Assert.That(TrainedModel.Read(result, [1, 0]).Threshold, Is.EqualTo(0.12));
+        Assert.That(TrainedModel.Read(result, GlobalModel.Of([1, 0])).Threshold, Is.EqualTo(0.12));
         var withNoise = open with { Privacy = new PrivacyPlan(PrivacyMode.PatientLocal) };
         Assert.That(Preparation.Of(PreparationStatistics.Complete(withNoise, sums).Model).Target.Share, Is.Null);
     }

@@ -1,6 +1,7 @@
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 
@@ -52,7 +53,7 @@ internal static class MadeUpModel
             Activation = name.Contains("relu") ? Activation.Relu : Activation.Tanh,
         });
         return new TrainedModel(
-            "made-up", plan, [.. MadeUpPatients.Normals(new SplitMix64(5), plan.Layout.Length)], "sha")
+            "made-up", plan, GlobalModel.Of(MadeUpPatients.Normals(new SplitMix64(5), plan.Layout.Length)), "sha")
         {
             Baseline = name == "cox" ? new Baseline([10, 365, 700], [0.01, 0.2, 0.5], 400) : null,
             Threshold = outcome == OutcomeKind.Binary ? 0.35 : null,

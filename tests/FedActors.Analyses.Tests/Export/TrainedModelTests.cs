@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 
@@ -29,6 +30,19 @@ public class TrainedModelTests
     }
 
     [Test]
+    public void The_weights_of_a_large_perceptron_are_only_in_its_safetensors_file()
+    {
+        var plan = Logistic with { Kind = ModelKind.Mlp, Hidden = [400, 400] };
+        var model = new TrainedModel("wide", plan, GlobalModel.Of(plan.Layout.Start(1).AsSpan()), "");
+        File.WriteAllBytes(Path.Combine(_folder, "model.json"), model.ToJson());
+        using (var file = File.Create(Path.Combine(_folder, "model.safetensors")))
+            model.WriteSafetensors(file);
+
+        Assert.That(model.ToJson(), Has.Length.LessThan(10_000));
+        Assert.That(TrainedModel.Read(_folder).Weights.Hash, Is.EqualTo(model.Weights.Hash));
+    }
+
+    [Test]
     public void Every_kind_of_model_has_a_formula_of_its_own()
     {
         var formulas = Enum.GetValues<ModelKind>().Where(kind => kind != ModelKind.None).Select(kind =>
@@ -38,7 +52,7 @@ public class TrainedModelTests
                 [new InputPlan("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10 }],
                 new TargetPlan { Column = "stage", Kind = outcome, Classes = outcome == OutcomeKind.Class ? ["early", "late"] : [] });
             var plan = preparation.In(new ModelPlan(kind, []));
-            var model = new TrainedModel("small", plan, plan.Layout.Start(1), "");
+            var model = new TrainedModel("small", plan, GlobalModel.Of(plan.Layout.Start(1).AsSpan()), "");
             return (string?)JsonNode.Parse(model.ToJson())!["formula"];
         });
 
@@ -48,7 +62,7 @@ public class TrainedModelTests
     [Test]
     public void A_probability_is_the_one_of_the_formula()
     {
-        var model = new TrainedModel("job", Logistic, [0.5, -1], "");
+        var model = new TrainedModel("job", Logistic, GlobalModel.Of([0.5, -1]), "");
         var patients = new Table([new Column("AGE", [60, 80, double.NaN])], 3);
         Assert.That(model.Predict(patients), Is.EqualTo(
             new[] { -1, 0, -0.75 }.Select(z => 1 / (1 + Math.Exp(-z)))).Within(1e-15));
@@ -59,7 +73,10 @@ public class TrainedModelTests
     {
         var target = new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival };
         var plan = (Preparation.Of(Logistic) with { Target = target }).In(new ModelPlan(ModelKind.Cox, []));
-        var model = new TrainedModel("job", plan, [0.5], "") { Baseline = new Baseline([10, 100], [0.1, 0.3], 55) };
+        var model = new TrainedModel("job", plan, GlobalModel.Of([0.5]), "")
+        {
+            Baseline = new Baseline([10, 100], [0.1, 0.3], 55),
+        };
         Assert.That(model.Predict(new Table([new Column("age", [80])], 1)),
             Is.EqualTo(new[] { 1 - Math.Exp(-0.2 * Math.Exp(1)) }).Within(1e-15));
     }
@@ -71,7 +88,8 @@ public class TrainedModelTests
             new InputPlan("dose") { Kind = ColumnKind.Category, Values = ["0.5", "1.0", "2.0"] },
             new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["F", "M", "m"] },
             new InputPlan("ward") { Kind = ColumnKind.Category, Values = ["icu", "surgery"] }], new TargetPlan { Column = "died" });
-        var model = new TrainedModel("job", preparation.In(new ModelPlan(ModelKind.LogisticRegression, [])), [], "");
+        var plan = preparation.In(new ModelPlan(ModelKind.LogisticRegression, []));
+        var model = new TrainedModel("job", plan, GlobalModel.None, "");
         var table = model.Known(new Table([
             MadeUpColumns.Words("dose", "1", "2.0"), MadeUpColumns.Words("sex", "m", "f"), MadeUpColumns.Words("ward", "ICU", "other")], 2));
         Assert.That(table.Columns.SelectMany(column => (string?[])[column.Text(0), column.Text(1)]),
@@ -80,7 +98,8 @@ public class TrainedModelTests
 
     [Test]
     public void New_patients_without_a_column_of_the_model_are_refused() => Assert.That(
-        () => new TrainedModel("job", Logistic, [0.5, -1], "").Predict(new Table([new Column("agee", [60])], 1)),
+        () => new TrainedModel("job", Logistic, GlobalModel.Of([0.5, -1]), "")
+            .Predict(new Table([new Column("agee", [60])], 1)),
         Throws.TypeOf<FaultException>().With.Message.Contain("'age'").And.Message.Contain("Did you mean 'agee'?"));
 
     [TestCase(null)]

@@ -1,4 +1,3 @@
-using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 
@@ -19,7 +18,6 @@ public class ModelSelectionTests
         var best = Select(Plan with { Metric = metric }, double.NaN, 0.5, 0.8, double.NaN, 0.8, 0.5);
 
         Assert.That(best.Round, Is.EqualTo(round));
-        Assert.That(best.Weights, Is.EqualTo(GlobalModel.Of([round]).ToBytes()));
     }
 
     [Test]
@@ -41,5 +39,5 @@ public class ModelSelectionTests
         Assert.That(Select(Plan, values).IsExhausted(Plan with { Patience = patience }), Is.EqualTo(stops));
 
     private static ModelSelection Select(EvaluationPlan plan, params double[] values) => values.Index().Aggregate(
-        ModelSelection.None, (best, next) => best.After(next.Index, next.Item, GlobalModel.Of([next.Index]), plan));
+        ModelSelection.None, (best, next) => best.After(next.Index, next.Item, plan));
 }

@@ -118,6 +118,48 @@ public sealed class RehearseTests
 
     [Test]
     [Category(Needs.Programs)]
+    public void A_network_of_eleven_million_weights_is_downloaded_once_and_exported_in_its_own_number_type()
+    {
+        const int Weights = 11_000_000;
+        Needs.RequireProgram(Needs.Python, "python3");
+        using var job = new MadeUpJob($$"""
+            model { kind = external, trainer = large, start = start.safetensors }
+            training.rounds = 2
+            data.trainer.command = ["{{Needs.Python}}", large.py]
+            """);
+        File.WriteAllText(job.PathOf("large.py"), $$"""
+            import numpy as np, fedactors as fa
+            fa.init({"w": np.zeros({{Weights}}, "f4")})
+            while fa.is_running():
+                fa.send({"w": fa.receive().weights["w"] + 0.25}, patients=10, loss=1.0)
+            """);
+        var layout = ModelLayout.Of([$"w {Weights}"], OutcomeKind.Binary, 1) with { Element = ElementType.Float32 };
+        using (var start = File.Create(job.PathOf("start.safetensors")))
+            Safetensors.Write(start, layout, new byte[sizeof(float) * Weights]);
+
+        var progress = Rehearse(job, exitCode: 0);
+
+        using var exported = File.OpenRead(job.PathOf("out", "model.safetensors"));
+        var (found, numbers) = Safetensors.ReadAll(exported);
+        var weights = MemoryMarshal.Cast<byte, float>(numbers).ToArray();
+        Assert.That((found.Element, found.Length), Is.EqualTo((ElementType.Float32, Weights)));
+        Assert.That(new[] { weights.Min(), weights.Max() }, Is.All.EqualTo(0.5).Within(1e-3));
+        Assert.That(Directory.GetFiles(job.Out, "*.json").Select(file => new FileInfo(file).Length),
+            Is.All.LessThan(100_000));
+        var finished = progress.Split('\n').Where(line => line.EndsWith("44 of 44 MB", StringComparison.Ordinal));
+        string[] transfers =
+        [
+            "Uploading the start weights", "Downloading the model", "Uploading the update", "Downloading the sum",
+            "Downloading the trained model",
+        ];
+        Assert.That(transfers.Select(name => finished.Count(line => line.Contains(name, StringComparison.Ordinal))),
+            Is.EqualTo([1, 3, 6, 6, 1]), progress);
+        var database = Directory.GetFiles(job.PathOf("out", "nodes", "hub"), "state.db*", SearchOption.AllDirectories);
+        Assert.That(database.Sum(file => new FileInfo(file).Length), Is.InRange(numbers.Length, 1.2 * numbers.Length));
+    }
+
+    [Test]
+    [Category(Needs.Programs)]
     public void A_crashing_program_ends_the_rehearsal_although_noise_hides_the_crash_from_the_hub()
     {
         using var job = WithProgram("crashes", "privacy { mode = patient-local, noise-multiplier = 5, declared = on }");

@@ -3,6 +3,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Validation;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
@@ -74,7 +75,7 @@ internal static class MadeUpRun
                 new InputPlan($"feature {i}") { Kind = ColumnKind.Number, Centre = i + 0.5, Scale = 2.5 })],
             new TargetPlan { Column = "malignant", Kind = OutcomeKind.Binary })
             .In(new ModelPlan(ModelKind.LogisticRegression, [])),
-        [.. Enumerable.Range(0, 31).Select(i => Math.Sin(i) / 3)],
+        GlobalModel.Of([.. Enumerable.Range(0, 31).Select(i => Math.Sin(i) / 3)]),
         ModelSha256)
     {
         Threshold = 0.45,

@@ -4,6 +4,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
 
@@ -20,6 +21,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     // Used if the database has failed or the last request timed out. One command may send several requests.
     private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(2);
+
+    // The database needs much longer for the weights of a large model than for anything else.
+    private static readonly TimeSpan ModelPatience = TimeSpan.FromMinutes(10);
 
     // Two commands may write these fields at the same time. Either value is correct.
     private JobScheduler.View? _view;
@@ -42,7 +46,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     /// <summary>The hub's jobs and hospitals now. An older state would show a hospital that has gone away.</summary>
-    /// <inheritdoc cref="AskAsync" path="/exception"/>
+    /// <inheritdoc cref="AskAsync{T}(object, CancellationToken)" path="/exception"/>
     public async Task<JobScheduler.View> CurrentViewAsync(CancellationToken cancel) =>
         _view = await AskAsync<JobScheduler.View>(new JobScheduler.ViewWanted(), cancel);
 
@@ -76,9 +80,20 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <summary>The job's newest model. If the job is done, this is its final model.</summary>
     public async Task<GlobalModel> ModelAsync(JobScheduler.JobView job, CancellationToken cancel)
     {
-        var found = await AskAsync<BlobStore.Found>(
-            new JobScheduler.Ask(job.Job.Name, new JobProtocol.ModelWanted()), cancel);
-        return JobScheduler.ModelOf(job.Job.Prepare(job.Plan!), found.Bytes);
+        var found = await ReadModelAsync(job.Job.Name, cancel);
+        return JobScheduler.ModelOf(job.Job.Prepare(job.Plan!), found);
+    }
+
+    /// <summary>The bytes of the job's newest model. The store has checked their hash.</summary>
+    public Task<BlobStore.Found> ReadModelAsync(string job, CancellationToken cancel) =>
+        AskAsync<BlobStore.Found>(new JobScheduler.Ask(job, new JobProtocol.ModelWanted()), ModelPatience, cancel);
+
+    /// <summary>Stores the weights that a job will start from.</summary>
+    public async Task KeepStartAsync(Digest name, ImmutableArray<byte> weights, CancellationToken cancel)
+    {
+        // A hub that does not answer at all must not keep the operator waiting for long.
+        await CurrentViewAsync(cancel);
+        await AskAsync<BlobStore.Stored>(new JobScheduler.KeepStart(name, weights), ModelPatience, cancel);
     }
 
     /// <summary>The state of the job's open round, or null if no round is open.</summary>
@@ -91,7 +106,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     /// <exception cref="FaultException">The job scheduler refused the request or did not answer.</exception>
-    public async Task<T> AskAsync<T>(object question, CancellationToken cancel)
+    public Task<T> AskAsync<T>(object question, CancellationToken cancel) => AskAsync<T>(question, Patience, cancel);
+
+    private async Task<T> AskAsync<T>(object question, TimeSpan patience, CancellationToken cancel)
     {
         object answer;
         try
@@ -99,7 +116,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             answer = Scheduler.IsNobody()
                 ? new HubLeader.NotLeading(IsBeginning: false)
                 : await Scheduler.Ask<object>(
-                    question, _isSilent || Storage() is not null ? ShortPatience : Patience, cancel);
+                    question, _isSilent || Storage() is not null ? ShortPatience : patience, cancel);
             _isSilent = false;
         }
         catch (AskTimeoutException)

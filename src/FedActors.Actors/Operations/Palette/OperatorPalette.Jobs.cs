@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -170,12 +168,48 @@ public static partial class OperatorPalette
         return result;
     }
 
-    // The answer is result.json, and the model's weights under the key "parameters".
+    /// <summary>A job's newest model with its result. If the job is done, this is its final model.</summary>
+    /// <exception cref="FaultException">The job has no model, or the hub cannot read it.</exception>
+    public static async Task<ExportedModel> ExportModelAsync(OperatorHub hub, string name, CancellationToken cancel)
+    {
+        var job = await hub.JobAsync(name, cancel);
+        var result = await DescribeForExportAsync(hub, job, (await hub.RecordsAsync(name, cancel)).Committed, cancel);
+        if (result is { Model: null, ModelSha256: null })
+            throw new FaultException(new Fault(FaultNumber.NothingCommitted, $"Job '{name}' trains no model.", name,
+                "'job export' gives its result."));
+        var model = await hub.ModelAsync(job, cancel);
+        // While the job runs, the newest model may belong to a later round than the records above.
+        if (job.Stage != JobStage.Done)
+        {
+            var rounds = (await hub.RecordsAsync(name, cancel)).Committed;
+            var round = rounds.Last(record => record.Iteration > 0 && record.Model == model.Hash);
+            result = WarnNotDone(result, job, round);
+        }
+        return new ExportedModel(result, job.Job.Prepare(job.Plan!).Model.Layout, model);
+    }
+
+    // The answer is result.json. It holds no weights.
     private static async Task<OperatorReply> ExportAsync(OperatorHub hub, ExportJob request, CancellationToken cancel)
     {
         var job = await hub.JobAsync(request.Name, cancel);
+        var rounds = (await hub.RecordsAsync(job.Job.Name, cancel)).Committed;
+        var result = await DescribeForExportAsync(hub, job, rounds, cancel);
+        if (job.Stage != JobStage.Done)
+            result = WarnNotDone(result, job, rounds.Last(record => record.Iteration > 0));
+        var document = JsonNode.Parse(result.ToBytes())!;
+        return new OperatorReply(document, document.ToJsonString());
+    }
+
+    private static JobResult WarnNotDone(JobResult result, JobScheduler.JobView job, RoundRecord round) =>
+        (result with { ModelSha256 = $"{round.Model}" }).Warn(FaultNumber.JobNotDone,
+            $"The job is not done. This model is from round {round.Iteration} of {job.Plan!.LastRound}. "
+                + $"Stage of the job: {Word(job.Stage)}.");
+
+    private static async Task<JobResult> DescribeForExportAsync(
+        OperatorHub hub, JobScheduler.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
+    {
         var name = job.Job.Name;
-        var result = await DescribeAsync(hub, job, (await hub.RecordsAsync(name, cancel)).Committed, cancel)
+        var result = await DescribeAsync(hub, job, rounds, cancel)
             ?? throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.NothingCommitted,
                 $"Job '{name}' has no model yet.", name, job.Stage.IsOver()
                     ? "The job ended before it had a model. 'job show' says why."
@@ -184,20 +218,7 @@ public static partial class OperatorPalette
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.NothingCommitted,
                 $"No trained model of job '{name}' was better than the model that it started from.",
                 name, "Train with a smaller learning-rate under another name, or leave out keep = best."));
-        var model = result is { Model: null, ModelSha256: null } ? null : await hub.ModelAsync(job, cancel);
-        if (model is not null && job.Stage != JobStage.Done)
-        {
-            // While the job runs, the newest model may belong to a later round than the records above.
-            var round = (await hub.RecordsAsync(name, cancel)).Committed
-                .Last(record => record.Iteration > 0 && record.Model == model.Hash).Iteration;
-            result = (result with { ModelSha256 = $"{model.Hash}" }).Warn(FaultNumber.JobNotDone,
-                $"The job is not done. This model is from round {round} of {job.Plan!.LastRound}. "
-                    + $"Stage of the job: {Word(job.Stage)}.");
-        }
-        var document = JsonNode.Parse(result.ToBytes())!.AsObject();
-        if (model is not null)
-            document["parameters"] = JsonSerializer.SerializeToNode(model.Parameters.ToArray());
-        return new OperatorReply(document, document.ToJsonString());
+        return result;
     }
 
     private static async Task<OperatorReply> AuditAsync(OperatorHub hub, VerifyAudit request, CancellationToken cancel)
@@ -217,8 +238,7 @@ public static partial class OperatorPalette
                 "Either the journal was altered after the link was printed, or the link belongs to another job. "
                     + "Compare the journal with a backup."));
         if ((await hub.RecordsAsync(job, cancel)).Committed.Any(record => record.Iteration > 0))
-            await hub.AskAsync<BlobStore.Found>(
-                new JobScheduler.Ask(job, new JobProtocol.ModelWanted()), cancel);
+            await hub.ReadModelAsync(job, cancel);
         return new OperatorReply(
             new JsonObject
             {

@@ -51,7 +51,8 @@ public static partial class OperatorPalette
                 request => new JobScheduler.Resume(request.Name),
                 job => $"Job '{job}' is resumed.", job => $"Job '{job}' is not paused. Nothing was changed.")),
         Query<ExportJob>("job", "export",
-            "Prints a job's result and model as JSON. If the job has not ended, prints the newest committed model.",
+            "Prints a job's result as JSON, without the model's weights. If the job has not ended, the result "
+                + "describes the newest committed model.",
             "job export breast-tumour", [NameOfJob], ExportAsync),
         Query<ListRounds>("rounds", "list", "Lists a job's committed rounds and its failed attempts.",
             "rounds list --job breast-tumour", [Job], RoundsAsync),

@@ -1,0 +1,42 @@
+using Akka.Actor;
+using FedActors.Actors.Operations;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Hosting.Tests;
+
+public sealed class BestModelTests
+{
+    [Test]
+    public async Task The_best_model_of_an_early_round_survives_a_restart_of_all_nodes()
+    {
+        await using var federation = new SmallFederation();
+        // Such steps overshoot, so later models are worse than an early one.
+        federation.WriteJob(keys: """
+            training { rounds = 30, learning-rate = 60 }
+            evaluation { every = 1, keep = best, metric = log-loss, minimum-patients = 1 }
+            """);
+        var hub = await federation.StartHub("job = small.conf");
+        var committed = LogLine.Of(hub.System, "Round 4 is committed");
+        await StartHospitalsAsync(federation);
+        await committed;
+        foreach (var node in SmallFederation.Hospitals.Prepend("hub"))
+            await federation.StopAsync(node);
+        Assert.That(federation.ReadResult("small"), Is.Null, "The job must not be done yet.");
+
+        hub = await federation.StartHub("job = small.conf");
+        await StartHospitalsAsync(federation);
+
+        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromMinutes(2));
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        var result = federation.ReadResult("small")!;
+        Assert.That(result.KeptRound, Is.LessThan(3));
+        var model = await hub.Operators!.ModelAsync(await hub.Operators.JobAsync("small", default), default);
+        Assert.That($"{model.Hash}", Is.EqualTo(result.ModelSha256));
+    }
+
+    private static async Task StartHospitalsAsync(SmallFederation federation)
+    {
+        foreach (var hospital in SmallFederation.Hospitals)
+            await federation.StartHospital(hospital, heldOut: "nr < 4");
+    }
+}
