@@ -110,6 +110,7 @@ public sealed class MaskingWorker : ReceiveActor
         var step = new FoldInputs(ClaimOf(task.Offer), task.Round.Cohort, task.SumHash, task.Parties);
         if (task.Models.NextOf(step) is { } known)
             return known;
+        UpdateBuffers.Settle(task.Sum.Length);                                  // the masked update
         var code = task.Round.Code;
         if (task.Sum.Length != code.Bytes || Digest.Of(task.Sum.AsSpan()) != task.SumHash
             || code.Decode(task.Sum.AsSpan(), task.Parties) is not { } sum)

@@ -138,6 +138,7 @@ public sealed class BlobStore : ReceiveActor
             connection.Command("SELECT sum(length(bytes)) FROM blobs WHERE sha256 = @name", ("@name", name));
         if (measure.ExecuteScalar() is not long length || length > Array.MaxLength)
             return null;
+        UpdateBuffers.Settle(length);
         var bytes = new byte[length];
         using var command =
             connection.Command("SELECT bytes FROM blobs WHERE sha256 = @name ORDER BY part", ("@name", name));

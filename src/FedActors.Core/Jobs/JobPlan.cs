@@ -192,7 +192,8 @@ public sealed record SecureAggregationPlan(
     [Setting("Largest number of patients that one hospital counts for in a weighted mean.",
         Default = "4096", Minimum = 1, Maximum = 1 << 24)]
     int WeightCap,
-    [Setting("Longest time of each phase after training: keys, shares, masked updates, unmasking.",
+    [Setting("Longest time of each phase after training: keys, shares, masked updates, unmasking. "
+        + "The time begins again while a large update or sum makes progress.",
         Default = "60s", Minimum = 0.1, Maximum = SettingAttribute.Day)]
     TimeSpan PhaseDeadline);
 

@@ -32,6 +32,7 @@ public sealed class JobSchedulerTests : ActorTest
         foreach (var hospital in Hospitals)
             hospitals.Hear(hospital);
         _blobs = CreateTestProbe();
+        _blobs.IgnoreMessages(message => message is BlobStore.Prune);
         var hub = new HubServices(hospitals, _blobs, new ModelCache(), TimeProvider.System, ActorRefs.Nobody, null)
         {
             Analyses = HospitalTrainers.Kind.Analyses,

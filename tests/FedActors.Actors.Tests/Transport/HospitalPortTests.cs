@@ -93,8 +93,8 @@ public sealed class HospitalPortTests : ActorTest
         var errors = CreateTestProbe();
         Sys.EventStream.Subscribe(errors, typeof(Error));
         using var key = PrivateFile.Read(_office.KeyOf("berlin"));
-        using var berlin = new HubClient(
-            Kit.Open(_office.KitOf("berlin")), key, [new HostPort("127.0.0.1", _port.Port)], new ProxyPlan(), _clock);
+        var kit = Kit.Open(_office.KitOf("berlin"));
+        using var berlin = new HubClient(kit, key, [kit.HubAddress], new ProxyPlan(null, "", ""), _clock);
         var hello = new SessionProtocol.Hello(new HospitalId("berlin"), Digest.Of([1]));
 
         var answer = berlin.AskAsync(hello, TimeSpan.FromMinutes(1), CancellationToken.None);
