@@ -114,16 +114,14 @@ public sealed class MaskingWorker : ReceiveActor
         var step = new FoldInputs(ClaimOf(task.Offer), task.Round.Cohort, task.SumHash, task.Parties);
         if (task.Models.NextOf(step) is { } known)
             return known;
+        UpdateBuffers.Settle(task.Sum.Length);                                  // the masked update
         var code = task.Round.Code;
         if (task.Sum.Length != code.Bytes || Digest.Of(task.Sum.AsSpan()) != task.SumHash
             || code.Decode(task.Sum.AsMemory(), task.Parties) is not { } sum)
             return null;
         try
         {
-            var next = task.Round.Run.Fold(task.Round, sum);
-            var name = new StateName(next.Hash, next.Weights.ParametersHash);
-            task.Models.Remember(step, name);
-            return name;
+            return task.Models.Remember(step, task.Round.Run.Fold(task.Round, sum));
         }
         catch (FaultException)
         {

@@ -86,7 +86,7 @@ internal sealed class ProgramComparison(
         try
         {
             await using var trainer = await OpenAsync($"compare-{name}", patients, tests, cancel);
-            var model = (job.Start ?? plan.Model.Layout.Start(plan.Seed)).ToArray();
+            var model = job.Start?.Parameters.ToArray() ?? [.. plan.Model.Layout.Start(plan.Seed)];
             var change = new double[model.Length];
             var update = new byte[plan.Model.Element.Size() * model.Length];
             for (var round = 1; round <= plan.Training.Rounds; round++)
