@@ -137,7 +137,8 @@ public sealed record SimulatedJob(
                 + $"{records:#,0}. They are left out. A patient with other records still counts.");
         return new SimulatedJob(plan, source, cohort, data, [.. notes])
         {
-            Submitted = isDecided
+            // The first sum of a program's job counts rows and patients, because both decide the ring.
+            Submitted = isDecided && !(plan.Model.IsUnknownProgram && plan.Privacy.Mode == PrivacyMode.Off)
                 ? plan
                 : opened.Plan with { SecureAggregation = plan.SecureAggregation },
             Start = earlier,

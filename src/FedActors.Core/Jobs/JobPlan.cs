@@ -46,7 +46,7 @@ public sealed record JobPlan(
     public Digest? Start { get; init; }
 
     /// <summary>The number of training patients, if <see cref="Patients"/> counts records and some patients have
-    /// several; else 0. Only a hospital's policy reads this number.</summary>
+    /// several; else 0. A hospital's policy and the choice of the ring read this number.</summary>
     public long DistinctPatients { get; init; }
 
     [Setting("What the job computes. train: a model. describe: a table of the patients.")]

@@ -57,7 +57,9 @@ public static class RoundCode
         if (FindUsualWeight(plan, parties) is not { } weight)
             return 64;
         var scaleBits = FixedPointCode.ChooseScaleBits(32, parties, weight, rules.Range);
-        return Math.ScaleB(weight, scaleBits) >= LeastStepsPerUnit ? 32 : 64;
+        // The scale suits the rows, but a program may weigh its update by its fewer patients.
+        var patientsPerRow = plan.DistinctPatients > 0 ? (double)plan.DistinctPatients / plan.Patients : 1;
+        return Math.ScaleB(weight * patientsPerRow, scaleBits) >= LeastStepsPerUnit ? 32 : 64;
     }
 
     /// <summary>The ring of a secure session, with room for the noise.</summary>

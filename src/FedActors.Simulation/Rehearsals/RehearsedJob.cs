@@ -120,7 +120,7 @@ public sealed class RehearsedJob
             DescribeProgram(job["model"]!, file);
         if (training is not null)
         {
-            job["patients"] = Plan.Patients;
+            job["patients"] = Plan.Model.IsUnknownProgram ? training.Submitted.Patients : Plan.Patients;
             job["secure-aggregation"]!["weight-cap"] = Plan.SecureAggregation.WeightCap;
             if (Plan.SecureAggregation.RingBits != 0)
                 job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;
