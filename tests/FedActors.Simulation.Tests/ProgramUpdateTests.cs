@@ -1,10 +1,9 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
-using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Data.Programs;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Simulation.Tests;
 
@@ -19,16 +18,17 @@ public sealed class ProgramUpdateTests
     {
         Needs.RequireProgram(Needs.Python, "python3-numpy");
         await using var federation = new SmallFederation();
-        var hub = await federation.StartHub("");
+        var port = FreePorts.Reserve();
+        var hub = await federation.StartHub($"management {{ port = {port} }}");
         Install(federation, version: 1);
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital, DescribeTrainer(approved: 1));
 
         Install(federation, version: 2);
-        var refused = await RunAsync(federation, hub.Scheduler, "refused");
+        var refused = await RunAsync(federation, hub.Scheduler, port);
         foreach (var hospital in SmallFederation.Hospitals)
             federation.WriteHospital(hospital, section: DescribeTrainer(approved: 2));
-        var approved = await RunAsync(federation, hub.Scheduler, "approved");
+        var approved = await RunAsync(federation, hub.Scheduler, port);
 
         Assert.That(refused.Reason, Does.Contain("FA-4056").And.Contain($"{ProgramHash.Compute("train.py", Script(2))}"));
         Assert.That(approved.Stage, Is.EqualTo(JobStage.Done), approved.Reason);
@@ -61,20 +61,20 @@ public sealed class ProgramUpdateTests
         }
     }
 
-    private static async Task<JobScheduler.Ended> RunAsync(SmallFederation federation, IActorRef scheduler, string name)
+    private static async Task<JobScheduler.Ended> RunAsync(SmallFederation federation, IActorRef scheduler, int port)
     {
-        var text = $$"""
+        var job = federation.Office.PathOf("hub", "job.conf");
+        File.WriteAllText(job, $$"""
             job {
-              name = {{name}}, target = y, patients = 24
+              name = update, target = y, patients = 24
               dataset = ward, {{SmallFederation.Dictionary}}
               model { kind = external, trainer = tiny, start = start.safetensors }
               training.rounds = 1, cohort.attempts = 1
               data.trainer.command = [{{Needs.Python}}, train.py]
             }
-            """;
-        var submission = JobSubmission.Of(text, federation.Office.PathOf("hub", "job.conf"), ProgramFiles.DigestOf);
-        var submit = new JobScheduler.Submit(submission.Text, "job.conf", IsAtStart: false) { Start = submission.Start };
-        await scheduler.Ask<JobScheduler.Accepted>(submit, Patience);
+            """);
+        var (exit, _, error) = Fedactors.RunHere("job", "submit", job, "--node", $"127.0.0.1:{port}");
+        Assert.That(exit, Is.Zero, error);
         return await scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience);
     }
 }

@@ -7,6 +7,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Data.Programs;
 
 namespace FedActors.Simulation.Rehearsals;
 
@@ -71,7 +72,8 @@ public sealed class RehearsedJob
         if (job.EstimateMemory().Check(freeBytes, opened.Source.Where) is { } tooLarge)
             throw new FaultException(tooLarge);
         // The hub makes the same check. Here it takes no time, and its faults name the user's file.
-        FederationJob.Parse(job.Text, file.Path, [.. job.Hospitals.Select(one => new HospitalId(one.Site)).Order()]);
+        var submitted = JobSubmission.Of(job.Text, file.Path, ProgramFiles.DigestOf).Text;
+        FederationJob.Parse(submitted, file.Path, [.. job.Hospitals.Select(one => new HospitalId(one.Site)).Order()]);
         return job;
     }
 
