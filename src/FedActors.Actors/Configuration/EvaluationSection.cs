@@ -18,7 +18,8 @@ internal static class EvaluationSection
         if (!known.TryGetValue(name, out var chosen) && !reader.IsFaulty("metric"))
             ReportUnknown(reader, name, known.Keys);
         reader.Done();
-        return plan with { Metric = chosen ?? Metric.Auto, Metrics = [.. declared.OrderBy(metric => metric != chosen)] };
+        var ordered = declared.OrderBy(metric => metric != chosen);
+        return plan with { Metric = chosen ?? Metric.Auto, Metrics = [.. ordered] };
     }
 
     private static void ReportUnknown(HoconReader reader, string name, IReadOnlyCollection<string> names)

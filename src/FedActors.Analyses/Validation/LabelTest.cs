@@ -69,7 +69,8 @@ internal sealed class LabelTest(ImmutableArray<string> names) : ModelTest
             AccuracyInterval = accuracy.BoundShare(),
             LogLoss = RatioSums.Read(tally, Loss).Value,
         };
-        var rows = names.Select((name, k) => new ResultRow([name], ListFigures(tally, k, ranks[k], result.MinimumCount)));
+        var fewest = result.MinimumCount;
+        var rows = names.Select((name, k) => new ResultRow([name], ListFigures(tally, k, ranks[k], fewest)));
         return (result with { Metrics = metrics })
             .Add(new ResultTable("labels", ["label", "auroc", "low", "high", "sensitivity", "specificity"], [.. rows]))
             .Explain($"The macro AUROC is the mean over the {ranked.Count} of {_labels} labels that some test patients "

@@ -4,7 +4,8 @@
 //      hospital.
 //  Layout:   the number of hospitals that counted, then the counts for the model's outcome:
 //            BinaryCounts, ClassCounts, LabelCounts, RealCounts, SurvivalCounts. These count records.
-//            Then the MetricSums of each declared metric. The last count is the number of records that repeat a patient.
+//            Then the MetricSums of each declared metric.
+//            The last count is the number of records that repeat a patient.
 //  Error:    none for counts. For sums of reals, each hospital rounds its own sum to 2^-FractionBits. So a mean over N
 //            patients of h hospitals is off by at most h/(2N) of such steps.
 //  Proof:    FederatedEvaluation.md

@@ -49,7 +49,8 @@ public sealed record Predictions
         foreach (var part in parts)
         {
             var before = patients.Count == 0 ? 0 : patients[^1] + 1;
-            patients.AddRange(Enumerable.Range(1, part.Truth.Rows).Select(cases => before + part.PatientsOf(cases) - 1));
+            for (var cases = 1; cases <= part.Truth.Rows; cases++)
+                patients.Add(before + part.PatientsOf(cases) - 1);
         }
         double[] answers = [.. parts.SelectMany(part => part.Answers.ToArray())];
         var metrics = parts.SelectMany(part => part.Own).GroupBy(sums => sums.Metric);
@@ -64,15 +65,21 @@ public sealed record Predictions
 
     /// <summary>For several labels: the share of a case's labels that the model has right, at a threshold of one half.
     /// </summary>
-    public double ShareRightLabels(int row) =>
-        Enumerable.Range(0, Outputs).Average(k => Answers.Span[row * Outputs + k] >= 0.5 == Truth.Has(row, k) ? 1.0 : 0);
+    public double ShareRightLabels(int row)
+    {
+        var right = Enumerable.Range(0, Outputs).Count(k => IsSaid(k) == Truth.Has(row, k));
+        return (double)right / Outputs;
+
+        bool IsSaid(int label) => Answers.Span[row * Outputs + label] >= 0.5;
+    }
 
     /// <summary>For several labels: the predictions of one of them.</summary>
     public Predictions SelectLabel(int k)
     {
         var rows = Enumerable.Range(0, Truth.Rows);
         double[] answers = [.. rows.Select(row => Answers.Span[row * Outputs + k])];
-        return new(answers, Outcomes.Binary([.. rows.Select(row => Truth.Has(row, k) ? 1.0 : 0)])) { Patients = Patients };
+        double[] labels = [.. rows.Select(row => Truth.Has(row, k) ? 1.0 : 0)];
+        return new Predictions(answers, Outcomes.Binary(labels)) { Patients = Patients };
     }
 
     /// <summary>The answers for the first <paramref name="cases"/>.</summary>

@@ -22,7 +22,10 @@ public static class DeclaredInputs
             dictionary.Require(input.Column, where);
         // A program prepares its inputs itself.
         if (job.Model.IsUnknownProgram)
-            return job.With(wanted with { Target = BindProgram(job, wanted.Target, dictionary, $"{file}: job.target") });
+        {
+            var target = BindProgram(job, wanted.Target, dictionary, $"{file}: job.target");
+            return job.With(wanted with { Target = target });
+        }
         if (job.Model.Kind == ModelKind.External)
             return job;
         var inputs = ListInputs(wanted, dictionary, where)
@@ -89,7 +92,7 @@ public static class DeclaredInputs
         var columns = target.Columns.Select(column => dictionary.Find(column)!).ToList();
         if (columns.Find(column => column.Type == ColumnType.File) is { } files)
             throw new FaultException(new Fault(FaultNumber.ValueNotAllowed, $"The target '{files.Name}' names files.",
-                where, "Remove the target, because a program gets all files. Declare its metrics in evaluation.metrics."));
+                where, "Remove the target. A program gets all files. Declare its metrics in evaluation.metrics."));
         if (target.Kind == OutcomeKind.Labels)
         {
             columns.ForEach(column => RequireBoolean(column, where));

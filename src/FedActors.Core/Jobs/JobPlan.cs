@@ -210,9 +210,10 @@ public sealed record EvaluationPlan(
         Default = "5", Minimum = 1, Maximum = 1_000_000)]
     int Every,
     [Setting("The metric that tables and plots show, and by which the best model is chosen. For yes or no: auroc, "
-        + "accuracy, log-loss, sensitivity, specificity. For classes and labels: macro-auroc, accuracy, log-loss. For a "
-        + "number: rmse, r-squared. For survival: c-index, partial-log-loss (stratified by hospital). Or a name in "
-        + "metrics. auto chooses the first name in metrics, or else the first metric for the job's target.", Default = "auto")]
+        + "accuracy, log-loss, sensitivity, specificity. For classes and labels: macro-auroc, accuracy, log-loss. "
+        + "For a number: rmse, r-squared. For survival: c-index, partial-log-loss (stratified by hospital). "
+        + "Or a name in metrics. auto chooses the first name in metrics, or else the first metric for the job's "
+        + "target.", Default = "auto")]
     Metric Metric,
     [Setting("Hospitals also evaluate the model on their own patients, inside the secure sum. A hospital uses its "
         + "test patients. If it has none, it uses its training patients. They evaluate the models that rounds "

@@ -131,7 +131,8 @@ public static class RoundReport
         if (record.ByHospitals is not { } metrics || Describe(metrics) is not { Length: > 0 } figures)
             return "";
         var model = record.Iteration == 1 ? "the start model" : $"round {record.Id.Round - 1}'s model";
-        return $"{figures} of {model} on {metrics.N} {(metrics.Outcome == OutcomeKind.Nothing ? "patients" : "records")}";
+        var cases = metrics.Outcome == OutcomeKind.Nothing ? "patients" : "records";
+        return $"{figures} of {model} on {metrics.N} {cases}";
     }
 
     /// <summary>The test of the final model, in a result that has metrics.</summary>
