@@ -1,5 +1,4 @@
 using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;

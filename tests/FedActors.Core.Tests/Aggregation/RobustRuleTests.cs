@@ -1,5 +1,4 @@
 using System.Reflection;
-using FedActors.Analyses.Models;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
