@@ -9,7 +9,7 @@ public class RealCountsTests
     {
         var figures = Figures([1, 2, 3], [1.5, 1.5, 3.5], unit, bits: 20);
         Assert.That(figures.Rmse, Is.EqualTo(10 * 0.5).Within(figures.RmseError!.Value));
-        Assert.That(figures.RmseError, Is.InRange(1e-9, 1e-5));
+        Assert.That(figures.RmseError, Is.InRange(1e-15, 1e-9));
     }
 
     [Test]
@@ -29,10 +29,10 @@ public class RealCountsTests
     [Test]
     public void The_stated_errors_are_those_of_the_coarsest_rounding()
     {
-        // 0.49 rounds to 0, so the sum of squared errors is off by almost half a step.
-        var figures = Figures([0.7, 4], [0, 4], unit: 1, bits: 0);
+        // The last digit has steps of 2^-24. 0.49 steps round to 0, so the sum is off by almost half a step.
+        var figures = Figures([0.7 / 4096, 4], [0, 4], unit: 1, bits: 0);
         Assert.That(figures.Rmse, Is.Zero);
-        Assert.That(figures.RmseError, Is.EqualTo(0.5).Within(1e-15), "the root of half a step over two patients");
+        Assert.That(figures.RmseError, Is.EqualTo(0.5 / 4096).Within(0.01).Percent, "the root of half a step over two");
     }
 
     private static Metrics Figures(double[] answers, double[] labels, double unit, int bits)

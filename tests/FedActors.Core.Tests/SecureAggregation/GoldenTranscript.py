@@ -115,7 +115,7 @@ roster = H(canonical("FA/roster/v1", point(coordinator), u32(N), *[f for i in ID
 model, task, training = H(b"model"), H(b"plan"), H(b"training")
 ticks = lambda seconds: u64(seconds * 10_000_000)
 sid = H(canonical("FA/sid/v1", u32(1), "P-256", training, u64(1), u32(ATTEMPT), roster, model, task, H(b""), *names(IDS),
-                  u32(32), u32(WORDS), u32(WORDS - 1), u32(8), f64(1.0), u64(1000), f64(0.0),
+                  u32(32), u32(WORDS), u32(WORDS - 1), u32(8), f64(1.0), u64(1000), f64(0.0), u32(0), u32(0), u32(0),
                   u32(N), u32(CORRUPT), u32(QUORUM), u32(LEAST), u32(0), u32(QUORUM), u32(0), u32(0), f64(0.0), u32(0),
                   ticks(1), ticks(2), ticks(3), ticks(4)))
 line("sid", sid)
