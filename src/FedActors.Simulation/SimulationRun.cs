@@ -109,7 +109,7 @@ public static class SimulationRun
                 unhurriedPlan, Identify(plan, patients), job.Roster, Watch, cancel, initial));
         }
         records = RoundRecord.ListIterations(records);
-        var firstWarning = TrainingCheck.ListWarnings(plan, records).FirstOrDefault();
+        var firstWarning = TrainingCheck.ListWarnings(model!.Result.Plan ?? plan, records).FirstOrDefault();
         var finishedBefore = committedBefore == records.Length;
         var words = CaseWords.Choose(story, plan.Model);
         var tested = TestHashOf(plan, data, threshold);

@@ -46,7 +46,9 @@ public sealed partial class ArchitectureTests
             .Where(type => type is { IsInterface: false, IsEnum: false, IsAbstract: false }).ToList();
         Assert.That(messages, Is.Not.Empty);
         // A result goes only from a coordinator to its parent. Other nodes read it from the database.
-        Assert.That(messages.SelectMany(FaultsOf), Has.All.StartsWith("JobFinished.Result."));
+        // A decoded sum stays on the leader too. An aggregator on another node sends the sum's bytes.
+        Assert.That(messages.SelectMany(FaultsOf),
+            Has.All.Match(@"^(JobFinished\.Result\.|(RoundEnded|SumOpened)\.Sum\.Mean: MeanVector$)"));
     }
 
     [TestCase(typeof(Bad.NotSealed), "not sealed")]

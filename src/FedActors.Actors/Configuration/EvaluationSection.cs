@@ -19,7 +19,7 @@ internal static class EvaluationSection
             ReportUnknown(reader, name, known.Keys);
         reader.Done();
         var ordered = declared.OrderBy(metric => metric != chosen);
-        return plan with { Metric = chosen ?? Metric.Auto, Metrics = [.. ordered] };
+        return plan with { Metric = chosen ?? Metric.Auto, Metrics = ordered.ToImmutableArray() };
     }
 
     private static void ReportUnknown(HoconReader reader, string name, IReadOnlyCollection<string> names)

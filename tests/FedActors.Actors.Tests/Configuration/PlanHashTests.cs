@@ -47,6 +47,7 @@ public sealed class PlanHashTests
         ImmutableArray<string> texts => texts.Add(""),
         ImmutableArray<int> numbers => numbers.Add(0),
         ImmutableArray<DeclaredColumn> columns => columns.Add(new DeclaredColumn("x", ColumnType.Number)),
+        ImmutableArray<Metric> metrics => metrics.Add(Metric.Auroc),
         ImmutableArray<HospitalId> hospitals => hospitals.Add(new HospitalId("other")),
         _ when type == typeof(Digest) => Digest.Of([77]),
         _ => Convert.ChangeType(77, type, null),
