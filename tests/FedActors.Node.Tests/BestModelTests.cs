@@ -12,7 +12,7 @@ public sealed class BestModelTests
         await using var federation = new SmallFederation();
         // Such steps overshoot, so later models are worse than an early one.
         federation.WriteJob(keys: """
-            training { rounds = 30, learning-rate = 60 }, secure-aggregation.range = 64
+            training { rounds = 60, learning-rate = 10 }, secure-aggregation.range = 16, inputs.x.scale = 1
             evaluation { every = 1, keep = best, metric = log-loss, minimum-patients = 1 }
             """);
         var hub = await federation.StartHub("job = small.conf");
