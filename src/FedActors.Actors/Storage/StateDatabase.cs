@@ -124,7 +124,9 @@ public sealed class StateDatabase
         using var count = connection.Command("PRAGMA freelist_count");
         if ((long)count.ExecuteScalar()! < LeastFreePages)
             return;
-        connection.Execute("PRAGMA incremental_vacuum");
+        // Changing to FULL frees all pages in one pass. The time of incremental_vacuum grows with the square of their
+        // number. Staying at FULL would move a model within the file in every round.
+        connection.Execute("PRAGMA auto_vacuum = FULL; PRAGMA auto_vacuum = INCREMENTAL");
         // The write-ahead log is as long as the longest write. The checkpoint must wait for a write of the journal.
         connection.Execute("PRAGMA busy_timeout = 5000; PRAGMA wal_checkpoint(TRUNCATE); PRAGMA busy_timeout = 0");
     }
