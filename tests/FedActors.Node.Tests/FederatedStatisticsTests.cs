@@ -11,7 +11,6 @@ using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
 using FedActors.Simulation;
 using Microsoft.Data.Sqlite;
 

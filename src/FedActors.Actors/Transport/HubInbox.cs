@@ -157,7 +157,8 @@ internal sealed class HubInbox : ReceiveActor
         var fetch = _fetch = new CancellationTokenSource();
         Task.Run(async () =>
         {
-            var file = new Download(_downloads, name, _settings.Clock) { Progress = LogProgress($"Downloading {what}") };
+            var progress = LogProgress($"Downloading {what}");
+            var file = new Download(_downloads, name, _settings.Clock) { Progress = progress };
             try
             {
                 await _settings.Hub.FetchAsync(file, fetch.Token);
