@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Aggregation;
 using FedActors.Data.Programs;
 
 namespace FedActors.Simulation;
@@ -16,11 +17,11 @@ internal interface IComparison
     Task<Baselines> TrainOthersAsync(CancellationToken cancel);
 
     /// <summary>Applies the federated model to the test patients.</summary>
-    Task<Trial> TestAsync(ImmutableArray<double> parameters, CancellationToken cancel);
+    Task<Trial> TestAsync(GlobalModel weights, CancellationToken cancel);
 
     /// <summary>The images of some rows of <see cref="FederatedData.Test"/>, which has a column <c>file</c>.</summary>
     Task<IReadOnlyList<SeenImage>> ShowAsync(
-        ImmutableArray<double> parameters, ImmutableArray<int> rows, CancellationToken cancel);
+        GlobalModel weights, ImmutableArray<int> rows, CancellationToken cancel);
 
     /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
     /// <param name="folder">Where a program may work.</param>
@@ -38,15 +39,15 @@ internal sealed class TabularComparison(SimulatedJob job, double threshold) : IC
         Task.Factory.StartNew(() => Baselines.Of(job.Data, job.Plan, threshold), cancel,
             TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    public Task<Trial> TestAsync(ImmutableArray<double> parameters, CancellationToken cancel)
+    public Task<Trial> TestAsync(GlobalModel weights, CancellationToken cancel)
     {
-        var predictions = ModelCatalog.Create(job.Plan.Model).Predict(parameters.AsSpan(), job.Data.Test);
+        var predictions = ModelCatalog.Create(job.Plan.Model).Predict(weights.Parameters, job.Data.Test);
         return Task.FromResult(Trial.Divide(job.Data, predictions.Answers));
     }
 
     // An encoder turned images into a table. If the query returns their files, the report can show them.
     public Task<IReadOnlyList<SeenImage>> ShowAsync(
-        ImmutableArray<double> parameters, ImmutableArray<int> rows, CancellationToken cancel)
+        GlobalModel weights, ImmutableArray<int> rows, CancellationToken cancel)
     {
         var tests = Records.All(job.Data.TestRecords);
         string[] names = [.. rows.Select(row => tests.Table.Files!.Text(tests.Rows[row]) ?? "")];

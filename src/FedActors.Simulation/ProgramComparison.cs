@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -30,7 +31,7 @@ internal sealed class ProgramComparison(
     public async Task<Baselines> TrainOthersAsync(CancellationToken cancel)
     {
         var hospitals = job.Data.Hospitals;
-        var models = new List<OtherModel>();
+        var models = new List<TestedModel>();
         foreach (var (at, one) in hospitals.Index())
             models.Add(await TrainAsync(one.Hospital.FileName, one.TrainRecords!, at, hospitals: 1, cancel));
         var everybody = Records.All(hospitals.Select(one => one.TrainRecords!));
@@ -48,10 +49,10 @@ internal sealed class ProgramComparison(
         };
     }
 
-    public async Task<Trial> TestAsync(ImmutableArray<double> parameters, CancellationToken cancel)
+    public async Task<Trial> TestAsync(GlobalModel federated, CancellationToken cancel)
     {
-        var model = new OtherModel(parameters);
-        var weights = ToBytes(parameters.AsSpan());
+        var model = new TestedModel([]);
+        var weights = federated.ParameterBytes();
         var pictures = new List<DrawnPicture>();
         foreach (var site in ListSites())
         {
@@ -69,16 +70,16 @@ internal sealed class ProgramComparison(
     }
 
     public async Task<IReadOnlyList<SeenImage>> ShowAsync(
-        ImmutableArray<double> parameters, ImmutableArray<int> rows, CancellationToken cancel)
+        GlobalModel weights, ImmutableArray<int> rows, CancellationToken cancel)
     {
         if (!IsNetwork || rows.IsEmpty)
             return [];
         await using var trainer = await OpenAsync(site: 0, cancel);
-        return await trainer.ShowAsync(ToBytes(parameters.AsSpan()), rows, cancel);
+        return await trainer.ShowAsync(weights.ParameterBytes(), rows, cancel);
     }
 
     /// <param name="home">A script may expect held-out patients in every round. It gets those of this hospital.</param>
-    private async Task<OtherModel> TrainAsync(
+    private async Task<TestedModel> TrainAsync(
         string name, Records patients, int home, int hospitals, CancellationToken cancel)
     {
         var tests = IsNetwork ? new Records(_tests.Table, [], []) : job.Data.Hospitals[home].TestRecords!;
@@ -96,16 +97,16 @@ internal sealed class ProgramComparison(
                 plan.Model.Element.Read(update, change);
                 TensorPrimitives.Add(model, change, model);
             }
-            return new OtherModel([.. model]);
+            return new TestedModel([.. model]);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            return new OtherModel([]) { Failed = e.Message };
+            return new TestedModel([]) { Failed = e.Message };
         }
     }
 
     // One process of the program tests all models at a site.
-    private async Task TestOthersAsync(List<OtherModel> models, CancellationToken cancel)
+    private async Task TestOthersAsync(List<TestedModel> models, CancellationToken cancel)
     {
         foreach (var site in ListSites())
         {
@@ -151,7 +152,7 @@ internal sealed class ProgramComparison(
         throw new FaultException(fault);
     }
 
-    private Trial? Join(OtherModel model)
+    private Trial? Join(TestedModel model)
     {
         if (model.Failed.Length > 0)
             return null;
@@ -160,7 +161,7 @@ internal sealed class ProgramComparison(
             : new Trial(Predictions.Concat([.. model.Parts.Values]), hospital => model.Parts[hospital]);
     }
 
-    private AloneModel Describe(HospitalData hospital, OtherModel model)
+    private AloneModel Describe(HospitalData hospital, TestedModel model)
     {
         var trial = Join(model);
         return new AloneModel(hospital.Hospital, hospital.Train.Units, model.Parameters, Measure(trial))
@@ -210,7 +211,7 @@ internal sealed class ProgramComparison(
         return bytes;
     }
 
-    private sealed class OtherModel(ImmutableArray<double> parameters)
+    private sealed class TestedModel(ImmutableArray<double> parameters)
     {
         public ImmutableArray<double> Parameters => parameters;
 

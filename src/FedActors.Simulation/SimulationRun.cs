@@ -130,7 +130,7 @@ public static class SimulationRun
         results.WriteResult(result);
         if (comparing is { IsCompleted: false })
             observer.Note("The model is saved. The models for the comparison are not ready yet.");
-        var trial = await comparison.TestAsync(file.Parameters, cancel);
+        var trial = await comparison.TestAsync(file.Weights, cancel);
         var answers = trial.All.Truth.Rows == 0 ? null : trial.All;
         // A program may send neither predictions nor metrics. Then there is nothing to compare.
         var compares = options.Compares && (answers is not null || trial.All.Own.Any(sums => sums.Patients > 0));
@@ -147,7 +147,11 @@ public static class SimulationRun
             remarks.Add($"The {NameMainMetric(plan)} cannot be computed, "
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.");
         if (result.KeptRound is { } kept)
-            remarks.Add($"The job keeps the model of round {kept:#,0} of {records.Length:#,0}.");
+            remarks.Add($"The job keeps the model of round {kept:#,0} of {records.Length:#,0}."
+                + (compares ? " Nobody chose the other models in this way, so the comparison favours it." : ""));
+        if (!plan.Training.LocalLayers.IsEmpty && summary.Federated.Failed is null)
+            remarks.Add("The federated model is tested with untrained local layers, as a new hospital would get it. "
+                + "Its figures do not describe the models that the hospitals have.");
         if (!trial.All.Undeclared.IsEmpty)
             remarks.Add("The job does not declare these metrics of the program, so they stay at the hospitals: "
                 + $"{PeerText.Safe(string.Join(", ", trial.All.Undeclared))}. Declare them in evaluation.metrics.");
@@ -162,7 +166,7 @@ public static class SimulationRun
         var tests = Records.All(data.TestRecords);
         if (gallery is not null && tests.Table.Files is { } files)
         {
-            var images = await comparison.ShowAsync(file.Parameters, gallery.Rows, cancel);
+            var images = await comparison.ShowAsync(file.Weights, gallery.Rows, cancel);
             foreach (var (row, seen) in gallery.Rows.Zip(images))
                 gallery.Add(row, files.Text(tests.Rows[row])!, seen.Image, seen.Marked);
         }

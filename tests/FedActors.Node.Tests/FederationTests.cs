@@ -148,8 +148,8 @@ public sealed class FederationTests : IAsyncDisposable
 
         await EndsWithTheModelOf(job, hub);
 
-        // Each hospital also gets the final model, to evaluate it.
-        Assert.That(link.Carried, Is.InRange(2 * Models + 6 * Vector, 2 * Models + 7 * Vector));
+        // Each hospital has computed the final model, so it evaluates that model without a download.
+        Assert.That(link.Carried, Is.InRange(Models + 6 * Vector, Models + 7 * Vector));
     }
 
     [Test]

@@ -137,6 +137,24 @@ public sealed class ProgramMetricsTests
     }
 
     [Test]
+    public async Task A_model_does_not_win_because_its_hard_patients_have_no_value()
+    {
+        await RunAsync(Dice + "training.rounds = 2, evaluation { keep = best, every = 1 }",
+            "metrics={'dice': np.where(y == 1, 0.9, np.nan if age == 1 else age / 10)}");
+
+        Assert.That(Result.KeptRound, Is.EqualTo(2));
+        Assert.That(Result.Warnings.Select(one => one.Text), Has.Some.Contain("fewer patients than another"));
+    }
+
+    [Test]
+    public async Task A_range_that_rounds_the_values_away_is_named()
+    {
+        await RunAsync(Dice + "evaluation.metrics.dice.maximum = 1e9", "metrics={'dice': y / 10}");
+
+        Assert.That(Result.Warnings.Select(one => one.Text), Has.Some.Contain("Declare a narrower range"));
+    }
+
+    [Test]
     public async Task With_noise_a_declared_metric_stays_at_the_hospital()
     {
         var outcome = await RunAsync(Dice + "privacy { mode = hospital, epsilon = 3 }", "metrics={'dice': y}");
@@ -159,6 +177,7 @@ public sealed class ProgramMetricsTests
     [TestCase("evaluation.metric = dice", "metrics { dice {")]
     [TestCase("evaluation.metric = auroc", "without a target")]
     [TestCase("evaluation.keep = best", "needs a metric")]
+    [TestCase(Dice + "evaluation.keep = best, cohort.fraction = 0.9", "on the same patients")]
     [TestCase("evaluation.metrics.dice { minimum = 1, maximum = 1, better = higher }", "below its maximum")]
     [TestCase("evaluation.metrics.dice { minimum = 0, maximum = 1 }", "'better' is missing")]
     [TestCase("target = [tumour, volume]", "other values than true and false")]

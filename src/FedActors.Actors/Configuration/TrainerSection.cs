@@ -60,6 +60,9 @@ public static class TrainerSection
             Patience = reader.Duration("patience", TimeSpan.FromSeconds(1), TimeSpan.FromDays(7),
                 TimeSpan.FromMinutes(10)),
         };
+        if (files.IsEmpty && program.Approved is [_, ..])
+            reader.Report(FaultNumber.NotAllowedTogether, "The program has no files, so no SHA-256 can identify it.",
+                "sha256", "Put its files beside this file, and list them in files. Else any version would run.");
         reader.Done();
         return program;
     }

@@ -3,6 +3,7 @@ using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Validation;
@@ -57,6 +58,9 @@ public sealed class EvaluateOwnMetrics(Func<State, JobPlan> planIn) : IAnalysis
         if (own.FindInterval() is null)
             result = result.Warn(FaultNumber.MetricIncomplete, $"'{name}' has no interval, because the program sent "
                 + "one mean for a hospital. Send one value for each held-out patient.");
+        if (sums.Step > Math.Max(1e-6, 1e-4 * Math.Abs(own.Mean)))
+            result = result.Warn(FaultNumber.MetricIncomplete, $"The range of '{name}' is so wide that its values were "
+                + $"rounded to steps of {NumberText.Of(sums.Step, 2)}. Declare a narrower range.");
         var metrics = result.Metrics ?? new TestedMetrics { N = sums.Tested };
         return result with
         {

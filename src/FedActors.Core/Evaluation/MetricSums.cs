@@ -24,6 +24,9 @@ public sealed record MetricSums(Metric Metric, long Tested)
     // Arithmetic in binary32 can miss the end of a range by this share of it.
     private const double Slack = 1e-6;
 
+    /// <summary>Each value is rounded to a multiple of this.</summary>
+    public double Step => (Metric.Maximum - Metric.Minimum) / Steps;
+
     /// <summary>The patients who have a value.</summary>
     public long Patients { get; private init; }
 
@@ -96,7 +99,7 @@ public sealed record MetricSums(Metric Metric, long Tested)
         var spread = Patients * Squares - Sum * Sum;
         if (Averaged != 0 || Patients < 2 || spread < 0)
             return new OwnMetric(Metric, mean, double.NaN, double.NaN, Patients);
-        var error = width / Steps * Math.Sqrt((double)spread / (Patients - 1)) / Patients;
+        var error = Step * Math.Sqrt((double)spread / (Patients - 1)) / Patients;
         var reach = StudentT.InvCDF(0, 1, Patients - 1, 0.975) * error;
         return new OwnMetric(
             Metric, mean, Math.Max(Metric.Minimum, mean - reach), Math.Min(Metric.Maximum, mean + reach), Patients);

@@ -40,6 +40,11 @@ public static class PlanCheck
                 $"{file}: job.evaluation.{(plan.Evaluation.Keep == KeptModel.Best ? "keep" : "patience")}",
                 "Set evaluation.by-hospitals = on with secure-aggregation on, privacy off and no local layers, "
                     + "or keep = last and patience = off.");
+        if (plan.Evaluation.Selects && plan.Cohort.Fraction < 1)
+            yield return new Fault(FaultNumber.NotAllowedTogether,
+                "To keep the best model or to stop early, a job must test each model on the same patients. "
+                    + "This job invites other hospitals to each round.",
+                $"{file}: job.cohort.fraction", "Set it to 1, or set evaluation.keep = last and patience = off.");
         if (plan.Evaluation.Selects && plan.ListMetrics().IsEmpty)
             yield return new Fault(FaultNumber.NotAllowedTogether,
                 "To keep the best model or to stop early, a job needs a metric.", $"{file}: job.evaluation.metrics",

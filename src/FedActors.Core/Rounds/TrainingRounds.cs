@@ -42,7 +42,9 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
             && FederatedEvaluation.Of(plan, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
         {
             var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
-            state = state.With(selection.After(state.Sums, metrics.Of(plan.Evaluation.Metric), plan.Evaluation));
+            var metric = plan.Evaluation.Metric;
+            var cases = metrics.FindOwn(metric)?.Patients ?? metrics.N;
+            state = state.With(selection.After(state.Sums, metrics.Of(metric), cases, plan.Evaluation));
         }
         var best = state.Find<ModelSelection>() ?? ModelSelection.None;
         if (best.IsKept && best.Round == state.Sums)
@@ -66,11 +68,19 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
     {
         if (!job.Evaluation.Selects)
             return result;
-        if (state.Find<ModelSelection>() is { Round: > 0 } or { Worse: > 0 })
-            return result.Warn(FaultNumber.MetricsTooGood,
-                "The hospitals' test patients also chose the model, so its metrics are somewhat too good.");
-        return result.Warn(FaultNumber.NotEvaluated, "The hospitals measured no trained model during the training. So "
-            + "the job could neither choose a model nor stop early, and it keeps the last model.");
+        var best = state.Find<ModelSelection>() ?? ModelSelection.None;
+        if (best.Incomplete > 0)
+            result = result.Warn(FaultNumber.MetricIncomplete, $"{best.Incomplete} evaluations during the training had "
+                + "fewer patients than another one. They could neither choose the model nor stop the training, so a "
+                + "better model may have been missed. A hospital was absent, or a metric was undefined.");
+        if (best is { Round: 0, Worse: 0 })
+            return result.Warn(FaultNumber.NotEvaluated, "The hospitals measured no trained model that they could "
+                + "compare. So the job could neither choose a model nor stop early, and it keeps the last model.");
+        if (best is { Round: 0, IsKept: true })
+            result = result.Warn(FaultNumber.ModelDoubtful,
+                "No trained model was better than the model that the job started from. The job keeps that model.");
+        return result.Warn(FaultNumber.MetricsTooGood,
+            "The hospitals' test patients also chose the model, so its metrics are somewhat too good.");
     }
 
     private static GlobalModel Advance(JobPlan plan, GlobalModel model, DecodedSum sum)

@@ -365,6 +365,12 @@ public sealed partial class ProgramTrainer : ITrainer
         await _ending;
         await _cleaning;
         (_table, _last) = (null, null);
+        // A node that crashed has left the patients and the result of a group.
+        if (!IsAttached && _group.IsCompleted)
+        {
+            await EndAbandonedAsync(Path.Combine(_folder, Groups));
+            await Leftovers.DeleteAsync(Path.Combine(_folder, Groups));
+        }
         // The hospital may have chosen the folder. If no task has used it, its content is not the node's.
         if (!File.Exists(Path.Combine(_folder, PatientsNameFile)))
             return;

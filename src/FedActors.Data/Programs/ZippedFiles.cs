@@ -5,39 +5,66 @@ namespace FedActors.Data.Programs;
 /// <summary>The files in the zip archives of the data folders. Scans are often delivered in this way.</summary>
 internal sealed class ZippedFiles(IEnumerable<string> folders)
 {
+    private static readonly uint[] Remainders = [.. Enumerable.Range(0, 256).Select(Divide)];
+
     // The archive of each name; null if several archives of one folder have the name.
     private Dictionary<string, string?> Archives => field ??= Index();
 
     /// <summary>The archive that holds a file; null if none does, or if two could be meant.</summary>
     public string? FindArchive(string name) => Archives.GetValueOrDefault(name);
 
-    /// <summary>Unpacks some files of an archive into a folder. Files that are there already stay.</summary>
+    /// <summary>Unpacks some files of an archive into a folder. Files that are there already stay. A damaged file is
+    /// left out, as an unreadable one is: it must not stop the training on all other files.</summary>
     /// <param name="names">Relative names that do not leave the folder.</param>
-    /// <exception cref="IOException">The archive is damaged, or the disk is full.</exception>
+    /// <exception cref="IOException">The archive cannot be opened any more, or the disk is full.</exception>
     public static void Unpack(string archive, IEnumerable<string> names, string folder)
     {
         var changed = File.GetLastWriteTimeUtc(archive);
+        using var zip = Open(archive) ?? throw new IOException($"The archive '{archive}' cannot be read any more.");
+        foreach (var entry in names.Select(zip.GetEntry).OfType<ZipArchiveEntry>())
+        {
+            var copy = new FileInfo(Path.Combine(folder, entry.FullName));
+            if (copy.Exists && copy.Length == entry.Length && copy.LastWriteTimeUtc == changed)
+                continue;
+            copy.Directory!.Create();
+            // The old file may be a hard link to a patient's original.
+            copy.Delete();
+            if (TryExtract(entry, copy.FullName))
+                copy.LastWriteTimeUtc = changed;
+            else
+                copy.Delete();
+        }
+    }
+
+    private static bool TryExtract(ZipArchiveEntry entry, string path)
+    {
         try
         {
-            using var zip = ZipFile.OpenRead(archive);
-            foreach (var name in names)
-            {
-                var entry = zip.GetEntry(name) ?? throw new InvalidDataException();
-                var copy = new FileInfo(Path.Combine(folder, name));
-                if (copy.Exists && copy.Length == entry.Length && copy.LastWriteTimeUtc == changed)
-                    continue;
-                copy.Directory!.Create();
-                // The old file may be a hard link to a patient's original.
-                copy.Delete();
-                entry.ExtractToFile(copy.FullName);
-                copy.LastWriteTimeUtc = changed;
-            }
+            entry.ExtractToFile(path);
+            return ComputeChecksum(path) == entry.Crc32;
         }
         catch (InvalidDataException)
         {
-            throw new IOException($"The archive '{archive}' is damaged, or has changed.");
+            return false;
         }
     }
+
+    // CRC-32 as in RFC 1952, section 8. ZipArchive does not check it.
+    private static uint ComputeChecksum(string path)
+    {
+        using var file = File.OpenRead(path);
+        var buffer = new byte[1 << 14];
+        var crc = uint.MaxValue;
+        for (int length; (length = file.Read(buffer)) > 0;)
+        {
+            foreach (var value in buffer.AsSpan(0, length))
+                crc = Remainders[(byte)(crc ^ value)] ^ crc >> 8;
+        }
+        return ~crc;
+    }
+
+    private static uint Divide(int value) =>
+        Enumerable.Range(0, 8).Aggregate((uint)value, (rest, _) => rest % 2 == 1 ? 0xEDB88320 ^ rest >> 1 : rest >> 1);
 
     private Dictionary<string, string?> Index()
     {
@@ -55,14 +82,23 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
     // The files of an unreadable archive count as missing.
     private static List<string> ListNames(string archive)
     {
+        using var zip = Open(archive);
+        return [.. zip?.Entries.Where(entry => entry.Name.Length > 0).Select(entry => entry.FullName) ?? []];
+    }
+
+    private static ZipArchive? Open(string archive)
+    {
+        ZipArchive? zip = null;
         try
         {
-            using var zip = ZipFile.OpenRead(archive);
-            return [.. zip.Entries.Where(entry => entry.Name.Length > 0).Select(entry => entry.FullName)];
+            zip = ZipFile.OpenRead(archive);
+            _ = zip.Entries;                                                    // reads the archive's directory
+            return zip;
         }
         catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
         {
-            return [];
+            zip?.Dispose();
+            return null;
         }
     }
 }

@@ -187,6 +187,17 @@ public sealed class ExternalJobTests : IDisposable
         Assert.That((program.Environment[name], faults.Count == 0), Is.EqualTo(("2", isAccepted)));
     }
 
+    [Test]
+    public void An_approved_version_needs_files_that_it_can_identify()
+    {
+        var faults = new List<Fault>();
+        var keys = $"data.trainer {{ files = [], sha256 = [\"{new string('a', 64)}\"] }}";
+
+        JobFile.Of(JobText(keys), PathOf("job.conf"), []).ReadTrainer("chest", faults);
+
+        Assert.That(faults.Single().What, Does.Contain("has no files"));
+    }
+
     private string PathOf(string name) => Path.Combine(_folder, name);
 
     private static string JobText(string keys = "") => $$"""

@@ -113,12 +113,12 @@ public sealed class RoundReportTests
     {
         var record = new RoundRecord(new RoundId("first", 3, 1), [Berlin, Paris], [], default, 4.25, null, 200, 0, 0,
             TimeSpan.Zero, default, new Core.Evaluation.Metrics { Auroc = 0.8125, N = 60 })
-        { Failed = 1 };
+        { Failed = 1, Iteration = 2 };
 
         var line = RoundReport.Line(record);
 
         Assert.That(line.Text, Does.Contain("training failed at 1 of 2 hospitals").And.Not.Contain("4.25")
-            .And.Contain("AUROC 0.8125 of round 2's model on 60 records"));
+            .And.Contain("AUROC 0.8125 of the model of training round 1 on 60 records"));
         Assert.That(((int)line.Document["failed"]!, (double)line.Document["byHospitals"]!["auroc"]!), Is.EqualTo((1, 0.8125)));
         var plan = Plans.Small() with { Model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 1"] } };
         Assert.That(TrainingCheck.ListWarnings(plan, [record]).First().What,

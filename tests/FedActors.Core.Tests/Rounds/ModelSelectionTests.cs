@@ -39,6 +39,22 @@ public class ModelSelectionTests
         int patience, bool stops, double[] values) =>
         Assert.That(Select(Plan, values).IsExhausted(Plan with { Patience = patience }), Is.EqualTo(stops));
 
+    [Test]
+    public void An_evaluation_without_some_patients_neither_wins_nor_uses_up_the_patience()
+    {
+        var best = Select(Plan, 0.1, 0.5).After(2, 0.9, cases: 30, Plan).After(3, 0.2, cases: 30, Plan);
+
+        Assert.That((best.Round, best.Worse, best.Incomplete), Is.EqualTo((1, 0, 2)));
+    }
+
+    [Test]
+    public void An_evaluation_with_more_patients_replaces_a_better_figure_of_fewer()
+    {
+        var best = Select(Plan, 0.1, 0.9, 0.8).After(3, 0.6, cases: 50, Plan);
+
+        Assert.That((best.Round, best.Worse, best.Incomplete), Is.EqualTo((3, 0, 2)));
+    }
+
     private static ModelSelection Select(EvaluationPlan plan, params double[] values) => values.Index().Aggregate(
-        ModelSelection.None, (best, next) => best.After(next.Index, next.Item, plan));
+        ModelSelection.None, (best, next) => best.After(next.Index, next.Item, cases: 40, plan));
 }

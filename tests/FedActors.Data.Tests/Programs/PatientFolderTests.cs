@@ -54,6 +54,20 @@ public sealed class PatientFolderTests
     }
 
     [Test]
+    public void A_damaged_file_in_an_archive_never_reaches_the_program()
+    {
+        Zip("scans.zip", "images/a.png", "images/b.png");
+        var archive = Path.Combine(_disk.Folder, "scans.zip");
+        var bytes = File.ReadAllBytes(archive);
+        bytes[bytes.AsSpan().IndexOf("a.pngimages/a"u8) + "a.png".Length]++;
+        File.WriteAllBytes(archive, bytes);
+
+        new PatientFolder(Rows(0), Rows(1), _disk.Query("")).WriteTo(Target);
+
+        Assert.That(Directory.GetFiles(Path.Combine(Target, "images")).Select(Path.GetFileName), Is.EqualTo(["b.png"]));
+    }
+
+    [Test]
     public void A_name_that_two_archives_hold_is_not_guessed()
     {
         Zip("berlin.zip", "images/a.png");
@@ -259,7 +273,7 @@ public sealed class PatientFolderTests
         using var zip = ZipFile.Open(Path.Combine(_disk.Folder, archive), ZipArchiveMode.Create);
         foreach (var name in names)
         {
-            using var text = new StreamWriter(zip.CreateEntry(name).Open());
+            using var text = new StreamWriter(zip.CreateEntry(name, CompressionLevel.NoCompression).Open());
             text.Write(name);
         }
     }

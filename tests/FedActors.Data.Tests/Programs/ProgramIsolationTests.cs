@@ -107,6 +107,17 @@ public sealed class ProgramIsolationTests : IDisposable
         }
     }
 
+    [Test]
+    public async Task The_next_job_finds_nothing_of_a_group_whose_node_crashed(CancellationToken stop)
+    {
+        var left = Directory.CreateDirectory(Path.Combine(Folder, "groups", "crashed", "data"));
+        await using var trainer = Open(Write(CountsItsTasks));
+
+        await RunAsync(trainer, Job, stop);
+
+        Assert.That(left.FullName, Does.Not.Exist);
+    }
+
     [TestCase(29, 1)]
     [TestCase(31, 0)]
     public async Task A_jobs_folder_is_deleted_30_days_after_its_last_task(int days, int kept, CancellationToken stop)

@@ -129,9 +129,11 @@ public static class RoundReport
     {
         if (record.ByHospitals is not { } metrics || Describe(metrics) is not { Length: > 0 } figures)
             return "";
-        var model = record.Iteration == 1 ? "the start model" : $"round {record.Id.Round - 1}'s model";
-        var cases = metrics.Outcome == OutcomeKind.Nothing ? "patients" : "records";
-        return $"{figures} of {model} on {metrics.N} {cases}";
+        var model = record.Iteration == 1 ? "the start model" : $"the model of training round {record.Iteration - 1}";
+        if (metrics.Outcome != OutcomeKind.Nothing)
+            return $"{figures} of {model} on {metrics.N} records";
+        var some = metrics.Own.Any(own => own.Patients < metrics.N) ? "some of " : "";
+        return $"{figures} of {model} on {some}{metrics.N} patients";
     }
 
     /// <summary>The test of the final model, in a result that has metrics.</summary>
