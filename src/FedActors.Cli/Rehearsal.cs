@@ -117,7 +117,10 @@ internal sealed class Rehearsal : IAsyncDisposable
         var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
             .Select(node => new RehearsalResult.Process(node.Name, node.Id, node.LogFile));
         return new RehearsalResult(_job.Plan.Name, [.. Sites], result.ModelSha256, [.. warnings],
-            _terminal.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint, [.. nodes]);
+            _terminal.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint, [.. nodes])
+        {
+            Tested = result.Metrics is null ? null : RoundReport.Evaluation(result),
+        };
     }
 
     private async Task StartNodesAsync(CancellationToken cancel)

@@ -16,5 +16,8 @@ internal sealed record RehearsalResult(
     string Node,
     ImmutableArray<RehearsalResult.Process> Nodes)
 {
+    /// <summary>How the final model did in the hospitals' test, in one sentence; null if they did not test it.</summary>
+    public string? Tested { get; init; }
+
     public sealed record Process(string Name, int Pid, string Log);
 }

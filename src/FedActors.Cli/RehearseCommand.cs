@@ -64,6 +64,8 @@ internal static class RehearseCommand
         output.WriteLine($"Hospitals: {string.Join(", ", result.Hospitals)}");
         if (result.ModelSha256 is not null)
             output.WriteLine($"Model:     {result.ModelSha256}");
+        if (result.Tested is not null)
+            output.WriteLine($"Tested:    {result.Tested}");
         output.WriteLine($"Result:    {result.Out}");
         output.WriteLine($"Logs:      {Path.Combine(result.Out, RehearsalFolder.Nodes, "*", "log")}");
         foreach (var warning in result.Warnings)

@@ -53,7 +53,7 @@ public abstract class ModelSection : ComponentBase
     protected Axis ChooseAxis(IEnumerable<TestedMetrics> models)
     {
         var values = models.SelectMany(IEnumerable<double> (one) =>
-            [one.Of(MainMetric), one.MainInterval?.Low ?? double.NaN, one.MainInterval?.High ?? double.NaN]);
+            one.FindInterval(MainMetric) is var (low, high) ? [one.Of(MainMetric), low, high] : [one.Of(MainMetric)]);
         return Axis.Around("", values, MainMetric.Minimum, MainMetric.Maximum, ticks: 2);
     }
 }

@@ -147,6 +147,19 @@ public sealed class ProgramMetricsTests
     }
 
     [Test]
+    public async Task The_last_model_can_be_the_best_and_the_curve_has_one_metric()
+    {
+        await RunAsync(Dice + "evaluation.metrics.distance { minimum = 0, maximum = 99, better = lower }\n"
+            + "training.rounds = 3, evaluation { keep = best, every = 2 }",
+            "metrics={'dice': 0 * y + (age / 10 if age > 0 else np.nan), 'distance': 10 + y}");
+
+        Assert.That(Result.KeptRound, Is.EqualTo(3));
+        var curve = Result.FindCurve("training")!;
+        Assert.That(curve.Columns[^1], Is.EqualTo("dice"));
+        Assert.That(curve.Points.Select(point => point[2]), Is.EqualTo([double.NaN, double.NaN, 0.2, 0.3]).Within(1e-6));
+    }
+
+    [Test]
     public async Task A_range_that_rounds_the_values_away_is_named()
     {
         await RunAsync(Dice + "evaluation.metrics.dice.maximum = 1e9", "metrics={'dice': y / 10}");

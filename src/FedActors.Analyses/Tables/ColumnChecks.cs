@@ -229,8 +229,7 @@ public static partial class ColumnChecks
     public static IEnumerable<string> Useless(Records records)
     {
         var (rows, firstRows) = (records.InTableOrder.Rows, records.FirstRows);
-        // The column file names images.
-        foreach (var column in records.Table.Columns.Where(one => rows.Length >= Enough && !one.NamesFiles))
+        foreach (var column in records.Table.Columns.Where(one => rows.Length >= Enough && !one.HoldsPaths))
         {
             var values = rows.Where(row => !column.IsMissing(row))
                 .Select(row => column.IsText ? column.Code(row) : column.Number(row)).Distinct().Take(2).Count();

@@ -132,15 +132,15 @@ public sealed record JobPlan(
         Evaluation.ByHospitals && SecureAggregation.Enabled && Privacy.Mode == PrivacyMode.Off
         && Training.LocalLayers.IsEmpty;
 
-    /// <summary>Whether hospitals evaluate the model that this round starts from. They evaluate the initial model and
-    /// the model of every <see cref="EvaluationPlan.Every"/>th round.</summary>
-    public bool HospitalsEvaluateIn(int round) => HospitalsEvaluate && (round - 1) % Evaluation.Every == 0;
+    /// <summary>Whether hospitals evaluate the model that this round starts from. They evaluate the initial model, the
+    /// model of every <see cref="EvaluationPlan.Every"/>th round, and a last model that could be the best.</summary>
+    public bool HospitalsEvaluateIn(int round) =>
+        HospitalsEvaluate && ((round - 1) % Evaluation.Every == 0 || round == Training.Rounds + 1);
 
-    /// <summary>The last round of training. A job that keeps the best model may need one more round, in which hospitals
+    /// <summary>The last round of training. A job that keeps the best model needs one more round, in which hospitals
     /// evaluate the last model.</summary>
-    public int LastRound => Evaluation.Keep == KeptModel.Best && HospitalsEvaluateIn(Training.Rounds + 1)
-        ? Training.Rounds + 1
-        : Training.Rounds;
+    public int LastRound =>
+        Evaluation.Keep == KeptModel.Best && HospitalsEvaluate ? Training.Rounds + 1 : Training.Rounds;
 
     /// <summary>The hospitals that a round needs. A robust rule can need more updates than <see cref="Cohort"/> asks
     /// for.
@@ -225,8 +225,8 @@ public sealed record EvaluationPlan(
     int MinimumPatients = 1,
     [Setting("Final model of the job: last, or best by the metric that the hospitals calculate. Only a model that the "
         + "hospitals evaluated can be the best. They evaluate the model that a round starts from. So a job with "
-        + "keep = best has one more round if rounds is a multiple of every. In this round the hospitals evaluate "
-        + "the last model. If they have evaluated no trained model, the job keeps the last one.")]
+        + "keep = best has one more round, in which the hospitals evaluate the last model. "
+        + "If they have evaluated no trained model, the job keeps the last one.")]
     KeptModel Keep = KeptModel.Last,
     [Setting("Number of evaluations by hospitals without a better model after which the job stops. off: never.",
         Minimum = 1, Maximum = 1_000_000, Word = "off")]

@@ -82,10 +82,7 @@ public static class RoundSummary
         var algorithm = EnumText.Of(plan.Training.Algorithm);
         result = result with { Training = new TrainingSummary(algorithm, rounds.Length, plan.Training.L2, plan.Seed) };
 
-        // A round measures the model that it starts from.
-        var points = rounds.Where(round => double.IsFinite(round.Loss) || round.ByHospitals is not null)
-            .Select(double[] (round) => [round.Iteration - 1, round.Loss, round.ByHospitals?.Main ?? double.NaN]);
-        result = result.Add(new ResultCurve("training", ["round", "loss", "metric"], [.. points]));
+        result = result.Add(TraceTraining(plan, rounds));
         var included = CountRounds(rounds);
         var rows = result.Hospitals.Select(name => new ResultRow([name], [included.GetValueOrDefault(name)]));
         result = result.Add(new ResultTable("participation", ["hospital", "rounds"], [.. rows]));
@@ -97,6 +94,18 @@ public static class RoundSummary
         foreach (var warning in JobPrivacy.Warnings(plan, cohort))
             result = result.Warn(FaultNumber.NoiseCaveat, warning);
         return result;
+    }
+
+    // A round measures the model that it starts from. All points have the same metric: the first declared one that has
+    // a value, under its own name, or else the first metric of the target.
+    private static ResultCurve TraceTraining(JobPlan plan, ImmutableArray<RoundRecord> rounds)
+    {
+        var declared = plan.Evaluation.Metrics
+            .FirstOrDefault(metric => rounds.Any(round => round.ByHospitals?.FindOwn(metric) is not null));
+        var shown = declared ?? ModelRules.MetricsOf(plan.Model.Outcome).FirstOrDefault(Metric.Auto);
+        var points = rounds.Where(round => double.IsFinite(round.Loss) || round.ByHospitals is not null)
+            .Select(double[] (round) => [round.Iteration - 1, round.Loss, round.ByHospitals?.Of(shown) ?? double.NaN]);
+        return new ResultCurve("training", ["round", "loss", declared?.Name ?? "metric"], [.. points]);
     }
 
     private static SecureAggregationSummary DescribeSecurity(JobPlan plan, int cohort)

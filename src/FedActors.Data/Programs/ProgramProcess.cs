@@ -130,6 +130,10 @@ internal sealed class ProgramProcess
     {
         using var limit = new CancellationTokenSource(patience);
         await _process.WaitForExitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // One signal ends a whole sandbox. The walk through a tree stops each process first, and would leave it stopped
+        // if the node ended in between.
+        if (Sandbox.IsHere)
+            _ = Signal(-_process.Id, Kill);
         try
         {
             _process.Kill(entireProcessTree: true);

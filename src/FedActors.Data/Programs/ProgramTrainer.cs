@@ -412,7 +412,7 @@ public sealed partial class ProgramTrainer : ITrainer
             ? e.Message
             : "Its weights have other names or shapes than the model, or are not finite, "
                 + "or its predictions or metrics do not fit the job."),
-        _program.Where, "'fedactors simulate' says what does not fit."));
+        _program.Where, _patients.MayQuote ? "Correct the program." : "'fedactors simulate' says what does not fit."));
 
     private async Task WorkAsync(
         TrainingTask task, PatientTask? only, string id, TaskFiles files, CancellationToken stop)

@@ -257,16 +257,18 @@ public class FederatedEvaluationTests
     }
 
     [TestCase(KeptModel.Best, 20, ExpectedResult = 21)]
-    [TestCase(KeptModel.Best, 18, ExpectedResult = 18, Description = "no evaluation is due")]
+    [TestCase(KeptModel.Best, 18, ExpectedResult = 19, Description = "although no regular evaluation is due")]
     [TestCase(KeptModel.Last, 20, ExpectedResult = 20)]
     public int A_job_that_keeps_the_best_goes_on_until_its_last_model_is_evaluated(KeptModel keep, int rounds)
     {
         var plan = Plan();
-        return (plan with
+        plan = plan with
         {
             Training = plan.Training with { Rounds = rounds },
             Evaluation = plan.Evaluation with { Keep = keep },
-        }).LastRound;
+        };
+        Assert.That(plan.HospitalsEvaluateIn(plan.LastRound), Is.EqualTo(keep == KeptModel.Best));
+        return plan.LastRound;
     }
 
     [TestCase(4, false)]

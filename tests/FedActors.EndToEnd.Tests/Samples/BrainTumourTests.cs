@@ -27,10 +27,10 @@ public sealed class BrainTumourTests
     [Category(Needs.SharedData)]
     public void Four_real_hospitals_report_Dice_and_MONAI_loads_the_export()
     {
-        var progress = Run("rehearse", "--data", SharedFolder.Path("data/glioma"), "--set", "job.training.rounds=3");
+        var output = Run("rehearse", "--data", SharedFolder.Path("data/glioma"), "--set", "job.training.rounds=3");
 
         var result = ReadJson("result.json");
-        Assert.That(progress, Does.Contain("Dice"));
+        Assert.That(output, Does.Match(@"Tested: +Dice 0\.\d+ \(.* of the final model on 27 held-out patients"));
         Assert.That((int)result["evaluation"]!["patients"]!, Is.EqualTo(27));
         Assert.That((double)result["metrics"]!["dice"]!, Is.GreaterThan(0.1), "an untrained model has 0");
         Assert.That(File.ReadAllText(Path.Combine(_folder, "report.html")), Does.Not.Contain("image/png"));
@@ -53,14 +53,13 @@ public sealed class BrainTumourTests
             Does.Contain("synthetic-1").And.Contain("Blue: true. Orange: predicted.").And.Contain("image/png"));
     }
 
-    // Returns the progress.
     private string Run(string command, params string[] options)
     {
         var path = $"{Path.GetDirectoryName(Needs.MonaiPython)}:{Environment.GetEnvironmentVariable("PATH")}";
         using var run = Fedactors.Start([("PATH", path)], [command, $"{Sample}/job.conf", "--out", _folder, .. options]);
-        var (exitCode, _, error) = run.Wait(Patience);
+        var (exitCode, output, error) = run.Wait(Patience);
         Assert.That(exitCode, Is.Zero, error);
-        return error;
+        return output;
     }
 
     private JsonNode ReadJson(string name) => JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, name)))!;

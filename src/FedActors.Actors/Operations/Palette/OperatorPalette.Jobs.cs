@@ -209,16 +209,11 @@ public static partial class OperatorPalette
         OperatorHub hub, JobScheduler.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
     {
         var name = job.Job.Name;
-        var result = await DescribeAsync(hub, job, rounds, cancel)
+        return await DescribeAsync(hub, job, rounds, cancel)
             ?? throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.NothingCommitted,
                 $"Job '{name}' has no model yet.", name, job.Stage.IsOver()
                     ? "The job ended before it had a model. 'job show' says why."
                     : "Wait until the job has committed a round."));
-        if (result.KeptRound == 0)
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.NothingCommitted,
-                $"No trained model of job '{name}' was better than the model that it started from.",
-                name, "Train with a smaller learning-rate under another name, or leave out keep = best."));
-        return result;
     }
 
     private static async Task<OperatorReply> AuditAsync(OperatorHub hub, VerifyAudit request, CancellationToken cancel)
