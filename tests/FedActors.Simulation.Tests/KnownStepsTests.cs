@@ -91,7 +91,8 @@ public sealed class KnownStepsTests
         foreach (var hospital in SmallFederation.Hospitals)
         {
             WriteProgram(federation.Office.PathOf(hospital));
-            await federation.StartHospital(hospital, $"trainers.steps {{ {command}, start = start.safetensors }}");
+            await federation.StartHospital(hospital, $"trainers.steps {{ {command}, start = start.safetensors, "
+                + $"sha256 = [\"{ProgramHash.Compute("train.py", Script)}\"] }}");
         }
 
         var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromMinutes(2));

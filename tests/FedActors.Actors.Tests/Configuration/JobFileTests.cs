@@ -28,7 +28,8 @@ public sealed class JobFileTests
             }));
         Assert.That(plan.Training.LocalLayers, Is.Empty);
         Assert.That(plan.Cohort.Deadline, Is.EqualTo(TimeSpan.FromSeconds(60)));
-        Assert.That(plan.Evaluation,
+        Assert.That(plan.Evaluation.Metrics, Is.Empty);
+        Assert.That(plan.Evaluation with { Metrics = [] },
             Is.EqualTo(new EvaluationPlan(5, Metric.Auroc, ByHospitals: true, MinimumPatients: 10)));
         Assert.That(plan.SecureAggregation.RingBits, Is.EqualTo(32));
     }
