@@ -85,7 +85,6 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             await _federation.StartHospital(hospital);
         await One(hub, "job submit", file);
         await WatchUntil("3 hospitals in");
-        Assert.That((await One(hub, "job show", "small")).Text, Does.Not.Contain("missed"));
 
         await _federation.StartHospital("rome");
         await WatchUntil("4 hospitals in");

@@ -153,6 +153,7 @@ public sealed class HospitalPortTests : ActorTest
         _models.Add(model);
         _files.Offer(new HospitalId("berlin"), model.Hash);
         await using SslStream reading = await Connect("berlin"), waiting = await Connect("berlin");
+        await AssertServed(waiting);
         await reading.WriteAsync(Encoding.ASCII.GetBytes($"GET /v1/files/{model.Hash} HTTP/1.1\r\nHost: hub\r\n\r\n"));
         Assert.That(await ReadSome(reading), Does.StartWith("HTTP/1.1 206"));
 
@@ -168,6 +169,7 @@ public sealed class HospitalPortTests : ActorTest
     public async Task A_revocation_counts_at_once_even_if_the_same_kit_has_a_new_key_for_the_hub()
     {
         await using SslStream berlin = await Connect("berlin"), paris = await Connect("paris");
+        await AssertServed(berlin);
         var revoked = Kit.Open(_office.KitOf("berlin")).Certificate;
         _office.Federation.Revoke("berlin");
         File.Move(_office.KeyOf("hub"), _office.KeyOf("hub") + ".old");
@@ -197,6 +199,7 @@ public sealed class HospitalPortTests : ActorTest
     public async Task A_renewed_certificate_of_the_hub_counts_without_a_restart()
     {
         await using var before = await Connect("berlin");
+        await AssertServed(before);
         _office.Federation.Sign(_office.PathOf("hub", "hub.csr"), isRotation: true, TimeSpan.FromDays(200));
         _office.Federation.Package("hub", _kit.Folder);
         Assert.That(_kit.TakeUpMembers(), Is.Null);
@@ -240,6 +243,7 @@ public sealed class HospitalPortTests : ActorTest
     private static async Task AssertServed(SslStream hospital) => Assert.That(
         await Ask(hospital, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 404"));
 
+    // In TLS 1.3 the client ends its handshake before the hub checks its certificate. Only an answer proves admission.
     private async Task<SslStream> Connect(string site)
     {
         using var key = PrivateFile.Read(_office.KeyOf(site));
