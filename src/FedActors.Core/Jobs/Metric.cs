@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.RegularExpressions;
 
 namespace FedActors.Core.Jobs;
 
@@ -8,7 +7,7 @@ namespace FedActors.Core.Jobs;
 /// <param name="Name">As a job file writes it.</param>
 /// <param name="Minimum">No value is smaller.</param>
 /// <param name="Maximum">No value is larger.</param>
-public sealed partial record Metric(string Name, double Minimum, double Maximum, bool IsHigherBetter)
+public sealed record Metric(string Name, double Minimum, double Maximum, bool IsHigherBetter)
 {
     /// <summary>The most metrics that a job can declare.</summary>
     public const int MostDeclared = 64;
@@ -51,7 +50,7 @@ public sealed partial record Metric(string Name, double Minimum, double Maximum,
     /// <summary>Why a job cannot declare this metric; null if it can.</summary>
     public string? CheckDeclaration()
     {
-        if (!PlainName().IsMatch(Name))
+        if (!IsPlain(Name))
             return "A metric's name has 1 to 32 small letters, digits, '-' or '_', and begins with a letter.";
         if (Reserved.Contains(Name))
             return $"Results use the name '{Name}' for something else.";
@@ -59,6 +58,8 @@ public sealed partial record Metric(string Name, double Minimum, double Maximum,
         return isRange ? null : $"The minimum of '{Name}' must be below its maximum.";
     }
 
-    [GeneratedRegex(@"\A[a-z][a-z0-9_-]{0,31}\z")]
-    private static partial Regex PlainName();
+    private static bool IsPlain(string name) =>
+        name.Length is >= 1 and <= 32
+        && char.IsAsciiLetterLower(name[0])
+        && name.All(sign => char.IsAsciiLetterLower(sign) || char.IsAsciiDigit(sign) || sign is '-' or '_');
 }
