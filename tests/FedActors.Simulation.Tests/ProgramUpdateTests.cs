@@ -73,8 +73,9 @@ public sealed class ProgramUpdateTests
               data.trainer.command = [{{Needs.Python}}, train.py]
             }
             """);
-        var (exit, _, error) = Fedactors.RunHere("job", "submit", job, "--node", $"127.0.0.1:{port}");
-        Assert.That(exit, Is.Zero, error);
+        var (_, output, error) = Fedactors.RunHere("job", "submit", job, "--node", $"127.0.0.1:{port}");
+        // The hospitals can refuse before the command ends.
+        Assert.That(output + error, Does.Contain("is accepted").Or.Contain("was accepted and failed at once"));
         return await scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience);
     }
 }
