@@ -202,8 +202,8 @@ public sealed class JobFile
 
     /// <summary>What a person who sends this file to a hub must know; null if the file has no query.</summary>
     public string? QueryNotice => _config.HasPath("job.data.query") || _config.HasPath("job.data.query-file")
-        ? "job.data.query is not sent, so its WHERE has no effect. Each hospital uses the query of its own dataset. "
-            + "To select patients, use job.where."
+        ? "job.data.query is not sent, so any WHERE in it has no effect. Each hospital uses the query of its own "
+            + "dataset. To select patients, use job.where."
         : null;
 
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
