@@ -59,7 +59,8 @@ public sealed class SmallCountsTests
             .Sample(cells =>
             {
                 var shown = CrossTable(cells);
-                var words = shown.Columns[0].Words;
+                // A table of fewer than ten patients shows no column.
+                var words = shown.Columns.SelectMany(column => column.Words).ToList();
                 var rows = words.Select(word => (Total: word.Patients, Cells: word.ByTarget.ToArray()));
                 var columns = shown.Groups.Select((group, g) => (Total: group.Patients, Cells: words.Select(word => word.ByTarget[g]).ToArray()));
                 return rows.Concat(columns).All(line => line.Cells.Append(line.Total - line.Cells.Sum(cell => Math.Max(0, cell)))
