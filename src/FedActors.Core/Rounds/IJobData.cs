@@ -7,7 +7,7 @@ namespace FedActors.Core.Rounds;
 /// <summary>The patients of one hospital.</summary>
 public interface IHospitalData : IAsyncDisposable
 {
-    /// <summary>Opens the patients that a job asks for. The view of the job before is no longer used.</summary>
+    /// <summary>Opens the patients that a job asks for. Several jobs may be open, each on its own thread.</summary>
     /// <exception cref="FaultException">The hospital cannot take part. The hub reads this fault.</exception>
     ValueTask<IJobData> OpenAsync(JobPlan job, CancellationToken stop);
 }
@@ -27,6 +27,9 @@ public interface IJobData
 
     /// <summary>For a <see cref="SumStep"/> with noise: what each patient adds to the answer.</summary>
     ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop);
+
+    /// <summary>Frees the job's rows and ends its program. The job can be opened again, on the same snapshot.</summary>
+    ValueTask CloseAsync() => ValueTask.CompletedTask;
 }
 
 /// <summary>A hospital that only trains, with the same trainer in every job.</summary>
