@@ -2,56 +2,80 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
+using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Machines;
 
 namespace FedActors.Actors;
 
 /// <summary>
-/// A persistent actor that works in three steps: ask the pure state, journal its events, then send messages. If the
-/// write fails, no message is sent.
+/// Hosts a <see cref="StateMachine"/> with a journal. For each message, it asks the machine, writes the events, and
+/// then carries out the effects. If the write fails, no effect is carried out, and the actor stops.
 /// </summary>
-public abstract class JournalingActor<TEvent> : ReceivePersistentActor where TEvent : class
+public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
 {
-    /// <summary>A child threw this exception and was stopped. See <see cref="StopAndTell"/>.</summary>
-    protected sealed record ChildFailed(Exception Cause) : INoSerializationVerificationNeeded;
+    /// <summary>A recovery reads about this many events at most, if the actor takes snapshots.</summary>
+    public const int EventsPerSnapshot = 256;
 
     private readonly StorageTrouble _storage = StorageTrouble.Of(Context.System);
-    private bool _refused;
+    private readonly StateMachine _machine;
+    private readonly TimeProvider _clock;
+    private long _snapshotAt;
+    private bool _isRefused;
 
-    protected JournalingActor() => Recover<TEvent>(Apply);
-
-    /// <summary>Updates the state with an event that the journal holds.</summary>
-    protected abstract void Apply(TEvent @event);
-
-    /// <summary>The journal refused a write, and the actor stops. Reply now to everyone who waits for it.</summary>
-    protected abstract void OnWriteRefused(string reason);
-
-    /// <summary>
-    /// Stops a child that throws, and sends <see cref="ChildFailed"/> to this actor. For children that have one task: a
-    /// restarted child would not know its task and would never answer.
-    /// </summary>
-    protected SupervisorStrategy StopAndTell() => new OneForOneStrategy(cause =>
+    /// <param name="hub">Null at a hospital.</param>
+    protected JournalingActor(StateMachine machine, TimeProvider clock, HubServices? hub)
     {
-        Self.Tell(new ChildFailed(cause), Sender);
-        return Directive.Stop;
-    });
+        _machine = machine;
+        _clock = clock;
+        Host = new MachineHost(Context, hub);
+    }
 
-    /// <summary>Journals and applies the events, then calls <paramref name="then"/>.</summary>
-    protected void Record(ImmutableArray<TEvent> events, Action then)
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private protected MachineHost Host { get; }
+
+    /// <summary>Carries out one effect. Override this for the machine's own effects.</summary>
+    protected virtual void CarryOut(Effect effect) => Host.CarryOut(effect, Timers);
+
+    protected override void OnRecover(object message)
     {
+        switch (message)
+        {
+            case SnapshotOffer offer:
+                _machine.Apply(offer.Snapshot);
+                _snapshotAt = offer.Metadata.SequenceNr;
+                break;
+            case RecoveryCompleted:
+                _storage.EndWithRead();
+                OnCommand(new Signal.Recovered());
+                break;
+            default:
+                _machine.Apply(message);
+                break;
+        }
+    }
+
+    protected override void OnCommand(object message)
+    {
+        if (message is SaveSnapshotFailure failure)
+            Log.Warning("A snapshot of {Id} was not saved. The journal is complete: {Reason}",
+                PersistenceId, failure.Cause.Message);
+        if (_isRefused || message is SaveSnapshotSuccess or SaveSnapshotFailure)
+            return;
+        var (events, effects) = Ask(message);
         if (events.IsEmpty)
         {
-            then();
+            CarryOut(effects);
             return;
         }
-        PersistAll(events, Apply);
-        DeferAsync(events, _ =>
+        // Akka holds back all other messages until the last event is written.
+        var missing = events.Length;
+        PersistAll(events, _ =>
         {
-            if (_refused)
-                return;
-            _storage.EndWithWrite();
-            then();
+            if (--missing == 0)
+                OnWritten(effects);
         });
     }
 
@@ -65,33 +89,66 @@ public abstract class JournalingActor<TEvent> : ReceivePersistentActor where TEv
                 away.Code, PersistenceId, reason.Message);
         else
             Log.Error("{Number}: the journal of {Id} cannot be read from event {Event} on: {Reason}",
-                FaultNumber.JournalFailed.Code(), PersistenceId, FailedAt(message), reason.Message);
+                FaultNumber.JournalFailed.Code(), PersistenceId, FindFailedEvent(LastSequenceNr, message), reason.Message);
     }
 
-    protected override void OnReplaySuccess() => _storage.EndWithRead();
-
-    /// <summary>The sequence number of the event at which the recovery failed. Akka has already counted an event that
+    /// <summary>The sequence number of the event at which a recovery failed. Akka has already counted an event that
     /// could be read but not applied. It has not counted an event that could not be read.</summary>
     /// <param name="message">The message that <see cref="OnRecoveryFailure"/> received.</param>
-    protected long FailedAt(object? message) => message is null ? LastSequenceNr + 1 : LastSequenceNr;
+    internal static long FindFailedEvent(long counted, object? message) => message is null ? counted + 1 : counted;
 
     // Akka stops the actor after this call.
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
     {
-        _storage.Begin(cause);
-        OnWriteRefused(cause.Message);
-        FormerLeader.EndsAt(cause, Context.System);
+        GiveUp(cause);
         base.OnPersistFailure(cause, @event, sequenceNr);
     }
 
-    // Akka does not stop the actor after this call. Stop it here, because its state lacks the event.
+    // Akka does not stop the actor after this call. Stop it here, because the journal lacks an event of its state.
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
-        _refused = true;
-        _storage.Begin(cause);
-        OnWriteRefused(cause.Message);
-        FormerLeader.EndsAt(cause, Context.System);
+        GiveUp(cause);
         base.OnPersistRejected(cause, @event, sequenceNr);
         Context.Stop(Self);
+    }
+
+    protected override void PreRestart(Exception reason, object message)
+    {
+        CarryOut(Ask(new Signal.Crashed(UnexpectedError.Locate(reason))).Effects);
+        base.PreRestart(reason, message);
+    }
+
+    protected override void PostStop()
+    {
+        _machine.Dispose();
+        base.PostStop();
+    }
+
+    private Reaction Ask(object message) => Host.Handle(_machine, message, _clock.GetUtcNow());
+
+    private void CarryOut(ImmutableArray<Effect> effects)
+    {
+        foreach (var effect in effects)
+            CarryOut(effect);
+    }
+
+    private void OnWritten(ImmutableArray<Effect> effects)
+    {
+        _storage.EndWithWrite();
+        CarryOut(effects);
+        if (string.IsNullOrEmpty(SnapshotPluginId) || LastSequenceNr - _snapshotAt < EventsPerSnapshot)
+            return;
+        _snapshotAt = LastSequenceNr;
+        SaveSnapshot(_machine.TakeSnapshot());
+    }
+
+    private void GiveUp(Exception cause)
+    {
+        if (_isRefused)
+            return;
+        _isRefused = true;
+        _storage.Begin(cause);
+        CarryOut(Ask(new Signal.WriteFailed(cause.Message)).Effects);
+        FormerLeader.EndsAt(cause, Context.System);
     }
 }

@@ -41,7 +41,7 @@ public static class NodeMetrics
         Meter.CreateObservableGauge("fedactors.round.phase", () => Open.Values.All(count => count == 0)
             ? []
             : Phases.Select(phase => new Measurement<int>(Open.GetValueOrDefault(phase), Label("phase", phase))),
-            null, "1 for the phase of the open round, 0 for the others.");
+            null, "The number of open rounds in each phase.");
 
     /// <summary>Shows the counts of rounds before the first round. Otherwise Prometheus sees no increase at the first
     /// failure.</summary>

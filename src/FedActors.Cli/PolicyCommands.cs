@@ -4,6 +4,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;

@@ -228,7 +228,7 @@ internal sealed class Rehearsal : IAsyncDisposable
             if (news["stage"] is { } stage)
             {
                 if ($"{stage}" != "done")
-                    throw JobFailure(job, $"{stage}", $"{news["reason"]}");
+                    throw JobFailure(job, news);
             }
             else if (news["phase"] is null && news["waiting"] is null && _shownRounds.Add(reply.Text))
             {
@@ -240,9 +240,9 @@ internal sealed class Rehearsal : IAsyncDisposable
         }
     }
 
-    private FaultException JobFailure(string job, string stage, string reason) => new(
-        OperatorPalette.ExitCodeOfFailure(reason),
-        new Fault(FaultNumber.JobFailed, $"Job '{job}' has {stage} at the hub: {reason}",
+    private FaultException JobFailure(string job, JsonNode end) => new(
+        OperatorPalette.ExitCodeOfFailure(end),
+        new Fault(FaultNumber.JobFailed, $"Job '{job}' has {end["stage"]} at the hub: {end["reason"]}",
             _federation.Nodes[Hub].LogFile, "Correct the cause, and rehearse again."));
 
     private void NoteDropouts(string job, JsonNode round)

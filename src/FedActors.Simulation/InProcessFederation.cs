@@ -11,6 +11,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -94,7 +95,7 @@ public sealed class InProcessFederation : IAsyncDisposable
         var system = ActorSystem.Create("fedactors", setup);
         // This writes the last lines of the log.
         system.RegisterOnTermination(logs.Dispose);
-        var (hospitals, models) = (new LocalHospitals(), new ModelCache());
+        var (hospitals, models) = (new LocalHospitals(), new ModelCaches());
         var agents = ImmutableArray.CreateBuilder<IActorRef>(trainers.Count);
         var consortium = plan.SecureAggregation.Enabled
             ? ThrowawayConsortium.Of([.. trainers.Select(pair => pair.Key)])

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Actors.Site;
 using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;

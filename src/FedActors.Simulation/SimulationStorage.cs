@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 
 namespace FedActors.Simulation;

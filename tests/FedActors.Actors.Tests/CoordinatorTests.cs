@@ -5,6 +5,8 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -20,7 +22,7 @@ public sealed class CoordinatorTests : ActorTest
     private static readonly ImmutableArray<HospitalId> Roster = [.. Sites.Select(site => site.Hospital)];
 
     private readonly LocalHospitals _hospitals = new();
-    private readonly ModelCache _models = new();
+    private readonly ModelCaches _models = new();
 
     [Test]
     public void A_round_whose_supervisor_fails_is_tried_again()
@@ -209,7 +211,7 @@ public sealed class CoordinatorTests : ActorTest
         ExpectMsg<JobProtocol.JobFinished>();
         AssertKept(1);
         coordinator.Tell(new JobProtocol.ModelWanted(), TestActor);
-        Assert.That(ExpectMsg<BlobStore.Found>().Name, Is.EqualTo(models[^1]));
+        Assert.That(ExpectMsg<BlobProtocol.Found>().Name, Is.EqualTo(models[^1]));
 
         await hub.Blobs.GracefulStop(TimeSpan.FromSeconds(10));
         Microsoft.Data.Sqlite.SqliteConnection.ClearAllPools();
@@ -224,8 +226,8 @@ public sealed class CoordinatorTests : ActorTest
         void AssertKept(int count)
         {
             foreach (var model in models)
-                hub.Blobs.Tell(new BlobStore.Get(model), TestActor);
-            Assert.That(models.Select(_ => ExpectMsg<object>() is BlobStore.Found),
+                hub.Blobs.Tell(new BlobProtocol.Get(model), TestActor);
+            Assert.That(models.Select(_ => ExpectMsg<object>() is BlobProtocol.Found),
                 Is.EqualTo(models.Select((_, round) => round >= models.Count - count)));
         }
     }

@@ -6,6 +6,7 @@ using FedActors.Actors.Storage;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
@@ -26,7 +27,7 @@ public sealed class HospitalAgentTests : ActorTest
     private static readonly RoundProtocol.RoundOffered Offer = new(
         new RoundId(Plan.Name, 1, 1), Plan, PlanHash.Of(Plan), Model.Hash, [.. Sites.Select(site => site.Hospital)]);
 
-    private readonly ModelCache _models = new();
+    private readonly ModelCaches _models = new();
 
     [Test]
     public void A_hospital_sends_the_first_chunk_after_an_offer_and_the_rest_on_request()
@@ -68,7 +69,7 @@ public sealed class HospitalAgentTests : ActorTest
         agent.Tell(Offer, TestActor);
         ExpectMsg<RoundProtocol.UpdateChunk>();
         var worker = Sys.ActorSelection(agent.Path / "trainer");
-        worker.Tell(new TrainingWorker.Train(Offer with { PlanHash = default }, Round: null!, default), agent);
+        worker.Tell(new JobTrainer.Train(Offer with { PlanHash = default }, Round: null!, default), agent);
         await worker.ResolveOne(TimeSpan.FromMinutes(1));
 
         agent.Tell(new RoundProtocol.RoundClosed(Offer.Id, null), TestActor);
@@ -302,7 +303,7 @@ public sealed class HospitalAgentTests : ActorTest
 
         worker.Tell(Training.TaskFor(offer, model), TestActor);
 
-        ExpectMsg<TrainingWorker.Trained>();
+        ExpectMsg<JobTrainer.Trained>();
         Assert.That(seed, Is.Not.Null.And.Not.EqualTo(RoundSeed.Of(plan.Seed, site.Hospital, 1)));
     }
 

@@ -2,6 +2,7 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Tests.TestKit;
 using FedActors.Analyses.Models;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
@@ -60,7 +61,7 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
             var sum = new ModularSum(plan.SecureAggregation.RingBits, code.Bytes);
             foreach (var site in sites)
             {
-                sum.Add(((TrainingWorker.Trained)Training.Run(Sys, site, offer, global)).Update);
+                sum.Add(((JobTrainer.Trained)Training.Run(Sys, site, offer, global)).Update);
             }
             global = server.Advance(global, code.Decode(sum.Words.ToArray(), sites.Length)!);
         }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Actors.Site;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -13,7 +14,7 @@ public sealed class PlainAggregatorTests : VirtualTimeTest
 {
     private static readonly RoundId Id = new("small", 1, 1);
     private static readonly JobPlan Plan = Plans.Small();
-    private static readonly int AtOnce = PlainAggregator.LeastAtOnce;
+    private static readonly int AtOnce = PlainSumMachine.LeastAtOnce;
     private static readonly ImmutableArray<HospitalId> Cohort =
         [.. Enumerable.Range(0, AtOnce + 3).Select(h => new HospitalId($"h{h:000}"))];
 
@@ -118,7 +119,7 @@ public sealed class PlainAggregatorTests : VirtualTimeTest
     private IActorRef Begin(IHospitalDirectory hospitals, int values = 5)
     {
         var hub = new HubServices(
-            hospitals, ActorRefs.Nobody, new ModelCache(), TimeProvider.System, ActorRefs.Nobody, Identity: null);
+            hospitals, ActorRefs.Nobody, new ModelCaches(), TimeProvider.System, ActorRefs.Nobody, Identity: null);
         var aggregator = Sys.ActorOf(PlainAggregator.Props(hub));
         var offer = new RoundProtocol.RoundOffered(Id, Plan, PlanHash.Of(Plan), Digest.Of("model"u8), Cohort);
         aggregator.Tell(new SupervisionProtocol.BeginCollecting(

@@ -3,6 +3,7 @@ using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
@@ -27,7 +28,7 @@ public sealed class PrivateRoundTests : ActorTest
         var plan = Plan(mode);
         var ledger = Ledger();
         var random = new Watched(() => ledger.Ledger.Grants.Sum(grant => grant.Charged));
-        Assert.That(Run(plan, Site(ledger, random)), Is.InstanceOf<TrainingWorker.Trained>());
+        Assert.That(Run(plan, Site(ledger, random)), Is.InstanceOf<JobTrainer.Trained>());
         Assert.That(random.SeenAtEachDraw, Is.Not.Empty.And.All.EqualTo(1));
     }
 
@@ -41,7 +42,7 @@ public sealed class PrivateRoundTests : ActorTest
         {
             var site = Site(Ledger(), SecureRandomSource.Instance, rows);
             var code = CodeOf(plan);
-            var sum = code.Decode(((TrainingWorker.Trained)Run(plan, site)).Update, parties: 1)!;
+            var sum = code.Decode(((JobTrainer.Trained)Run(plan, site)).Update, parties: 1)!;
             Assert.That(sum.TotalWeight, Is.EqualTo(mode == PrivacyMode.Hospital ? 1 : Nominal),
                 "the weight is the public number of patients");
             Assert.That((sum.Shortened, sum.Failed), Is.EqualTo((0, 0)), "no count");
@@ -60,8 +61,8 @@ public sealed class PrivateRoundTests : ActorTest
 
         var answer = Run(plan, site);
 
-        Assert.That(answer, Is.InstanceOf<TrainingWorker.Trained>());
-        var sum = CodeOf(plan).Decode(((TrainingWorker.Trained)answer).Update, parties: 1)!;
+        Assert.That(answer, Is.InstanceOf<JobTrainer.Trained>());
+        var sum = CodeOf(plan).Decode(((JobTrainer.Trained)answer).Update, parties: 1)!;
         Assert.That(sum.TotalWeight, Is.EqualTo(mode == PrivacyMode.Hospital ? 1 : Nominal));
         Assert.That(sum.Mean, Has.Some.Not.Zero, "noise");
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(1));
@@ -72,8 +73,8 @@ public sealed class PrivateRoundTests : ActorTest
     {
         var (plan, ledger) = (Plan(PrivacyMode.PatientLocal), Ledger());
         var site = Site(ledger, SecureRandomSource.Instance);
-        var first = ((TrainingWorker.Trained)Run(plan, site)).Update;
-        var second = ((TrainingWorker.Trained)Run(plan, site)).Update;
+        var first = ((JobTrainer.Trained)Run(plan, site)).Update;
+        var second = ((JobTrainer.Trained)Run(plan, site)).Update;
         Assert.That(second, Is.Not.EqualTo(first));
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(2));
     }
@@ -84,11 +85,11 @@ public sealed class PrivateRoundTests : ActorTest
         var (plan, ledger) = (Plan(PrivacyMode.PatientLocal, epsilon: 6), Ledger());
         var random = new Watched(() => 0);
         // Going back to round 1 starts a new run of the job. That run needs a new grant, but the budget is spent.
-        Assert.That(Run(plan, Site(ledger, random), round: 2), Is.InstanceOf<TrainingWorker.Trained>());
+        Assert.That(Run(plan, Site(ledger, random), round: 2), Is.InstanceOf<JobTrainer.Trained>());
         random.SeenAtEachDraw.Clear();
         var refused = Run(plan, Site(ledger, random), round: 1);
-        Assert.That(refused, Is.InstanceOf<TrainingWorker.Refused>());
-        Assert.That(((TrainingWorker.Refused)refused).Reason.Number, Is.EqualTo(FaultNumber.BudgetExhausted));
+        Assert.That(refused, Is.InstanceOf<JobTrainer.Refused>());
+        Assert.That(((JobTrainer.Refused)refused).Reason.Number, Is.EqualTo(FaultNumber.BudgetExhausted));
         Assert.That(random.SeenAtEachDraw, Is.Empty, "no noise was drawn");
     }
 
@@ -101,9 +102,9 @@ public sealed class PrivateRoundTests : ActorTest
             Privacy = site.Privacy! with { Ledger = null, Unavailable = new PrivacyRefusal.LedgerLocked() },
         };
         Assert.That(Run(Plan(PrivacyMode.PatientLocal), site),
-            Is.InstanceOf<TrainingWorker.Refused>().With.Property("Reason").InstanceOf<PrivacyRefusal.LedgerLocked>());
+            Is.InstanceOf<JobTrainer.Refused>().With.Property("Reason").InstanceOf<PrivacyRefusal.LedgerLocked>());
         Assert.That(Run(Plan(PrivacyMode.PatientLocal), site with { Privacy = null }),
-            Is.InstanceOf<TrainingWorker.Refused>().With.Property("Reason").InstanceOf<PrivacyRefusal.PolicyMissing>());
+            Is.InstanceOf<JobTrainer.Refused>().With.Property("Reason").InstanceOf<PrivacyRefusal.PolicyMissing>());
     }
 
     [Test]
@@ -113,7 +114,7 @@ public sealed class PrivateRoundTests : ActorTest
         plan = plan with { Privacy = plan.Privacy with { SamplingRate = 0.5 } };
         var one = Run(plan, Site(Ledger(), new Counted()));
         var other = Run(plan with { Seed = 99 }, Site(Ledger(), new Counted()));
-        Assert.That(((TrainingWorker.Trained)other).Update, Is.EqualTo(((TrainingWorker.Trained)one).Update));
+        Assert.That(((JobTrainer.Trained)other).Update, Is.EqualTo(((JobTrainer.Trained)one).Update));
     }
 
     [Test]
@@ -149,7 +150,7 @@ public sealed class PrivateRoundTests : ActorTest
     private static Core.Aggregation.FixedPointCode CodeOf(JobPlan plan) =>
         RoundCode.Of(plan, 1, 5, plan.UpdateLength);
 
-    private TrainingWorker.Result Run(JobPlan plan, HospitalSite site, int round = 1)
+    private JobTrainer.Result Run(JobPlan plan, HospitalSite site, int round = 1)
     {
         var offer = new RoundProtocol.RoundOffered(
             new RoundId(plan.Name, round, 1), plan, PlanHash.Of(plan), default,

@@ -318,7 +318,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
     private IActorRef Supervisor() => _coordinator.ChildActorOf(RoundSupervisor.Props(Id, Plan.Cohort, Hub()));
 
     private HubServices Hub() =>
-        new(_directory, Sys.ActorOf(Props.Create<MemoryBlobs>(_blobs)), new ModelCache(), Clock, ActorRefs.Nobody,
+        new(_directory, Sys.ActorOf(Props.Create<MemoryBlobs>(_blobs)), new ModelCaches(), Clock, ActorRefs.Nobody,
             Identity: null);
 
     private sealed class Left(IHospitalDirectory others, HospitalId gone) : IHospitalDirectory

@@ -8,6 +8,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
@@ -63,7 +64,7 @@ public sealed class WrittenSecretsTests
     {
         ImmutableArray<HospitalId> cohort = [.. sites.Select(site => site.Hospital)];
         var (storage, consortium) = (SimulationStorage.In(_folder), ThrowawayConsortium.Of(cohort));
-        var (hospitals, models, lines) = (new LocalHospitals(), new ModelCache(), new ConcurrentQueue<string>());
+        var (hospitals, models, lines) = (new LocalHospitals(), new ModelCaches(), new ConcurrentQueue<string>());
         var spools = cohort.ToDictionary(hospital => hospital, hospital => new Kept(storage.SpoolOf(hospital)));
         var system = ActorSystem.Create("federation",
             ConfigurationFactory.ParseString("akka { loglevel = DEBUG, stdout-loglevel = OFF, loggers = [] }")

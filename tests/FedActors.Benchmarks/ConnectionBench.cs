@@ -15,6 +15,8 @@ using FedActors.Actors.Transport;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Hospital;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
@@ -33,7 +35,7 @@ internal static class ConnectionBench
     public static async Task TransferAsync(int megabytes)
     {
         using var federation = new Federation(1);
-        var (files, models, bytes) = (new HospitalFiles(), new ModelCache(), megabytes * 1_000_000 / 8 * 8);
+        var (files, models, bytes) = (new HospitalFiles(), new ModelCaches(), megabytes * 1_000_000 / 8 * 8);
         using var system = ActorSystem.Create("bench", Reference.Config);
         await using var port = await federation.ListenAsync(ActorRefs.Nobody, files, system);
         using var client = federation.ClientOf("h0000");
@@ -123,7 +125,7 @@ internal static class ConnectionBench
         await using var port = await federation.ListenAsync(gateway, files, hub);
         var members = System.Collections.Immutable.ImmutableArray.CreateRange(ids);
         var directory = new RemoteHospitals(() => members, TimeSpan.FromMinutes(10), TimeProvider.System);
-        var models = new ModelCache();
+        var models = new ModelCaches();
         directory.Open(gateway);
         gateway.Tell(new HospitalGateway.Open(directory, models, Digest.Of("crowd"u8), 0));
         using var sites = Process.Start(
@@ -171,7 +173,7 @@ internal static class ConnectionBench
         var roster = Kit.Open(federation.KitOf("hub")).Roster;
         foreach (var id in federation.Hospitals)
         {
-            var (key, cache) = (SiteKey.Own(federation.KeyOf($"{id}")), new ModelCache());
+            var (key, cache) = (SiteKey.Own(federation.KeyOf($"{id}")), new ModelCaches());
             var spool = new FileSpool(Path.Combine(federation.Folder, "spool", $"{id}"), isFlushed: false);
             var security = new SiteSecurity(
                 key, roster, new MaskingPolicy(), SecureRandomSource.Instance, spool, isSecure);

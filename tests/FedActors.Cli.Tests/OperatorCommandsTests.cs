@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
+using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
 using FedActors.Simulation.Rehearsals;
 
@@ -111,7 +112,7 @@ public sealed class OperatorCommandsTests
         var (exit, _, error) = Fedactors.RunHere("job", "submit", job, "--node", $"127.0.0.1:{port}");
 
         Assert.That(exit, Is.Zero, error);
-        var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(30));
+        var view = await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(30));
         Assert.That(Preparation.Of(FederationJob.Parse(view.Jobs[0].Job.Text, job).Model).Inputs.Single().Column, Is.EqualTo("größe (m.)"));
     }
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using FedActors.Actors.Operations;
+using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 
 namespace FedActors.Hosting.Tests;
@@ -26,7 +27,7 @@ public sealed class BestModelTests
         hub = await federation.StartHub("job = small.conf");
         await StartHospitalsAsync(federation);
 
-        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromMinutes(2));
+        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromMinutes(2));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         var result = federation.ReadResult("small")!;
         Assert.That(result.KeptRound, Is.LessThan(3));

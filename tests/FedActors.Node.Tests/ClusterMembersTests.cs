@@ -8,6 +8,7 @@ using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -172,7 +173,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var kit = Kit.Open(_federation.Office.KitOf("berlin"));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var training = hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience);
+        var training = hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience);
         var madrid = new HospitalId("madrid");
         var round = "/user/hub/scheduler/scheduler/coordinator-small/round-1-1";
         await using (var attacker = new Attacker(
@@ -274,7 +275,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, Node hub)
     {
-        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience);
+        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));

@@ -10,6 +10,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
 using Microsoft.Data.Sqlite;
@@ -239,11 +240,11 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
     private static SimulationOptions OptionsOf(string job) => new(job, null, null, [], Fresh: false);
 
-    private static Task<JobScheduler.Ended> EndOf(Node hub) =>
-        hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+    private static Task<Scheduling.Ended> EndOf(Node hub) =>
+        hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
 
-    private static Task<JobScheduler.Accepted> Submit(Node hub, string job) => hub.Scheduler.Ask<JobScheduler.Accepted>(
-        new JobScheduler.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
+    private static Task<Scheduling.Accepted> Submit(Node hub, string job) => hub.Scheduler.Ask<Scheduling.Accepted>(
+        new Scheduling.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
 
     // The same file is a job of the federation and of a simulation. A simulation also tests its model, here on two
     // patients of no hospital.

@@ -5,6 +5,7 @@ using FedActors.Actors.Operations;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Time.Testing;
@@ -40,7 +41,7 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHub("job = small.conf");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
 
         var states = SmallFederation.Hospitals.Append("hub").Select(site => _federation.Office.PathOf(site, "state"));
@@ -67,7 +68,7 @@ public sealed class FederationTests : IAsyncDisposable
                 File.WriteAllText(file, File.ReadAllText(file).Replace(said, other, StringComparison.Ordinal));
             await _federation.StartAsync(file);
         }
-        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
         Assert.That(ended.Reason, Does.Contain("paris").And.Contain("FA-2073").And.Contain("data check"));
     }
 
@@ -96,7 +97,7 @@ public sealed class FederationTests : IAsyncDisposable
         await Ended();
 
         await federation.StopAsync("rome");
-        while ((await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(10)))
+        while ((await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(10)))
             .Hospitals.Any(one => $"{one.Hospital}" == "rome" && one.IsAttached))
             await Task.Yield();
         Assert.That((await Submit(second)).Notice,
@@ -105,12 +106,12 @@ public sealed class FederationTests : IAsyncDisposable
         await federation.StartHospital("rome", Rule);
         await Ended();
 
-        Task<JobScheduler.Accepted> Submit(string job) => hub.Scheduler.Ask<JobScheduler.Accepted>(
-            new JobScheduler.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
+        Task<Scheduling.Accepted> Submit(string job) => hub.Scheduler.Ask<Scheduling.Accepted>(
+            new Scheduling.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
 
         async Task Ended()
         {
-            var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+            var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
             Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         }
     }
@@ -124,7 +125,7 @@ public sealed class FederationTests : IAsyncDisposable
 
         var hub = await _federation.StartHub("job = small.conf");
 
-        var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(10));
+        var view = await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(10));
         Assert.That(view.Jobs, Is.Empty);
     }
 
@@ -162,11 +163,11 @@ public sealed class FederationTests : IAsyncDisposable
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital);
 
-        var submit = new JobScheduler.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false);
-        await hub.Scheduler.Ask<JobScheduler.Accepted>(submit, TimeSpan.FromSeconds(60));
+        var submit = new Scheduling.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false);
+        await hub.Scheduler.Ask<Scheduling.Accepted>(submit, TimeSpan.FromSeconds(60));
 
         async Task<string> Jobs() => string.Concat(
-            (await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromSeconds(60))).Jobs);
+            (await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(60))).Jobs);
         Assert.That(Jobs, Does.Contain("job small, which has not ended yet").After(60_000, 200));
     }
 
@@ -178,11 +179,11 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHub("job = small.conf");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
 
-        var submit = new JobScheduler.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false);
-        await hub.Scheduler.Ask<JobScheduler.Accepted>(submit, TimeSpan.FromSeconds(10));
-        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+        var submit = new Scheduling.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false);
+        await hub.Scheduler.Ask<Scheduling.Accepted>(submit, TimeSpan.FromSeconds(10));
+        await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
 
         var whole = _federation.WriteJob("whole", "training.rounds = 5");
         Assert.That(_federation.ResultOf("further"), Is.EqualTo(await SmallFederation.Simulated(whole)));
@@ -197,7 +198,7 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHub("job = small.conf");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
         await _federation.StopAsync("hub");
         SqliteConnection.ClearAllPools();
         var (database, copy) =
@@ -216,9 +217,9 @@ public sealed class FederationTests : IAsyncDisposable
 
         async Task<string> Train(string job, JobStage stage)
         {
-            await hub.Scheduler.Ask<JobScheduler.Accepted>(
-                new JobScheduler.Submit(await File.ReadAllTextAsync(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
-            var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+            await hub.Scheduler.Ask<Scheduling.Accepted>(
+                new Scheduling.Submit(await File.ReadAllTextAsync(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
+            var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
             Assert.That(ended.Stage, Is.EqualTo(stage), ended.Reason);
             return ended.Reason;
         }
@@ -233,8 +234,8 @@ public sealed class FederationTests : IAsyncDisposable
         var further = _federation.WriteJob("further", keys);
         var hub = await _federation.StartHub("job = small.conf");
 
-        var refused = await hub.Scheduler.Ask<JobScheduler.Refused>(
-            new JobScheduler.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false),
+        var refused = await hub.Scheduler.Ask<Scheduling.Refused>(
+            new Scheduling.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false),
             TimeSpan.FromSeconds(10));
 
         Assert.That(refused.Faults.Select(fault => fault.Number), Is.EqualTo(new[] { FaultNumber.NoModelToStartFrom }));
@@ -251,10 +252,10 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHub("job = small.conf");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital, heldOut: "nr % 2 = 0");
-        await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
 
         var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(
-            new JobScheduler.Ask("small", new JobProtocol.RecordsWanted()), TimeSpan.FromSeconds(10));
+            new Scheduling.Ask("small", new JobProtocol.RecordsWanted()), TimeSpan.FromSeconds(10));
 
         var kept = SmallFederation.Hospitals
             .SelectMany(hospital => SmallFederation.Rows(hospital).Where((_, row) => row % 2 == 0)).ToArray();
@@ -371,7 +372,7 @@ public sealed class FederationTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, Node hub)
     {
-        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf(Path.GetFileNameWithoutExtension(job)),

@@ -7,6 +7,7 @@ using FedActors.Actors.Operations;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 using FedActors.Roles;
 using FedActors.Simulation.Rehearsals;
@@ -53,7 +54,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
             await _federation.StartHospital(hospital, section);
             hospitals.Add(Locate(port));
         }
-        var ended = await node.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(120));
+        var ended = await node.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
 
         foreach (var at in hospitals.Append(hub))
@@ -122,7 +123,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
 
         Assert.That(Reasons, Does.Contain(Advice).After(60_000, 100));
         await hubKnows;
-        var view = await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), TimeSpan.FromMinutes(1));
+        var view = await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromMinutes(1));
         Assert.That(view.Hospitals.Single(one => $"{one.Hospital}" == "bonn").OtherKit, Does.Contain(Advice));
         var findings = await new Doctor(TimeProvider.System, FedActors.Data.HospitalTrainers.Load)
             .ExamineAsync(office.PathOf("bonn", "node.conf"));

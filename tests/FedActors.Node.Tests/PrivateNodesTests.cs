@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Actor;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
+using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
@@ -81,7 +82,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That((await ViewJob(hub)).Job.Prepared!.Patients, Is.EqualTo(24));
 
         var given = SmallFederation.JobText("given", "secure-aggregation { enabled = on }");
-        await hub.Scheduler.Ask<JobScheduler.Accepted>(new JobScheduler.Submit(given, "given", false), Deadline);
+        await hub.Scheduler.Ask<Scheduling.Accepted>(new Scheduling.Submit(given, "given", false), Deadline);
 
         Assert.That((await EndOf(hub)).Reason, Does.StartWith("its model is").And.EqualTo(counted.Reason));
     }
@@ -157,11 +158,11 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         }
     }
 
-    private static Task<JobScheduler.Ended> EndOf(Node hub) =>
-        hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Deadline);
+    private static Task<Scheduling.Ended> EndOf(Node hub) =>
+        hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Deadline);
 
-    private static async Task<JobScheduler.JobView> ViewJob(Node hub) =>
-        (await hub.Scheduler.Ask<JobScheduler.View>(new JobScheduler.ViewWanted(), Deadline)).Jobs.Single();
+    private static async Task<Scheduling.JobView> ViewJob(Node hub) =>
+        (await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), Deadline)).Jobs.Single();
 
     private Task<Node> StartHub(string keys)
     {

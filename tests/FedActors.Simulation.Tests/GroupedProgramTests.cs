@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using FedActors.Actors.Operations;
+using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 
@@ -103,7 +104,7 @@ public sealed class GroupedProgramTests
                 + $"\ntrainers.tiny {{ command = [{Python}, train.py], start = start.safetensors, "
                 + $"sha256 = [\"{ProgramHash.Compute("train.py", Script)}\"] }}");
         }
-        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(120));
+        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(Stopwatch.GetElapsedTime(since), Is.GreaterThan(TimeSpan.FromSeconds(groups.Length > 0 ? 8 : 0)));
         foreach (var hospital in SmallFederation.Hospitals)

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using Akka.Actor;
 using FedActors.Actors.Operations;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
@@ -95,7 +96,7 @@ public sealed class KnownStepsTests
                 + $"sha256 = [\"{ProgramHash.Compute("train.py", Script)}\"] }}");
         }
 
-        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromMinutes(2));
+        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromMinutes(2));
         await RunAsync(stepOfTemperature: "1");
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);

@@ -6,6 +6,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -103,7 +104,7 @@ public sealed class OwnAnalysisTests : ActorTest
 
     private object Offer(State state, HospitalId[] cohort)
     {
-        var cache = new ModelCache();
+        var cache = new ModelCaches();
         cache.Add(state.Findings);
         var security = ThrowawayConsortium.Of([.. Five]).SecurityOf(Five[0], new MemorySpool());
         var site = new HospitalSite(Five[0], WithAges([20, 90]), security) { Analyses = job => new OlderThanMean(job) };

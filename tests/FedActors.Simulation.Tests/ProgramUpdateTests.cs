@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using FedActors.Actors.Operations;
+using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Simulation.Rehearsals;
@@ -61,7 +62,7 @@ public sealed class ProgramUpdateTests
         }
     }
 
-    private static async Task<JobScheduler.Ended> RunAsync(SmallFederation federation, IActorRef scheduler, int port)
+    private static async Task<Scheduling.Ended> RunAsync(SmallFederation federation, IActorRef scheduler, int port)
     {
         var job = federation.Office.PathOf("hub", "job.conf");
         File.WriteAllText(job, $$"""
@@ -76,6 +77,6 @@ public sealed class ProgramUpdateTests
         var (_, output, error) = Fedactors.RunHere("job", "submit", job, "--node", $"127.0.0.1:{port}");
         // The hospitals can refuse before the command ends.
         Assert.That(output + error, Does.Contain("is accepted").Or.Contain("was accepted and failed at once"));
-        return await scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), Patience);
+        return await scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience);
     }
 }

@@ -27,18 +27,10 @@ public static class FederationJob
     /// <exception cref="FaultException">This version can no longer read the text.</exception>
     public static JobPlan Parse(string text, string path) => Read(OpenText(text, path));
 
-    /// <summary>The problems with training the plan at these hospitals; empty if there are none.</summary>
-    public static IEnumerable<Fault> Faults(JobPlan plan, ImmutableArray<HospitalId> members, string path)
-    {
-        // The hub does not know how many patients each hospital has. A hospital above the weight cap counts as the cap.
-        var length = plan.UpdateLength;
-        return PlanCheck.Faults(plan, members.ToDictionary(member => member, _ => 1), length, path);
-    }
-
     private static JobPlan Read(JobFile file, ImmutableArray<HospitalId> members)
     {
         var plan = Read(file);
-        var faults = Faults(plan, members, file.Path).ToList();
+        var faults = PlanCheck.FindFaults(plan, members, file.Path).ToList();
         return faults.Count == 0 ? plan : throw new FaultException(faults);
     }
 

@@ -6,6 +6,7 @@ using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
+using FedActors.Core.Hub;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
@@ -49,7 +50,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
     /// <param name="Gateway">The gateway for hospitals.</param>
     /// <param name="Job">The job to train, or null.</param>
     public sealed record Settings(
-        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, JobScheduler.Submit? Job,
+        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, Scheduling.Submit? Job,
         TimeProvider Clock)
     {
         /// <inheritdoc cref="HubServices.Aggregator"/>
@@ -142,7 +143,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         {
             if (!_scheduler.IsNobody())
                 ForwardToScheduler(message);
-            else if (message is WhenLeading or JobScheduler.WhenEnded || _isLeading && !_isLate)
+            else if (message is WhenLeading or Scheduling.WhenEnded || _isLeading && !_isLate)
                 Stash.Stash();
             else
                 Sender.Tell(new NotLeading(_isLeading));
@@ -216,7 +217,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
             return;
         if (claimed.Epoch > 0)
             _log.Info("This node now leads the hub. Epoch: {Epoch}", claimed.Epoch);
-        var (identity, clock, models) = (_settings.Identity, _settings.Clock, new ModelCache());
+        var (identity, clock, models) = (_settings.Identity, _settings.Clock, new ModelCaches());
         var hospitals = new RemoteHospitals(() => identity.Roster.Hospitals, _settings.Patience, clock)
         {
             Identity = identity,

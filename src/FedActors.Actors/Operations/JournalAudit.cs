@@ -1,7 +1,7 @@
-using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Persistence;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 
@@ -11,12 +11,8 @@ namespace FedActors.Actors.Operations;
 /// Reads a job's journal again from its first event and writes nothing. The actor stops after its answer. Parent: the
 /// job scheduler. Children: none.
 /// </summary>
-internal sealed class JournalAudit : JournalingActor<FederationEvent>
+internal sealed class JournalAudit : ReceivePersistentActor
 {
-    /// <summary>Audit → requester. Every event follows from the events before it.</summary>
-    /// <param name="Links">The links of the <see cref="AuditChain"/>: index r holds the link of round r.</param>
-    public sealed record Audited(ImmutableArray<Digest> Links) : INoSerializationVerificationNeeded;
-
     private readonly List<Digest> _links = [];
     private readonly IActorRef _asker;
     private FederationState _state = FederationState.Empty;
@@ -24,10 +20,11 @@ internal sealed class JournalAudit : JournalingActor<FederationEvent>
     public JournalAudit(string journal, string id, IActorRef asker)
     {
         (JournalPluginId, PersistenceId, _asker) = (journal, id, asker);
+        Recover<FederationEvent>(Apply);
         Recover<RecoveryCompleted>(_ =>
         {
             _asker.Tell(_links.Count > 0
-                ? new Audited([.. _links])
+                ? new Scheduling.Audited([.. _links])
                 : Refused(ExitCode.NotReady, FaultNumber.NothingCommitted, "The journal has no event yet.",
                     "Try again after the job has started."));
             Context.Stop(Self);
@@ -39,22 +36,20 @@ internal sealed class JournalAudit : JournalingActor<FederationEvent>
     public static Props Props(string journal, string id, IActorRef asker) =>
         Akka.Actor.Props.Create<JournalAudit>(journal, id, asker);
 
-    protected override void Apply(FederationEvent @event)
+    private void Apply(FederationEvent @event)
     {
         _state = _state.Apply(@event);
         if (@event is FederationEvent.JobAccepted or FederationEvent.RoundCommitted)
             _links.Add(_state.Link);
     }
 
-    protected override void OnWriteRefused(string reason) => throw new InvalidOperationException(
-        "An audit writes no events.");
-
     // Akka stops the actor after this call.
     protected override void OnRecoveryFailure(Exception reason, object? message = null) => _asker.Tell(
         Refused(ExitCode.VerificationFailed, FaultNumber.JournalAltered,
-            $"Event {FailedAt(message)} was altered, or does not follow from the events before it: {reason.Message}",
+            $"Event {JournalingActor.FindFailedEvent(LastSequenceNr, message)} was altered, or does not follow from the "
+                + $"events before it: {reason.Message}",
             "Keep a copy of this database for the investigation. Then restore the last good backup."));
 
-    private JobScheduler.Refused Refused(ExitCode exitCode, FaultNumber number, string what, string fix) =>
+    private Scheduling.Refused Refused(ExitCode exitCode, FaultNumber number, string what, string fix) =>
         new(exitCode, [new Fault(number, what, $"journal of {PersistenceId}", fix)]);
 }

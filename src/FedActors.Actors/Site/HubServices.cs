@@ -1,5 +1,6 @@
 using Akka.Actor;
-using FedActors.Core.Identity;
+using FedActors.Actors.Storage;
+using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
 
@@ -13,7 +14,7 @@ namespace FedActors.Actors.Site;
 /// <param name="Evaluator">Evaluates models on held-out patients. Nobody if there is no such actor.</param>
 /// <param name="Identity">The hub's signing key and the roster. Null if no job uses secure sums.</param>
 public sealed record HubServices(
-    IHospitalDirectory Hospitals, IActorRef Blobs, ModelCache Models, TimeProvider Clock, IActorRef Evaluator,
+    IHospitalDirectory Hospitals, IActorRef Blobs, ModelCaches Models, TimeProvider Clock, IActorRef Evaluator,
     HubIdentity? Identity)
 {
     /// <summary>Builds the analysis of a job. The hospitals must have the same.</summary>
@@ -30,12 +31,19 @@ public sealed record HubServices(
     /// </summary>
     public Func<RemoteNode?> Aggregator { get; init; } = () => null;
 
-    /// <summary>
-    /// If at least this many masks must be removed from a sum of large vectors, the aggregator node removes them. Then
-    /// sending the sum there and back costs this node less than removing the masks itself. An estimate, based on 30
-    /// MB/s over the connection and 4 GB/s for removing masks.
-    /// </summary>
+    /// <summary>As <see cref="HubContext.MasksWorthMoving"/>. An estimate, based on 30 MB/s over the connection and
+    /// 4 GB/s for removing masks.</summary>
     public int MasksWorthMoving { get; init; } = 256;
+
+    /// <summary>The part that machines may read.</summary>
+    public HubContext ToContext() => new(Hospitals, Models, Identity)
+    {
+        Analyses = Analyses,
+        HasEvaluator = !Evaluator.IsNobody(),
+        CreateScratch = () => NamelessFile.Create(Folder),
+        HasAggregatorNode = () => Aggregator() is not null,
+        MasksWorthMoving = MasksWorthMoving,
+    };
 }
 
 /// <summary>Another node of the hub.</summary>
@@ -45,22 +53,4 @@ public abstract record RemoteNode(IActorRef Host, Func<bool> IsThere)
 {
     /// <summary>The actor that stands in for a session's aggregator there.</summary>
     public abstract Props AggregatorOf(HubServices hub, SupervisionProtocol.BeginSession task);
-}
-
-/// <summary>The hub's signing key and the members that it trusts.</summary>
-/// <param name="roster">Returns the current roster. A new kit changes the roster while the hub runs.</param>
-public sealed class HubIdentity(SiteKey key, Func<Roster> roster)
-{
-    public HubIdentity(SiteKey key, Roster roster) : this(key, () => roster)
-    {
-    }
-
-    public SiteKey Key => key;
-
-    public Roster Roster => roster();
-
-    /// <summary>
-    /// The same identity with a fixed roster. An attempt at a round keeps the roster that it starts with.
-    /// </summary>
-    public HubIdentity AtThisMoment() => new(key, Roster);
 }

@@ -1,10 +1,11 @@
-using System.Collections.Immutable;
 using System.Data;
 using System.Data.Common;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
+using static FedActors.Core.Hub.BlobProtocol;
 
 namespace FedActors.Actors.Storage;
 
@@ -15,50 +16,6 @@ namespace FedActors.Actors.Storage;
 /// </summary>
 public sealed class BlobStore : ReceiveActor
 {
-    /// <summary>
-    /// Requester → store. The answer is <see cref="Stored"/> once the bytes are durable, or <see cref="Failed"/>.
-    /// </summary>
-    public sealed record Put(Digest Name, ImmutableArray<byte> Bytes) : INoSerializationVerificationNeeded
-    {
-        /// <summary>Set if the bytes are a model: its job, and the earlier models to keep.</summary>
-        public ModelsOf? Models { get; init; }
-    }
-
-    /// <summary>
-    /// The models of one job. The write that stores a new model also deletes the job's models that are no longer
-    /// needed. So it also removes what a crash left behind.
-    /// </summary>
-    /// <param name="Journal">The job's journal. If another job has the same model, its bytes are kept.</param>
-    /// <param name="Needed">The earlier models to keep.</param>
-    public sealed record ModelsOf(string Journal, ImmutableArray<Digest> Needed)
-    {
-        /// <summary>The running sums of a job. A new sum replaces all earlier ones.</summary>
-        public static ModelsOf Sums(string job) => new($"sums-{job}", []);
-    }
-
-    /// <summary>Requester → store. Deletes the models that these owners no longer need, and gives the free space back
-    /// to the file system. There is no answer.</summary>
-    public sealed record Prune(ImmutableArray<ModelsOf> Owners) : INoSerializationVerificationNeeded;
-
-    public sealed record Stored(Digest Name) : INoSerializationVerificationNeeded;
-
-    /// <summary>
-    /// Requester → store. Answered by <see cref="Found"/>, <see cref="Missing"/> or <see cref="Failed"/>.
-    /// </summary>
-    public sealed record Get(Digest Name) : INoSerializationVerificationNeeded;
-
-    public sealed record Found(Digest Name, ImmutableArray<byte> Bytes) : INoSerializationVerificationNeeded;
-
-    /// <summary>The blob does not exist, or its bytes do not match its name.</summary>
-    public sealed record Missing(Digest Name) : INoSerializationVerificationNeeded;
-
-    /// <summary>Requester → store. Deletes the blob during the next <see cref="Put"/>, or when the store stops. There
-    /// is no answer.</summary>
-    public sealed record Remove(Digest Name) : INoSerializationVerificationNeeded;
-
-    /// <summary>The database could not be read or written.</summary>
-    public sealed record Failed(Digest Name, string Reason) : INoSerializationVerificationNeeded;
-
     private const int PartBytes = 1 << 20;
 
     private readonly StateDatabase _database;
@@ -69,7 +26,7 @@ public sealed class BlobStore : ReceiveActor
 
     // SQLite allows one writer at a time. A journal that finds the database busy waits 150 ms before it tries again. A
     // deletion is never urgent, so it waits until this store writes anyway.
-    private readonly HashSet<Digest> _unneeded = [];
+    private readonly HashSet<Remove> _unneeded = [];
 
     public BlobStore(StateDatabase database)
     {
@@ -91,7 +48,7 @@ public sealed class BlobStore : ReceiveActor
                 ? new Found(get.Name, ImmutableCollectionsMarshal.AsImmutableArray(bytes))
                 : new Missing(get.Name)));
         Receive<Prune>(FreeSpace);
-        Receive<Remove>(remove => _unneeded.Add(remove.Name));
+        Receive<Remove>(remove => _unneeded.Add(remove));
     }
 
     public static Props Props(StateDatabase database) =>
@@ -184,8 +141,17 @@ public sealed class BlobStore : ReceiveActor
 
     private void DeleteUnneeded(DbConnection connection)
     {
-        foreach (var name in _unneeded)
-            connection.Execute("DELETE FROM blobs WHERE sha256 = @name", ("@name", name));
+        foreach (var (journal, name) in _unneeded)
+            Delete(connection, journal, $"{name}");
+    }
+
+    // Another job may have the same bytes.
+    private static void Delete(DbConnection connection, string journal, string name)
+    {
+        connection.Execute("DELETE FROM models WHERE journal = @journal AND sha256 = @name",
+            ("@journal", journal), ("@name", name));
+        connection.Execute("DELETE FROM blobs WHERE sha256 = @name "
+            + "AND NOT EXISTS (SELECT 1 FROM models WHERE models.sha256 = blobs.sha256)", ("@name", name));
     }
 
     private void Try(Digest name, bool isWrite, Func<DbConnection, object> work)
@@ -225,11 +191,6 @@ public sealed class BlobStore : ReceiveActor
         using (var rows = command.ExecuteReader())
             kept = [.. rows.Cast<IDataRecord>().Select(row => row.GetString(0))];
         foreach (var name in kept.Except(models.Needed.Select(needed => $"{needed}")))
-        {
-            connection.Execute("DELETE FROM models WHERE journal = @journal AND sha256 = @name",
-                ("@journal", models.Journal), ("@name", name));
-            connection.Execute("DELETE FROM blobs WHERE sha256 = @name "
-                + "AND NOT EXISTS (SELECT 1 FROM models WHERE models.sha256 = blobs.sha256)", ("@name", name));
-        }
+            Delete(connection, models.Journal, name);
     }
 }

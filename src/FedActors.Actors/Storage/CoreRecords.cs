@@ -17,9 +17,12 @@ internal static class CoreRecords
     public static ImmutableArray<Line> Lines { get; } =
     [
         Message<RoundOffered>("round-offered/1",
-            "Id", "Plan", "PlanHash", "Model", "Cohort", "LastIncluded", "Ledgers", "Roster", "Findings"),
+            "Id", "Plan", "PlanHash", "Model", "Cohort", "LastIncluded", "Ledgers", "Roster", "Findings", "AsksOnly"),
+        Message<Ready>("ready/1", "Id", "Hospital"),
+        Message<Queued>("queued/1", "Id", "Hospital", "HasStarted"),
+        Message<JobClosed>("job-closed/1", "Id"),
         Message<UpdateReady>("update-ready/1", "Id", "Hospital"),
-        Message<Declined>("declined/1", "Id", "Hospital", "Reason", "Detail"),
+        Message<Declined>("declined/1", "Id", "Hospital", "Reason", "Detail", "Number"),
         Message<UploadRequested>("upload-requested/1", "Id", "FromOffset", "Credit", "Session", "Total", "File"),
         Message<UpdateChunk>("update-chunk/1", "Id", "Hospital", "Offset", "Total", "Content", "Bytes", "Ledger"),
         Message<SumPublished>("sum-published/1", "Id", "Residues", "Fetched"),

@@ -85,6 +85,13 @@ public sealed class Download
         _isIntact = new Digest(hash.GetHashAndReset()) == Name;
     }
 
+    /// <summary>Deletes the folder of a job's downloads, with a saved part if there is one.</summary>
+    public static void DeleteFolder(string folder)
+    {
+        if (Directory.Exists(folder))
+            OnDisk(() => Directory.Delete(folder, recursive: true));
+    }
+
     /// <summary>Ends the download and deletes the saved part.</summary>
     /// <returns>All bytes. Null if some are missing, or if their SHA-256 is not <see cref="Name"/>.</returns>
     public byte[]? End()

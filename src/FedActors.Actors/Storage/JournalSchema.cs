@@ -1,4 +1,5 @@
 using FedActors.Core.Evaluation;
+using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using static FedActors.Actors.Storage.RecordSchema;
@@ -18,7 +19,7 @@ internal static class JournalSchema
         Message<FederationEvent.AttemptFailed>("attempt-failed/1",
             "At", "Id", "Number", "Reason", "Dropped", "Ledgers"),
 
-        Message<SchedulerEvent.JobSubmitted>("job-submitted/1", "At", "Job", "Text"),
+        Message<SchedulerEvent.JobSubmitted>("job-submitted/1", "At", "Job", "Text", "GivenStart"),
         Message<SchedulerEvent.AbortAsked>("abort-asked/1", "At", "Job", "Reason"),
         Message<SchedulerEvent.JobPaused>("job-paused/1", "At", "Job", "Reason"),
         Message<SchedulerEvent.JobResumed>("job-resumed/1", "At", "Job"),
@@ -27,7 +28,9 @@ internal static class JournalSchema
         Message<SchedulerEvent.StartChosen>("start-chosen/1", "At", "Job", "Start"),
         Message<SchedulerEvent.JobPrepared>(
             "job-prepared/1", "At", "Job", "Meaning", "Patients", "DistinctPatients"),
-        Message<SchedulerEvent.JobEnded>("job-ended/1", "At", "Job", "Stage", "Reason", "Committed", "Result"),
+        Message<SchedulerEvent.JobEnded>("job-ended/1", "At", "Job", "Stage", "Reason", "Number", "Progress", "Result"),
+        Message<SchedulerEvent.LedgersWitnessed>("ledgers-seen/1", "At", "Ledgers"),
+        Message<SchedulerEvent.Snapshot>("scheduler-snapshot/1", "At", "Jobs", "Suspended", "Ledgers", "LastEnded"),
 
         Message<RoundEvent.Opened>("round-opened/1", "At", "Id", "PlanHash", "Model", "Cohort", "Deadline"),
         Message<RoundEvent.KeysFixed>("keys-fixed/1", "At", "Keys"),
@@ -37,18 +40,26 @@ internal static class JournalSchema
         Message<RoundEvent.Aborted>("round-aborted/1", "At", "Number", "Reason", "Dropped"),
 
         // None of these events contains a secret. A hospital only writes what it is about to send, or what is public.
-        Message<MaskingEvent.MaskedReady>("masked-ready/1", "Session", "Spec", "Sharers", "Message", "Ledgers"),
+        Message<MaskingEvent.MaskedReady>("masked-ready/1", "Session", "Spec", "Sharers", "Message", "Ledgers", "Job"),
         Message<MaskingEvent.SurvivorSetSigned>("survivor-set-signed/1", "Session", "Hospitals", "Message"),
         Message<MaskingEvent.SharesReleased>("shares-released/1", "Session", "Model", "Hospitals", "Message"),
         Message<MaskingEvent.LedgersWitnessed>("ledgers-witnessed/1", "Session", "Ledgers"),
         Message<MaskingEvent.ModelKnown>("model-known/1",
             "Session", "Training", "Round", "Model", "Parameters", "IsComputed"),
         Message<MaskingEvent.SurvivorsCleared>("survivors-cleared/1", "Session"),
+        Message<MaskingEvent.SessionsClosed>("sessions-closed/1", "Session", "Job"),
+        Message<MaskingEvent.Snapshot>("hospital-snapshot/1",
+            "Session", "Ledgers", "Models", "Parameters", "LastSurvivors", "Attempts", "Masked", "Signed", "Released"),
 
         Part<RoundRecord>(
             "Id", "Included", "Dropped", "Model", "Loss", "Metrics", "TotalWeight", "BytesUp", "BytesDown", "Duration",
             "Sum", "ByHospitals", "Shortened", "Failed", "Findings", "Step", "Iteration", "TensorsBeyond"),
-        Part<Core.Rounds.Dropout>("Hospital", "Phase", "Reason", "Detail"),
+        Part<Core.Rounds.Dropout>("Hospital", "Phase", "Reason", "Detail", "Number"),
+        Part<ScheduledJob>(
+            "Name", "Text", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "Start", "Prepared", "Result",
+            "GivenStart", "Number", "Progress"),
+        Part<JobProgress>("Committed", "Since", "PerRound"),
+        Part<MaskingEvent.LastMasked>("Training", "Round", "Attempt"),
         Part<Metrics>(
             "Auroc", "MacroAuroc", "AurocError", "Accuracy", "LogLoss", "Sensitivity", "Specificity",
             "CalibrationError", "Rmse", "RmseError", "RSquared", "RSquaredError", "CIndex", "PartialLogLoss",

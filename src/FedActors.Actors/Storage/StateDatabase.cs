@@ -144,8 +144,8 @@ public sealed class StateDatabase
         PersistenceConfig().GetConfig("akka.persistence.journal.sql").Root.AtKey(pluginId);
 
     // By default, Akka gives a journal 30 seconds and a snapshot store 20. A busy machine needs longer, and a timeout
-    // would end the job. An unreachable database reports its failure much earlier. There are no snapshots, so none are
-    // searched.
+    // would end the job. An unreachable database reports its failure much earlier. Most actors have no snapshots, so none
+    // are searched.
     internal const string Patient = """
         akka.persistence {
           snapshot-store.plugin = "akka.persistence.no-snapshot-store"
@@ -176,6 +176,12 @@ public sealed class StateDatabase
                   parallelism = 1
                 }
               }
+            }
+            {{DatabaseSnapshots.PluginId}} {
+              class = "{{typeof(DatabaseSnapshots).FullName}}, {{typeof(DatabaseSnapshots).Assembly.GetName().Name}}"
+              plugin-dispatcher = fedactors.storage-dispatcher
+              connection-string = {{quoted}}, provider-name = "{{_provider}}"
+              circuit-breaker { max-failures = 1000000, call-timeout = 5m, reset-timeout = 5s }
             }
             """)
             .WithFallback(ConfigurationFactory.ParseString(Patient));

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Site;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
@@ -140,7 +141,7 @@ public sealed class AggregatorHost : ReceiveActor
                 _task = task;
                 _log.Info("Round {RoundId}: its sum is opened here", task.Id);
                 _aggregator = Context.ActorOf(SecureAggregator.Props(new HubServices(
-                    new Relay(Self), ActorRefs.Nobody, new ModelCache(), TimeProvider.System, ActorRefs.Nobody,
+                    new Relay(Self), ActorRefs.Nobody, new ModelCaches(), TimeProvider.System, ActorRefs.Nobody,
                     _identity)));
             }
             _aggregator.Tell(message);

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Actors.Site;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -10,100 +9,119 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// The files that travel between a hub and its hospitals. The SHA-256 of a file is its name. A hospital can read the
-/// models of the last two rounds that it was offered, and the newest open sum. It can send only the update that the hub
-/// has requested from it. The <see cref="HospitalGateway"/> says what is offered and requested. Thread-safe.
+/// The files that travel between a hub and its hospitals. The SHA-256 of a file is its name. In each job, a hospital can
+/// read the models of the last two rounds that it was offered, and the newest open sum. It can send only the update
+/// that the job has requested from it. The <see cref="HospitalGateway"/> says what is offered and requested.
+/// Thread-safe.
 /// </summary>
 public sealed class HospitalFiles
 {
-    private readonly ConcurrentDictionary<HospitalId, (Digest[] Newest, Digest[] Before)> _offered = new();
-    private readonly ConcurrentDictionary<HospitalId, RequestedFile> _requested = new();
-    private readonly ConcurrentDictionary<HospitalId, long> _sumSent = new();   // the farthest byte of the open sum
-    private volatile ModelCache? _models;
-    private volatile OpenSum? _sum;
+    private readonly ConcurrentDictionary<string, JobFiles> _jobs = new();
+    private volatile ModelCaches? _models;
+
+    // A job ends as soon as enough hospitals have its last sum. The others may still be downloading it.
+    private volatile OpenSum? _lastSum;
 
     /// <summary>Whether this node leads the hub.</summary>
     public bool IsOpen => _models is not null;
 
-    /// <summary>How far the hospitals have downloaded the open sum, in bytes. Repeated bytes do not count.</summary>
-    public long SumBytesSent => _sumSent.Values.Sum();
+    /// <summary>How far the hospitals have downloaded a job's open sum, in bytes. Repeated bytes do not count.</summary>
+    public long CountSumBytesSent(string job) => _jobs.GetValueOrDefault(job)?.Sum?.Sent.Values.Sum() ?? 0;
 
     /// <summary>This node leads the hub from now on.</summary>
-    public void Open(ModelCache models) => _models = models;
+    public void Open(ModelCaches models) => _models = models;
 
     /// <summary>This node does not lead the hub. No file can be read or sent.</summary>
     public void Close()
     {
-        (_models, _sum) = (null, null);
-        _offered.Clear();
-        foreach (var hospital in _requested.Keys)
-            Forget(hospital);
+        _models = null;
+        foreach (var job in _jobs.Keys)
+            CloseJob(job);
+        _lastSum = null;
     }
 
-    /// <summary>Lets a hospital read the files of a state, and those that it was offered before.</summary>
-    public void Offer(HospitalId hospital, params Digest[] files) => _offered.AddOrUpdate(
+    /// <summary>Ends the transfers of a job that has ended or pauses.</summary>
+    public void CloseJob(string job)
+    {
+        if (!_jobs.TryRemove(job, out var files))
+            return;
+        _lastSum = files.Sum ?? _lastSum;
+        foreach (var file in files.Requested.Values)
+            file.End();
+    }
+
+    /// <summary>Lets a hospital read the files of a state, and those that the job offered before.</summary>
+    public void Offer(string job, HospitalId hospital, params Digest[] files) => OpenJob(job).Offered.AddOrUpdate(
         hospital, (files, files), (_, last) => last.Newest.SequenceEqual(files) ? last : (files, last.Newest));
 
-    /// <summary>
-    /// Offers an open sum to a hospital. It replaces the sum of any other round. Only for the gateway.
-    /// </summary>
+    /// <summary>Offers an open sum to a hospital. It replaces the job's earlier sum. Only for the gateway.</summary>
     /// <returns>The message without the sum's bytes.</returns>
     public RoundProtocol.SumPublished Publish(HospitalId hospital, RoundProtocol.SumPublished sum)
     {
+        var job = OpenJob(sum.Id.Job);
         // All hospitals get the same message. Its bytes are hashed once and stored once.
-        var known = _sum is { } last && last.Residues == sum.Residues
-            ? last
-            : new OpenSum(sum.Id, Digest.Of(sum.Residues.AsSpan()), sum.Residues, []);
-        if (known.Hospitals.IsEmpty)
-            _sumSent.Clear();
-        _sum = known with { Hospitals = known.Hospitals.Add(hospital) };
-        return sum with { Residues = [], Fetched = known.Hash };
+        if (job.Sum?.Residues != sum.Residues)
+            job.Sum = new OpenSum(sum.Id, Digest.Of(sum.Residues.AsSpan()), sum.Residues);
+        job.Sum.Sent.TryAdd(hospital, 0);
+        return sum with { Residues = [], Fetched = job.Sum.Hash };
     }
 
     /// <summary>The bytes of a file; null if this hospital may not read it.</summary>
     public ImmutableArray<byte>? Find(HospitalId hospital, Digest name)
     {
-        if (_sum is { } sum && sum.Hash == name && sum.Hospitals.Contains(hospital))
+        if (FindSums(hospital, name).FirstOrDefault() is { } sum)
             return sum.Residues;
-        if (_models is not { } models || !_offered.TryGetValue(hospital, out var last))
-            return null;
-        // Offered findings can name the weights of an earlier round.
-        var isOffered = last.Newest.Concat(last.Before)
-            .Any(file => file == name || models.FindFindings(file)?.KeptModel == name);
-        return isOffered ? models.FindBytes(name) : null;
+        foreach (var (job, files) in _jobs)
+        {
+            if (_models?.Find(job) is not { } models || !files.Offered.TryGetValue(hospital, out var last))
+                continue;
+            // Offered findings can name the weights of an earlier round.
+            var isOffered = last.Newest.Concat(last.Before)
+                .Any(file => file == name || models.FindFindings(file)?.KeptModel == name);
+            if (isOffered && models.FindBytes(name) is { } bytes)
+                return bytes;
+        }
+        return null;
     }
 
     /// <summary>Notes that a hospital got a file up to this byte.</summary>
     public void NoteSent(HospitalId hospital, Digest name, long end)
     {
-        if (_sum?.Hash == name)
-            _sumSent.AddOrUpdate(hospital, end, (_, farthest) => Math.Max(farthest, end));
+        foreach (var sum in FindSums(hospital, name))
+            sum.Sent.AddOrUpdate(hospital, end, (_, farthest) => Math.Max(farthest, end));
     }
 
     /// <summary>An aggregator requests the next bytes of a hospital's update.</summary>
     /// <returns>Whether the hospital must be told. False if it is already sending these bytes.</returns>
     public bool Request(HospitalId hospital, RoundProtocol.UploadRequested request, IActorRef aggregator)
     {
+        var job = OpenJob(request.Id.Job);
         // The next sum is being collected, and needs the memory of the last one.
-        if (_sum is { Residues.Length: > RoundProtocol.LargeBytes } sum && sum.Id != request.Id)
-            _sum = null;
-        if (_requested.TryGetValue(hospital, out var known) && known.TryContinue(request, aggregator))
+        if (job.Sum is { Residues.Length: > RoundProtocol.LargeBytes } sum && sum.Id != request.Id)
+            job.Sum = null;
+        if (request.Total > RoundProtocol.LargeBytes)
+            _lastSum = null;
+        if (job.Requested.TryGetValue(hospital, out var known) && known.TryContinue(request, aggregator))
             return false;
         known?.End();
-        _requested[hospital] = new RequestedFile(hospital, request, aggregator);
+        job.Requested[hospital] = new RequestedFile(hospital, request, aggregator);
         return true;
     }
 
-    /// <summary>Ends a transfer from this hospital, if there is one.</summary>
+    /// <summary>Ends all transfers from this hospital.</summary>
     public void Forget(HospitalId hospital)
     {
-        if (_requested.TryRemove(hospital, out var file))
-            file.End();
+        foreach (var job in _jobs.Values)
+        {
+            if (job.Requested.TryRemove(hospital, out var file))
+                file.End();
+        }
     }
 
     /// <summary>
     /// Passes a hospital's bytes on to the aggregator that requested them, as fast as the aggregator takes them.
     /// </summary>
+    /// <param name="name">As <see cref="NameUpload"/> says.</param>
     /// <param name="from">The first byte that the hospital is about to send.</param>
     /// <param name="body">The bytes from there to the end of the file.</param>
     /// <returns>Null if the whole file has arrived, or the byte from which the hospital must send instead. −1 if the
@@ -111,13 +129,39 @@ public sealed class HospitalFiles
     /// <exception cref="IOException">The connection failed. The hospital can continue from the first missing
     /// byte.</exception>
     public async Task<long?> TakeAsync(
-        HospitalId hospital, Digest name, long from, Stream body, CancellationToken stop) =>
-        _requested.TryGetValue(hospital, out var file) && file.Name == name
-            ? await file.TakeAsync(from, body, stop)
-            : -1;
+        HospitalId hospital, Digest name, long from, Stream body, CancellationToken stop)
+    {
+        var file = _jobs.Values.Select(job => job.Requested.GetValueOrDefault(hospital))
+            .FirstOrDefault(file => file?.Name == name);
+        return file is null ? -1 : await file.TakeAsync(from, body, stop);
+    }
 
-    private sealed record OpenSum(
-        RoundId Id, Digest Hash, ImmutableArray<byte> Residues, ImmutableHashSet<HospitalId> Hospitals);
+    /// <summary>The name under which a hospital sends a requested update. It differs from job to job, because two jobs
+    /// with plain sums can have the same update.</summary>
+    public static Digest NameUpload(RoundProtocol.UploadRequested request) => request.Session is null
+        ? new CanonicalWriter("FA/upload/v1").Text(request.Id.Job).Digest(request.File!.Value).Seal()
+        : request.File!.Value;
+
+    private JobFiles OpenJob(string job) => _jobs.GetOrAdd(job, _ => new JobFiles());
+
+    private IEnumerable<OpenSum> FindSums(HospitalId hospital, Digest name) =>
+        _jobs.Select(job => job.Value.Sum).Append(_lastSum).OfType<OpenSum>()
+            .Where(sum => sum.Hash == name && sum.Sent.ContainsKey(hospital));
+
+    private sealed class JobFiles
+    {
+        public ConcurrentDictionary<HospitalId, (Digest[] Newest, Digest[] Before)> Offered { get; } = new();
+
+        public ConcurrentDictionary<HospitalId, RequestedFile> Requested { get; } = new();
+
+        public OpenSum? Sum { get; set; }
+    }
+
+    private sealed record OpenSum(RoundId Id, Digest Hash, ImmutableArray<byte> Residues)
+    {
+        /// <summary>For each hospital that may read the sum: the farthest byte that it got.</summary>
+        public ConcurrentDictionary<HospitalId, long> Sent { get; } = new();
+    }
 
     /// <summary>An update that an aggregator has requested, and how much of it has arrived.</summary>
     private sealed class RequestedFile(HospitalId hospital, RoundProtocol.UploadRequested first, IActorRef aggregator)
@@ -129,7 +173,7 @@ public sealed class HospitalFiles
         private TaskCompletionSource? _more;
         private CancellationTokenSource? _transfer;
 
-        public Digest Name => first.File!.Value;
+        public Digest Name { get; } = NameUpload(first);
 
         /// <summary>Grants more bytes. False if the request is not the continuation of this transfer.</summary>
         public bool TryContinue(RoundProtocol.UploadRequested next, IActorRef requester)
@@ -175,7 +219,7 @@ public sealed class HospitalFiles
                         _more = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                     aggregator.Tell(first.Session is { } session
                         ? new MaskedChunk(session, hospital, (int)(offset / ChunkSize), bytes)
-                        : new RoundProtocol.UpdateChunk(first.Id, hospital, offset, total, Name, bytes));
+                        : new RoundProtocol.UpdateChunk(first.Id, hospital, offset, total, first.File!.Value, bytes));
                 }
                 offset += length;
             }

@@ -4,6 +4,7 @@ using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 
@@ -25,7 +26,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     /// answers every question with <see cref="SessionProtocol.NotLeading"/>.</summary>
     /// <param name="Nonce">Random, new for each lead.</param>
     /// <param name="Epoch">The number of the lead.</param>
-    public sealed record Open(RemoteHospitals Hospitals, ModelCache Models, Digest Nonce, long Epoch)
+    public sealed record Open(RemoteHospitals Hospitals, ModelCaches Models, Digest Nonce, long Epoch)
         : INoSerializationVerificationNeeded;
 
     /// <summary>Hub → gateway. This node no longer leads the hub. The answer is <see cref="Closed"/>.</summary>
@@ -51,8 +52,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     /// <summary>The log gets at most this many lines a minute about the sessions and the kit of one hospital.</summary>
     public const int LinesPerMinute = 30;
 
-    // The hub forgets the oldest messages to a hospital that stays away.
-    private const int OutboxLimit = 256;
+    // The hub forgets the oldest messages to a hospital that stays away. Each running job has a few.
+    private const int OutboxLimit = 32 * SchedulerMachine.MostRunning;
 
     private static readonly TimeSpan Rhythm = TimeSpan.FromSeconds(1);
 
@@ -120,7 +121,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         {
             Log(_errors, LogLevel.ErrorLevel, "{Number}: the hub cannot handle {Message} {Hospital}: {Place}",
                 FaultNumber.Unexpected.Code(), message.GetType().Name,
-                $"{(message as SessionProtocol.IQuestion)?.Hospital}", Unforeseen.PlaceOf(e));
+                $"{(message as SessionProtocol.IQuestion)?.Hospital}", UnexpectedError.Locate(e));
             return true;
         }
     }
@@ -289,10 +290,13 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         switch (message)
         {
             case RoundProtocol.RoundOffered offer:
-                _files.Offer(hospital, offer.Model, offer.Findings);
+                _files.Offer(offer.Id.Job, hospital, offer.Model, offer.Findings);
                 break;
             case RoundProtocol.SumPublished { Residues.Length: > RoundProtocol.ChunkBytes } sum:
                 message = _files.Publish(hospital, sum);
+                break;
+            case RoundProtocol.JobClosed closed:
+                _files.CloseJob(closed.Id.Job);
                 break;
             case RoundProtocol.UploadRequested request when !_files.Request(hospital, request, asker):
                 return;

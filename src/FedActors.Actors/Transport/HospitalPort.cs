@@ -256,7 +256,7 @@ public sealed class HospitalPort : IAsyncDisposable
         catch (Exception e)
         {
             _log.Error("{Number}: an unexpected error ended a {Method} request of {Hospital}: {Place}",
-                FaultNumber.Unexpected.Code(), context.Request.Method, member.Hospital, Unforeseen.PlaceOf(e));
+                FaultNumber.Unexpected.Code(), context.Request.Method, member.Hospital, UnexpectedError.Locate(e));
             if (context.Response.HasStarted)
                 context.Abort();
             else

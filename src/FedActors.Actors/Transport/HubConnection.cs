@@ -7,6 +7,7 @@ using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
+using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Transport;
 
@@ -82,7 +83,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private DateTimeOffset _marked;
 
     /// <param name="downloads">The folder for an unfinished <see cref="Download"/>.</param>
-    public HubConnection(Settings settings, IActorRef agent, ModelCache models, string downloads)
+    public HubConnection(Settings settings, IActorRef agent, ModelCaches models, string downloads)
     {
         (_settings, _inboxProps) = (settings, Akka.Actor.Props.Create<HubInbox>(settings, agent, models, downloads));
         _inbox = Context.ActorOf(_inboxProps);
@@ -104,7 +105,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(Settings settings, IActorRef agent, ModelCache models, string downloads) =>
+    public static Props Props(Settings settings, IActorRef agent, ModelCaches models, string downloads) =>
         Akka.Actor.Props.Create<HubConnection>(settings, agent, models, downloads);
 
     protected override void PreStart() => Connect();

@@ -1,296 +1,112 @@
-using System.Runtime.InteropServices;
 using Akka.Actor;
-using Akka.Event;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// Passes the hub's messages to a hospital's agent, and moves their files. It fetches a model before it passes on the
-/// offer that needs the model. It is replaced when the hub restarts. Parent: the <see cref="HubConnection"/>.
-/// Children: a relay for each of the hub's actors that asked something.
+/// Passes the hub's messages to a hospital's agent, and the agent's answers to the connection. The messages of each job
+/// go through that job's <see cref="JobInbox"/>, so one job's download delays no other job. The inbox is replaced when
+/// the hub restarts. Parent: the <see cref="HubConnection"/>. Children: a <see cref="JobInbox"/> for each job.
 /// </summary>
 internal sealed class HubInbox : ReceiveActor
 {
-    /// <summary>Connection ↔ inbox. A message of the hub, or the agent's answer.</summary>
+    /// <summary>Connection → inbox: a message of the hub. Inbox → connection: the agent's answer.</summary>
     /// <param name="Conversation">Stands for the hub's actor that asked.</param>
-    public sealed record Letter(long Conversation, IWireMessage Message) : INoSerializationVerificationNeeded;
+    public sealed record Letter(long Conversation, IWireMessage Message);
 
-    private const int Relays = 64;
+    /// <summary>Job's inbox → inbox. The job is closed, and the job's inbox has nothing left to do.</summary>
+    /// <param name="Letters">How many letters the job's inbox has got.</param>
+    public sealed record Drained(string Job, long Letters);
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private sealed record Answer(Letter Letter);
 
-    // If the agent has not computed the next model by then, the hospital downloads it.
-    private static readonly TimeSpan LongestComputation = TimeSpan.FromMinutes(5);
+    // The hub's word that a job is closed can get lost.
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromDays(1);
 
-    /// <param name="Result">A part of a state, or a message with its sum. Null if the file did not arrive.</param>
-    private sealed record Fetched(CancellationTokenSource Fetch, object? Result, Exception? Failure)
-        : INoSerializationVerificationNeeded;
-
-    private sealed record KeptWeights(GlobalModel Model);
-
-    private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly IActorRef _connection = Context.Parent;
     private readonly HubConnection.Settings _settings;
     private readonly IActorRef _agent;
-    private readonly ModelCache _models;
+    private readonly ModelCaches _models;
     private readonly string _downloads;
-    private readonly Dictionary<long, IActorRef> _relays = [];
-    private readonly Queue<Letter> _waiting = new();
-    private CancellationTokenSource? _fetch;
-    private CancellationTokenSource? _upload;
-    private bool _mayBeComputing;                                               // the agent got a sum
-    private bool _isAwaitingAgent;
+    private readonly Dictionary<string, OpenJob> _jobs = [];
 
-    /// <param name="downloads">The folder for an unfinished <see cref="Download"/>.</param>
-    public HubInbox(HubConnection.Settings settings, IActorRef agent, ModelCache models, string downloads)
+    /// <param name="downloads">The folder for unfinished downloads.</param>
+    public HubInbox(HubConnection.Settings settings, IActorRef agent, ModelCaches models, string downloads)
     {
         (_settings, _agent, _models, _downloads) = (settings, agent, models, downloads);
-        Receive<Letter>(letter =>
+        foreach (var job in models.Jobs)
+            Open(job);
+        Receive<Letter>(Route);
+        Receive<Answer>(answer => Context.Parent.Tell(answer.Letter));
+        Receive<Drained>(drained =>
         {
-            _waiting.Enqueue(letter);
-            PassOn();
-        });
-        Receive<Fetched>(OnFetched);
-        Receive<NextStateAwaited>(_ =>
-        {
-            _isAwaitingAgent = false;
-            PassOn();
+            if (_jobs.GetValueOrDefault(drained.Job)?.Letters == drained.Letters)
+                Close(drained.Job);
         });
     }
 
-    protected override void PostStop()
-    {
-        _fetch?.Cancel();
-        _upload?.Cancel();
-    }
+    /// <summary>The sender that the agent sees for a letter. Answers to it go back into the same conversation.</summary>
+    public static IActorRef CreateRelay(IActorRef inbox, long conversation) => new Relay(inbox, conversation);
 
-    // Passes messages on in their order. A model or a sum must be here first.
-    private void PassOn()
+    // Only the messages of a round need files. Those of a secure session name no job, and follow the agent's answers.
+    private void Route(Letter letter)
     {
-        if (_waiting.TryPeek(out var first) && IsOver(first.Message))
-            _fetch?.Cancel();
-        while (_fetch is null && !_isAwaitingAgent && _waiting.TryPeek(out var next))
+        if (letter.Message is not RoundProtocol.IRoundMessage { Id.Job: var name })
         {
-            if (next.Message is RoundProtocol.RoundOffered offered)
-                _models.AddIfComputed(offered);
-            switch (next.Message)
-            {
-                case RoundProtocol.RoundOffered offer when !HasState(offer):
-                    if (IsOver(offer))
-                        break;
-                    if (_mayBeComputing)
-                        AwaitAgent();
-                    else
-                        FetchMissingPart(offer);
-                    return;
-                case RoundProtocol.SumPublished { Fetched: { } name } sum:
-                    _mayBeComputing = true;
-                    BeginFetch(name, $"the sum of {sum.Id}", bytes =>
-                        sum with { Residues = ImmutableCollectionsMarshal.AsImmutableArray(bytes), Fetched = null });
-                    return;
-                case RoundProtocol.SumPublished:
-                    _mayBeComputing = true;
-                    _agent.Tell(next.Message, RelayOf(next.Conversation));
-                    break;
-                case RoundProtocol.UploadRequested { File: { } file, Total: { } total } request:
-                    BeginUpload(request, file, total, next.Conversation);
-                    break;
-                default:
-                    _agent.Tell(next.Message, RelayOf(next.Conversation));
-                    break;
-            }
-            _waiting.Dequeue();
-        }
-    }
-
-    // The hub may open the next round while the agent still computes its model. Waiting saves the download.
-    private void AwaitAgent()
-    {
-        _mayBeComputing = false;
-        _isAwaitingAgent = true;
-        var awaited = new NextStateAwaited();
-        _agent.Ask<NextStateAwaited>(awaited, LongestComputation).PipeTo(Self, failure: _ => awaited);
-    }
-
-    private bool HasState(RoundProtocol.RoundOffered offer) =>
-        _models.TryGet(offer.Model, out _) && _models.FindFindings(offer.Findings) is not null
-        && _models.TryGet(_models.FindKeptHash(offer), out _);
-
-    private void FetchMissingPart(RoundProtocol.RoundOffered offer)
-    {
-        var kept = _models.FindKeptHash(offer);
-        if (!_models.TryGet(offer.Model, out _))
-            BeginFetch(offer.Model, $"the model of {offer.Id}", bytes => GlobalModel.Unread(bytes, offer.Model));
-        else if (_models.FindFindings(offer.Findings) is null)
-            BeginFetch(offer.Findings, $"the findings of {offer.Id}", bytes => ParseFindings(offer, bytes));
-        else
-            BeginFetch(kept, "the best model so far", bytes => new KeptWeights(GlobalModel.Unread(bytes, kept)));
-    }
-
-    // Findings with another hash than the offer's would be downloaded again and again.
-    private static Findings ParseFindings(RoundProtocol.RoundOffered offer, byte[] bytes)
-    {
-        var findings = Findings.Parse(bytes);
-        if (findings.Hash != offer.Findings)
-            throw new InvalidDataException("The findings are malformed.");
-        return findings;
-    }
-
-    private TransferProgress LogProgress(string activity) =>
-        new(activity, line => _log.Info("{Progress}", line), _settings.Clock);
-
-    // The model of a round that is over would only delay the next round.
-    private bool IsOver(IWireMessage message) => message is RoundProtocol.RoundOffered { Id: var id }
-        && _waiting.Any(later => later.Message is RoundProtocol.RoundClosed closed && closed.Id == id
-            || later.Message is RoundProtocol.RoundOffered next && next.Id != id);
-
-    private void BeginFetch(Digest name, string what, Func<byte[], object> complete)
-    {
-        var fetch = _fetch = new CancellationTokenSource();
-        Task.Run(async () =>
-        {
-            var progress = LogProgress($"Downloading {what}");
-            var file = new Download(_downloads, name, _settings.Clock) { Progress = progress };
-            try
-            {
-                await _settings.Hub.FetchAsync(file, fetch.Token);
-            }
-            catch (Exception e) when (e is HubException { IsFinal: true } or InvalidDataException)
-            {
-                // A hub that has just restarted offers no file yet. Its new session then cancels this wait, and the
-                // download continues with its new offer.
-                if (e is HubException { Fault.Number: FaultNumber.FileNotOffered })
-                    await Task.Delay(Patience, _settings.Clock, fetch.Token);
-                file.End();
-                throw;
-            }
-            return complete(file.End() ?? throw new InvalidDataException("The file arrived damaged."));
-        }).PipeTo(Self,
-            success: result => new Fetched(fetch, result, null), failure: e => new Fetched(fetch, null, e));
-    }
-
-    // Without its model, the agent declines the offer. Without a sum, it later asks other hospitals for the next model.
-    private void OnFetched(Fetched fetched)
-    {
-        if (fetched.Fetch != _fetch)
-            return;
-        _fetch = null;
-        var isOver = fetched.Failure is not null && fetched.Fetch.IsCancellationRequested;
-        if (fetched.Failure is not null && !isOver)
-            _log.Error("A file of the hub cannot be fetched: {Reason}", fetched.Failure.Message);
-        // The offer still waits, because another part of its state may be missing too.
-        if (TryAddPart(fetched.Result))
-        {
-            PassOn();
+            _agent.Tell(letter.Message, CreateRelay(Self, letter.Conversation));
             return;
         }
-        var (conversation, waiting) = _waiting.Dequeue();
-        if (!isOver && (waiting is RoundProtocol.RoundOffered ? waiting : fetched.Result) is { } message)
-            _agent.Tell(message, RelayOf(conversation));
-        PassOn();
+        if (!_jobs.TryGetValue(name, out var job))
+        {
+            CloseSilentJobs();
+            job = Open(name);
+        }
+        _jobs[name] = job with { Letters = job.Letters + 1, LastHeard = _settings.Clock.GetUtcNow() };
+        job.Inbox.Tell(letter);
     }
 
-    private bool TryAddPart(object? part)
+    private OpenJob Open(string job)
     {
-        switch (part)
+        var props = Props.Create<JobInbox>(job, _settings, _agent, _models.Open(job), NameFolder(job));
+        return _jobs[job] = new OpenJob(Context.ActorOf(props), 0, _settings.Clock.GetUtcNow());
+    }
+
+    // The hub chooses the job's name, so the name is no safe path.
+    private string NameFolder(string job) =>
+        Path.Combine(_downloads, Digest.Of(System.Text.Encoding.UTF8.GetBytes(job)).ToString()[..16]);
+
+    private void CloseSilentJobs()
+    {
+        var now = _settings.Clock.GetUtcNow();
+        foreach (var (name, job) in _jobs.OrderBy(pair => pair.Value.LastHeard).ToArray())
         {
-            case GlobalModel model:
-                _models.Add(model);
-                return true;
-            case KeptWeights kept:
-                _models.Keep(kept.Model);
-                return true;
-            case Findings findings:
-                _models.Add(findings);
-                return true;
-            default:
-                return false;
+            if (now - job.LastHeard > LongestSilence || _jobs.Count >= Core.Hospital.HospitalMachine.MostJobs)
+                Close(name);
         }
     }
 
-    // The hub's last request counts, because the hub knows which bytes it has.
-    private void BeginUpload(RoundProtocol.UploadRequested request, Digest file, long total, long conversation)
+    private void Close(string name)
     {
-        _upload?.Cancel();
-        var upload = _upload = new CancellationTokenSource();
-        var progress = LogProgress($"Uploading the update of {request.Id}");
-        Task.Run(async () =>
-        {
-            try
-            {
-                await _settings.Hub.SendAsync(file, request.FromOffset, total, ReportPieceAt, upload.Token);
-            }
-            catch (OperationCanceledException) when (upload.IsCancellationRequested)
-            {
-                // The hub has requested another file, or requested this one again.
-            }
-            catch (HubException trouble)
-            {
-                _log.Warning("The update of {RoundId} did not reach the hub: {Fault}", request.Id, trouble.Fault);
-            }
-        });
-
-        async Task<ByteString> ReportPieceAt(long offset, CancellationToken stop)
-        {
-            var piece = await PieceAt(offset, stop);
-            progress.Report(offset + piece.Length, total);
-            return piece;
-        }
-
-        async Task<ByteString> PieceAt(long offset, CancellationToken stop)
-        {
-            try
-            {
-                return await _agent.Ask<IFromHospital>(
-                    request with { FromOffset = offset, Credit = 1 }, Patience, stop) switch
-                {
-                    MaskedChunk masked => masked.Bytes,
-                    RoundProtocol.UpdateChunk plain => plain.Bytes,
-                    var other =>
-                        throw new InvalidOperationException($"{other.GetType().Name} is not a piece of an update."),
-                };
-            }
-            catch (AskTimeoutException)
-            {
-                var lost = new Fault(FaultNumber.FileNotOffered, "The hospital does not have its update any more.",
-                    $"{request.Id}", "Nothing. The hospital takes part in the next attempt.");
-                // Tell the hub, or it waits until the round's deadline. A secure sum has a shorter deadline.
-                if (request.Session is null)
-                    _connection.Tell(new Letter(conversation, new RoundProtocol.Declined(
-                        request.Id, _settings.Hospital, DropReason.Withdrew, $"{lost.Number.Code()}: {lost.What}")));
-                throw new HubException(lost, isFinal: true);
-            }
-        }
+        _jobs.Remove(name, out var job);
+        _models.Forget(name);
+        Context.Stop(job!.Inbox);
+        Storage.Download.DeleteFolder(NameFolder(name));
     }
 
-    private IActorRef RelayOf(long conversation)
-    {
-        if (_relays.TryGetValue(conversation, out var known))
-            return known;
-        if (_relays.Count >= Relays)
-        {
-            var oldest = _relays.Keys.Min();
-            Context.Stop(_relays[oldest]);
-            _relays.Remove(oldest);
-        }
-        return _relays[conversation] = Context.ActorOf(Props.Create<Relay>(_connection, conversation));
-    }
+    private sealed record OpenJob(IActorRef Inbox, long Letters, DateTimeOffset LastHeard);
 
-    /// <summary>Represents one of the hub's actors at the hospital. Parent: the inbox. Children: none.</summary>
-    private sealed class Relay : ReceiveActor
+    /// <summary>Represents one of the hub's actors at the hospital. It is no actor, so it needs no end: a round of two
+    /// days can still answer after thousands of other conversations.</summary>
+    private sealed class Relay(IActorRef inbox, long conversation) : MinimalActorRef
     {
-        public Relay(IActorRef connection, long conversation)
+        public override ActorPath Path { get; } = inbox.Path / $"conversation-{inbox.Path.Uid}-{conversation}";
+
+        public override IActorRefProvider Provider => ((IInternalActorRef)inbox).Provider;
+
+        protected override void TellInternal(object message, IActorRef sender)
         {
-            Receive<RoundProtocol.UpdateChunk>(chunk => connection.Tell(new Letter(conversation, chunk.Announced())));
-            Receive<IWireMessage>(message => connection.Tell(new Letter(conversation, message)));
+            var answer = (message as RoundProtocol.UpdateChunk)?.Announced() ?? (IWireMessage)message;
+            inbox.Tell(new Answer(new Letter(conversation, answer)), sender);
         }
     }
 }

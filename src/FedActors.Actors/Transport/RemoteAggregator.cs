@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Site;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
@@ -157,7 +158,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
             _hub.Hospitals.TryTell(hospital, published, Self);
         _isOver = true;
         var residues = published.Residues.AsMemory();
-        _supervisor.Tell(SecureAggregator.Outcome(_task, residues, _survivors.Length, Digest.Of(residues.Span)));
+        _supervisor.Tell(SecureSumMachine.Decode(_task, residues, _survivors.Length, Digest.Of(residues.Span)));
     }
 
     private void Tell(SupervisionProtocol.ISessionMessage said)

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.SecureAggregation;
 
@@ -32,8 +33,6 @@ public sealed class RemoteHospitals(
 
     /// <summary>The hospitals that an operator has suspended. Rounds treat them as absent.</summary>
     public ImmutableHashSet<HospitalId> Suspended { get; set; } = [];
-
-    public long SumBytesSent => Files?.SumBytesSent ?? 0;
 
     /// <summary>The files of the gateway; null until the gateway serves these hospitals.</summary>
     internal HospitalFiles? Files { get; set; }
@@ -67,6 +66,15 @@ public sealed class RemoteHospitals(
         _gateway.Tell(new HospitalGateway.Say(hospital, message), sender);
         return true;
     }
+
+    public long CountSumBytesSent(string job) => Files?.CountSumBytesSent(job) ?? 0;
+
+    public Scheduling.HospitalView Describe(HospitalId hospital) =>
+        new(hospital, IsAttached(hospital), LastHeard(hospital), Suspended: null)
+        {
+            Version = VersionOf(hospital),
+            OtherKit = OtherKitOf(hospital),
+        };
 
     public string? OtherKitOf(HospitalId hospital) =>
         Identity is { Roster: var own } && _kits.TryGetValue(hospital, out var kit)

@@ -42,6 +42,9 @@ public sealed class LedgerWitness
     public ImmutableArray<SignedLedgerHead> Of(ImmutableArray<HospitalId> hospitals) =>
         _newest.IsEmpty ? [] : [.. hospitals.Distinct().SelectMany(Of)];
 
+    /// <summary>All heads, sorted by hospital.</summary>
+    public ImmutableArray<SignedLedgerHead> ListAll() => Of([.. _newest.Keys.Order()]);
+
     /// <summary>
     /// Selects the new heads: later than the known ones and signed by their hospitals. Two different heads at the same
     /// record mean that a ledger was forked. The first one is kept, so that the hospital can see it.
@@ -72,7 +75,8 @@ public sealed class LedgerWitness
 
     private SignedLedgerHead? Find(HospitalId hospital, string scope) => Of(hospital).Find(head => head.Scope == scope);
 
-    private bool IsAhead(SignedLedgerHead head) => Find(head.Hospital, head.Scope) is { } known
+    /// <summary>Whether <see cref="Remember"/> would keep this head.</summary>
+    public bool IsAhead(SignedLedgerHead head) => Find(head.Hospital, head.Scope) is { } known
         ? known.Head.Sequence < head.Head.Sequence
         : Of(head.Hospital).Count < MostScopes;
 

@@ -51,9 +51,16 @@ public abstract record LedgerDecision
     public sealed record Refused(PrivacyRefusal Reason) : LedgerDecision;
 }
 
-/// <summary>A ledger that stores the records of each decision before it answers.</summary>
-public interface IStoredLedger
+/// <summary>A ledger that stores the records of each decision before it answers. All jobs of a hospital
+/// share it, and it decides about one charge at a time.</summary>
+public interface IStoredLedger : IDisposable
 {
+    /// <summary>The ledger as it is stored.</summary>
+    PrivacyLedger Ledger { get; }
+
+    /// <summary>Why the ledger refuses every charge now; null if it accepts charges. May read the disk.</summary>
+    PrivacyRefusal? Refusal { get; }
+
     /// <summary>Charges one round. If the charge is accepted, the round's noise may be drawn once.</summary>
     /// <param name="limit">The policy's limit, never the job's.</param>
     LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now);

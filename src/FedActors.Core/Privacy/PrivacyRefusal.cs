@@ -15,13 +15,6 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// <summary>The number and the sentence, as in a round's record.</summary>
     public sealed override string ToString() => $"{Number.Code()}: {What}";
 
-    /// <summary>The number at the start of a refusal's text, or null if the text is not a refusal.</summary>
-    public static FaultNumber? NumberIn(string text) =>
-        text.Length > 7 && text.StartsWith("FA-", StringComparison.Ordinal)
-        && int.TryParse(text.AsSpan(3, 4), out var number) && Enum.IsDefined((FaultNumber)number)
-            ? (FaultNumber)number
-            : null;
-
     /// <summary>With this job, the patients would lose more privacy than the policy's lifetime limit allows.</summary>
     public sealed record BudgetExhausted(
         string Scope, PrivacyBudget Spent, PrivacyBudget Requested, PrivacyBudget Limit) : PrivacyRefusal(

@@ -25,7 +25,24 @@ namespace FedActors.Core.Rounds;
 /// <param name="OwnKey">Verifies the heads that the hospital signed. Null if the hospital has no key.</param>
 public sealed record RoundPrivacy(
     IStoredLedger Ledger, PrivacyBudget Limit, long NominalPatients, IRandomSource Random, TimeProvider Clock,
-    bool HidesTime, SitePublicKey? OwnKey);
+    bool HidesTime, SitePublicKey? OwnKey)
+{
+    /// <summary>Compares the ledger with its heads that the hub holds. If the records do not lead to one of them, every
+    /// charge stops.</summary>
+    public PrivacyRefusal? Compare(RoundProtocol.RoundOffered offer, HospitalId hospital)
+    {
+        foreach (var head in offer.Ledgers.Where(head => head.Hospital == hospital))
+        {
+            if (OwnKey is { } own && Ledger.Witness(head, own, Clock.GetUtcNow()) is LedgerDecision.Refused disputed)
+                return disputed.Reason;
+        }
+        return null;
+    }
+
+    /// <summary>Why the ledger would refuse this charge now; null if it would accept. Charges nothing.</summary>
+    public PrivacyRefusal? Try(ChargeRequest request) =>
+        Ledger.Refusal ?? (Ledger.Ledger.Charge(request, Limit, Clock.GetUtcNow()) as LedgerDecision.Refused)?.Reason;
+}
 
 /// <summary>How a round went. Only a refusal may leave the hospital.</summary>
 /// <param name="HasFailed">Whether training or evaluation ended early.</param>
@@ -64,6 +81,11 @@ public sealed record HospitalRound(
     /// <summary>Bytes of an encoded update.</summary>
     public static int BytesOf(JobPlan plan, FixedPointCode code) => ChooseCode(plan, code).Bytes;
 
+    /// <summary>What a round with noise asks of the ledger.</summary>
+    /// <param name="offer">As <see cref="RoundTask.Restate"/> returns it.</param>
+    public static ChargeRequest Price(RoundProtocol.RoundOffered offer) => new(
+        offer.Id.Job, offer.PlanHash, offer.Id.Round, offer.Id.Attempt, JobPrivacy.Terms(offer.Plan, offer.Cohort.Length));
+
     /// <summary>Why a trainer cannot keep a job's promise of privacy; null if it can.</summary>
     public static Fault? Misfit(ITrainer trainer, JobPlan plan) =>
         plan.Privacy is { Mode: PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed, Declared: false }
@@ -95,16 +117,9 @@ public sealed record HospitalRound(
     // Each new attempt at a round is charged again.
     internal PrivacyRefusal? Charge(RoundPrivacy privacy)
     {
-        var (id, now) = (Offer.Id, privacy.Clock.GetUtcNow());
-        // The hub holds heads of this ledger. If the records do not lead to one of them, every charge stops.
-        foreach (var head in Offer.Ledgers.Where(head => head.Hospital == Hospital))
-        {
-            if (privacy.OwnKey is { } own && privacy.Ledger.Witness(head, own, now) is LedgerDecision.Refused disputed)
-                return disputed.Reason;
-        }
-        var price = JobPrivacy.Terms(Plan, Offer.Cohort.Length);
-        var decision = privacy.Ledger.Charge(
-            new ChargeRequest(id.Job, Offer.PlanHash, id.Round, id.Attempt, price), privacy.Limit, now);
+        if (privacy.Compare(Offer, Hospital) is { } disputed)
+            return disputed;
+        var decision = privacy.Ledger.Charge(Price(Offer), privacy.Limit, privacy.Clock.GetUtcNow());
         if (decision is LedgerDecision.Refused refused)
             return refused.Reason;
         Charged?.Invoke(((LedgerDecision.Accepted)decision).Next);

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
 
 namespace FedActors.Core.Rounds;
 
@@ -21,14 +20,9 @@ public static class JobEnd
     {
         var cohort = FederationState.CohortSize(hospitals, plan.CohortRules);
         var round = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
-        if (Lost(DropReason.PrivacyRefused) is [_, ..] refused)
-            return Refused(refused,
-                "The policy and the ledger of each hospital decide, not the hub. Ask the data officers of these "
-                    + "hospitals. If a limit is the cause, ask for less in the job.");
-        if (Lost(DropReason.Refused) is [_, ..] unfit)
-            return Refused(unfit, $"{Again} A corrected job file needs another job.name. To go without a hospital, "
-                + "suspend it and submit the job under another name.");
-        if (Lost(DropReason.Ahead) is [_, ..] ahead)
+        if (Lost(drop => drop.IsRefusal) is [_, ..] refused)
+            return Refuse(refused, failed, round);
+        if (Lost(drop => drop.Reason == DropReason.Ahead) is [_, ..] ahead)
             return new Fault(FaultNumber.HubBehind,
                 $"{round} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
                     + "this hub's journal is older than what they remember.", "",
@@ -45,20 +39,28 @@ public static class JobEnd
             _ => "",
         }, Again);
 
-        // Reports only the first hospital's reason.
-        Fault Refused(ImmutableArray<Dropout> refused, string fix) => new(
-            PrivacyRefusal.NumberIn(refused[0].Detail) ?? failed.Number,
-            $"{round} too few hospitals are left, since {Names(refused)} refused. {refused[0].Detail}", "", fix);
-
         // The hospitals that dropped out for this reason, if too few others are left; else none.
-        ImmutableArray<Dropout> Lost(DropReason reason)
+        ImmutableArray<Dropout> Lost(Func<Dropout, bool> hasReason)
         {
-            ImmutableArray<Dropout> lost = [.. failed.Dropped.Where(drop => drop.Reason == reason)];
+            ImmutableArray<Dropout> lost = [.. failed.Dropped.Where(hasReason)];
             return cohort - lost.Length < RoundCode.SurvivorsNeeded(plan, cohort)
                 || lost.Any(drop => plan.Cohort.Require.Contains(drop.Hospital))
                 ? lost
                 : [];
         }
+    }
+
+    // Reports only one hospital's reason. A refusal by policy or ledger comes first, because it needs a person.
+    private static Fault Refuse(ImmutableArray<Dropout> refused, SupervisionProtocol.RoundFailed failed, string round)
+    {
+        var first = refused.FirstOrDefault(drop => drop.Reason == DropReason.PrivacyRefused) ?? refused[0];
+        var fix = first.Reason == DropReason.PrivacyRefused
+            ? "The policy and the ledger of each hospital decide, not the hub. Ask the data officers of these "
+                + "hospitals. If a limit is the cause, ask for less in the job."
+            : $"{Again} A corrected job file needs another job.name. To go without a hospital, suspend it and submit "
+                + "the job under another name.";
+        return new Fault(first.Number ?? failed.Number,
+            $"{round} too few hospitals are left, since {Names(refused)} refused. {first.Detail}", "", fix);
     }
 
     private static string Names(ImmutableArray<Dropout> dropped) =>

@@ -43,6 +43,10 @@ public static class JobProtocol
         /// <summary>Which sums without noise the hospitals take part in. Null if the job need not ask: it has noise,
         /// its sums are plain, or its hospitals are simulated.</summary>
         public ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered>? Remembered { get; init; }
+
+        /// <summary>Whether hospitals say that they are ready before they compute or pay. A simulation's hospitals all
+        /// have the same policy, so they need not.</summary>
+        public bool AsksFirst { get; init; }
     }
 
     /// <summary>Submitter → coordinator. End the job. The coordinator closes the open attempt,
@@ -57,14 +61,10 @@ public static class JobProtocol
     public sealed record JobRecords(
         ImmutableArray<RoundRecord> Committed, ImmutableArray<FederationEvent.AttemptFailed> Failures) : IJobMessage;
 
-    /// <summary>Anyone → coordinator. Asks for the heads of the hospitals' privacy ledgers in this job.</summary>
-    public sealed record LedgersWanted : IJobMessage
-    {
-        public static LedgersWanted Instance { get; } = new();
-    }
+    /// <summary>Scheduler → coordinator. Stop, once the earlier questions are answered.</summary>
+    public sealed record Dismiss : IJobMessage;
 
-    /// <summary>Coordinator → requester: the newest heads in the coordinator's journal. Scheduler → coordinator: heads
-    /// that hospitals sent after the job had begun.</summary>
+    /// <summary>Scheduler → coordinator. Heads of privacy ledgers that hospitals sent after the job had begun.</summary>
     public sealed record LedgersSeen(ImmutableArray<SignedLedgerHead> Heads) : IJobMessage;
 
     /// <summary>Anyone → coordinator. Asks for the bytes of the newest model. The blob store answers, or the
@@ -87,17 +87,32 @@ public static class JobProtocol
 
     /// <summary>Coordinator → submitter. The job is durable; <paramref name="Committed"/> are the
     /// rounds it already has.</summary>
-    public sealed record JobStarted(string Job, ImmutableArray<RoundRecord> Committed) : IJobMessage;
+    public sealed record JobStarted(string Job, ImmutableArray<RoundRecord> Committed) : IJobMessage
+    {
+        /// <summary>The newest heads of privacy ledgers in the job's journal.</summary>
+        public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
+    }
 
     /// <summary>Coordinator → submitter. The job was refused. Nothing changed.</summary>
     public sealed record JobRefused(string Job, string Reason) : IJobMessage;
 
     /// <summary>Coordinator → submitter. A round is committed.</summary>
-    public sealed record RoundReported(RoundRecord Record) : IJobMessage;
+    public sealed record RoundReported(RoundRecord Record) : IJobMessage
+    {
+        /// <summary>Heads of privacy ledgers that hospitals showed in the round.</summary>
+        public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
+    }
 
-    /// <summary>Coordinator → submitter. An attempt ended without a sum. Another attempt follows.</summary>
+    /// <summary>Coordinator → submitter. An attempt ended without a sum.</summary>
     public sealed record AttemptReported(RoundId Id, FaultNumber Number, string Reason, ImmutableArray<Dropout> Dropped)
-        : IJobMessage;
+        : IJobMessage
+    {
+        /// <summary>Heads of privacy ledgers that hospitals showed in the attempt.</summary>
+        public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
+
+        /// <summary>Whether <see cref="JobFailed"/> follows, with this attempt's reason.</summary>
+        public bool EndsJob { get; init; }
+    }
 
     /// <summary>Coordinator → submitter, before the first round that improves the model, also after a restart.</summary>
     /// <param name="Plan">The job with its inputs decided.</param>

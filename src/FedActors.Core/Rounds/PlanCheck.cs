@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -11,6 +12,11 @@ public static class PlanCheck
 {
     // With a coarser scale, rounding would be visible in the result.
     private const int LeastScaleBits = 4;
+
+    /// <summary>As <see cref="Faults"/>, at a hub. It does not know how many patients each hospital has. A hospital
+    /// above the weight cap counts as the cap.</summary>
+    public static IEnumerable<Fault> FindFaults(JobPlan plan, ImmutableArray<HospitalId> members, string file) =>
+        Faults(plan, members.ToDictionary(member => member, _ => 1), plan.UpdateLength, file);
 
     /// <summary>All faults of the plan with these hospitals; empty if they can carry it out.</summary>
     /// <param name="patients">Training patients of each hospital.</param>

@@ -34,4 +34,16 @@ public abstract record RoundEvent(DateTimeOffset At)
 }
 
 /// <summary>A hospital that is not in a round's sum, with the phase and the reason.</summary>
-public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason Reason, string Detail);
+public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason Reason, string Detail)
+{
+    /// <inheritdoc cref="RoundProtocol.Declined.Number"/>
+    public FaultNumber? Number { get; init; }
+
+    /// <summary>Whether the hospital's own rules or data do not allow the job.</summary>
+    public bool IsRefusal => Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap;
+
+    /// <summary>Whether policy or ledger refused. Only a person at the hospital can change that answer, so later rounds
+    /// do not ask. Data and programs are checked again in each round.</summary>
+    public bool IsLasting => IsRefusal && Number != FaultNumber.LedgerUnavailable
+        && (Reason != DropReason.Refused || Number == FaultNumber.SecureSumsRequired);
+}

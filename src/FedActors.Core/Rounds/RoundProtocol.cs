@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
@@ -11,8 +12,10 @@ namespace FedActors.Core.Rounds;
 /// RoundSupervisor and its aggregator ↔ HospitalAgent, one round:
 /// <code>
 ///   supervisor          aggregator           hospital
+///      │ ── RoundOffered ────┼────────────────▶ │   with AsksOnly: before a job's first round and before a new grant
+///      │ ◀───────────────────┼─ Ready, Declined │   nothing is computed or charged until enough hospitals are ready
 ///      │ ── RoundOffered ────┼────────────────▶ │   plain sums: from the aggregator, and asks for the first piece too
-///      │ ◀───────────────────┼──────── Declined │
+///      │ ◀───────────────────┼ Queued, Declined │
 ///      │ ◀───────────────────┼───── UpdateReady │   secure sums only; SecureAggregationProtocol follows
 ///      │                     │ ◀─ UpdateChunk ─ │   ×n: plain sums only; masked vectors go as MaskedChunk
 ///      │                     │ UploadRequested▶ │   credit for so many pieces, from an offset
@@ -61,6 +64,10 @@ public static class RoundProtocol
         /// which the hospital derives the question.</summary>
         public Digest Findings { get; init; }
 
+        /// <summary>If true, the hospital only says whether it would answer: <see cref="Ready"/> or
+        /// <see cref="Declined"/>. It makes all its checks, but computes and charges nothing.</summary>
+        public bool AsksOnly { get; init; }
+
         /// <summary>The offer for one hospital.</summary>
         public RoundOffered To(HospitalId hospital, ImmutableDictionary<HospitalId, int> lastIncluded)
         {
@@ -71,13 +78,25 @@ public static class RoundProtocol
         }
     }
 
+    /// <summary>Hospital → supervisor. Policy, ledger, data and program allow the round. The hospital keeps the round's
+    /// privacy budget from other jobs until the attempt ends.</summary>
+    public sealed record Ready(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
+
+    /// <summary>Hospital → supervisor. The job's program waits until the program of another job has ended its round.
+    /// The hospital sends this message again when the program starts.</summary>
+    public sealed record Queued(RoundId Id, HospitalId Hospital, bool HasStarted) : IRoundMessage, IFromHospital;
+
     /// <summary>Hospital → supervisor, with secure sums. Its update is ready to be masked.</summary>
     public sealed record UpdateReady(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
 
     /// <summary>Hospital → supervisor. No update of this hospital will come in this attempt.</summary>
     /// <param name="Detail">One sentence for the round's record. It holds no patient's values.</param>
     public sealed record Declined(RoundId Id, HospitalId Hospital, DropReason Reason, string Detail)
-        : IRoundMessage, IFromHospital;
+        : IRoundMessage, IFromHospital
+    {
+        /// <summary>The number of the fault that the detail describes; null if it has none.</summary>
+        public FaultNumber? Number { get; init; }
+    }
 
     /// <summary>
     /// Aggregator → hospital. Send the update's bytes from <paramref name="FromOffset"/> on, at most <paramref
@@ -154,6 +173,15 @@ public static class RoundProtocol
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
     }
 
+    /// <summary>Coordinator → hospital. The job has ended or pauses. The hospital may free its patients, its program
+    /// and its stored messages.</summary>
+    /// <param name="Id">The attempt that would come next. If the hospital knows it, the job has continued since.</param>
+    public sealed record JobClosed(RoundId Id) : IRoundMessage;
+
+    /// <summary>A round waits this long for a hospital that is <see cref="Queued"/>. A false claim cannot stop a job for
+    /// longer.</summary>
+    public static readonly TimeSpan LongestQueue = TimeSpan.FromDays(1);
+
     /// <summary>Akka silently drops frames over 128,000 bytes. This size leaves room for the envelope.</summary>
     public const int ChunkBytes = ChunkSize;
 
@@ -197,4 +225,7 @@ public enum DropReason
 
     /// <summary>The hospital's list of members differs from the hub's list. One of the two has an older kit.</summary>
     OtherMembers = 12,
+
+    /// <summary>The hospital keeps the rest of its privacy budget for another job that is about to begin.</summary>
+    BudgetReserved = 13,
 }

@@ -78,11 +78,11 @@ public sealed record RoundState
 
     /// <summary>Marks a hospital as dropped out. This is not journaled at once, but together with the survivor set or
     /// the abort.</summary>
-    public RoundState Drop(HospitalId hospital, DropReason reason, string detail)
+    public RoundState Drop(HospitalId hospital, DropReason reason, string detail, FaultNumber? number = null)
     {
         if (!CanDrop(hospital))
             return this;
-        var dropout = new Dropout(hospital, Phase, reason, detail);
+        var dropout = new Dropout(hospital, Phase, reason, detail) { Number = number };
         return Phase is not (RoundPhase.Consistency or RoundPhase.Unmask or RoundPhase.Commit)
             ? this with { Dropped = Dropped.Add(hospital, dropout) }
             : this with { Unheard = Unheard.Add(hospital, dropout) };
@@ -101,15 +101,28 @@ public sealed record RoundState
     {
         var left = Cohort.Where(hospital => !Dropped.ContainsKey(hospital) && !Unheard.ContainsKey(hospital));
         var gone = left.Where(isGone).ToImmutableArray();
-        return AreEnough([.. left.Except(gone)])
-            || Phase == RoundPhase.Training && !AreEnough([.. Cohort.Where(MayCount)])
+        return AreEnough([.. left.Except(gone)], needed)
+            || Phase == RoundPhase.Training && !AreEnough([.. Cohort.Where(MayCount)], needed)
             ? gone
             : [];
 
-        bool AreEnough(HospitalId[] hospitals) => hospitals.Length >= needed && Rules.Require.All(hospitals.Contains);
-
         // The update of a silent hospital can still arrive.
         bool MayCount(HospitalId hospital) => Dropped.GetValueOrDefault(hospital)?.Reason is null or DropReason.Silent;
+    }
+
+    /// <summary>Whether these hospitals can make a sum.</summary>
+    /// <param name="needed">Hospitals that the sum must hold.</param>
+    public bool AreEnough(ImmutableArray<HospitalId> hospitals, int needed) =>
+        hospitals.Length >= needed && Rules.Require.All(hospitals.Contains);
+
+    /// <summary>Aborts, because too few hospitals have said that they are ready.</summary>
+    /// <param name="ready">Sorted.</param>
+    /// <param name="needed">Hospitals that the sum must hold.</param>
+    public Decision<RoundEvent> DecideUnready(ImmutableArray<HospitalId> ready, int needed, DateTimeOffset now)
+    {
+        var shortage = ShortOf(ready) ?? (FaultNumber.TooFewHospitals,
+            $"Too few hospitals are ready: {ready.Length}, where the round needs {needed}.");
+        return Decision<RoundEvent>.Accept(Aborted(now, shortage, Missing(ready)));
     }
 
     /// <summary>

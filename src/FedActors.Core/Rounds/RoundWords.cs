@@ -50,6 +50,8 @@ public static class RoundWords
             "Report the error (FA-9001) from its log. The next round asks the hospital again."),
         DropReason.OtherMembers => ("The kits of hub and hospital name different members.",
             "Copy the newest kit to the site with the older version. No restart is needed."),
+        DropReason.BudgetReserved => ("It keeps the rest of its privacy budget for another job that asked first.",
+            "Nothing was charged. The next attempt shows whether the other job has used that budget."),
         DropReason.Ahead => ("It already took part in a later round.",
             "The hub's database was restored from an older copy. See docs/operations.md, 'Put back from a copy'."),
         _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "No such reason."),

@@ -69,6 +69,13 @@ public static class SupervisionProtocol
 
         /// <summary>The newest heads of the hospitals' privacy ledgers that the hub knows.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
+
+        /// <summary>Whether the round is offered only after enough hospitals have said that they are ready.</summary>
+        public bool AsksFirst { get; init; }
+
+        /// <summary>Refusals of earlier attempts. The log does not repeat them. A hospital whose refusal is lasting is
+        /// not asked.</summary>
+        public ImmutableArray<Dropout> Refusals { get; init; } = [];
     }
 
     /// <summary>Supervisor → coordinator. The sum is open.</summary>
@@ -108,6 +115,9 @@ public static class SupervisionProtocol
     {
         /// <summary>The rule that combines single updates; null if they are added.</summary>
         public RobustPlan? Robust { get; init; }
+
+        /// <summary>Hospitals of the cohort that have dropped out already. They get no offer.</summary>
+        public ImmutableArray<HospitalId> Skipped { get; init; } = [];
     }
 
     /// <summary>Supervisor → aggregator. Open a secure session, or continue the one in
@@ -157,9 +167,9 @@ public static class SupervisionProtocol
         : IControlMessage
     {
         /// <summary>The hospital could not be asked.</summary>
-        /// <param name="why">The reason, such as "away".</param>
-        public static HospitalOut NotThere(RoundId id, HospitalId hospital, string why) =>
-            new(id, hospital, DropReason.Silent, $"Not asked: {why}.");
+        /// <param name="why">The reason, such as "suspended". Null means away.</param>
+        public static HospitalOut NotThere(RoundId id, HospitalId hospital, string? why) =>
+            new(id, hospital, DropReason.Silent, $"Not asked: {why ?? "away"}.");
 
         public bool IsValid() =>
             RoundId.IsValid(Id) && HospitalId.IsValid($"{Hospital}") && Enum.IsDefined(Reason) && Detail is not null;

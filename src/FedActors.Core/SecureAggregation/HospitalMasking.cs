@@ -207,7 +207,9 @@ public sealed class HospitalMasking : IDisposable
     /// Signs the survivor set: only one in each session. Without noise, the hospital's own rule may allow only the same
     /// set as last time.
     /// </summary>
-    public MaskingDecision Receive(Survivors message)
+    /// <param name="lastSigned">The hospital's <see cref="MaskingLedger.LastSurvivors"/> at this moment. A session of
+    /// another job may have changed it since this session began.</param>
+    public MaskingDecision Receive(Survivors message, ImmutableArray<HospitalId> lastSigned)
     {
         if (Unfit(message) is { } unfit)
             return unfit;
@@ -225,7 +227,7 @@ public sealed class HospitalMasking : IDisposable
                 "the survivors must be sorted, must all have sent shares, and must include this hospital");
         if (u3.Length < _spec!.Thresholds.MinSurvivors)
             return End(AbortCode.TooFew, $"{u3.Length} survivors, {_spec.Thresholds.MinSurvivors} are needed");
-        if (LedgerConflict(u3) is { } conflict)
+        if (LedgerConflict(u3, lastSigned) is { } conflict)
             return End(conflict);
 
         _u3 = u3;
@@ -342,9 +344,8 @@ public sealed class HospitalMasking : IDisposable
 
     // The difference of two sums without noise reveals the update of the hospitals that are in only one of them. With
     // noise, each sum has its own noise, which the hospital charged.
-    private Refusal? LedgerConflict(ImmutableArray<HospitalId> u3)
+    private Refusal? LedgerConflict(ImmutableArray<HospitalId> u3, ImmutableArray<HospitalId> before)
     {
-        var before = Ledger.LastSurvivors;
         if (_spec!.Noise.Kind != NoiseKind.None || _policy.WithoutNoise == WithoutNoise.AnyHospitals
             || _policy.WithoutNoise == WithoutNoise.SameHospitals && (before.IsEmpty || before.SequenceEqual(u3)))
             return null;

@@ -23,6 +23,9 @@ public abstract record MaskingEvent(Digest Session)
     {
         /// <summary>New heads of the privacy ledgers of the hospitals that share masks with this one.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
+
+        /// <summary>The name of the session's job.</summary>
+        public string Job { get; init; } = "";
     }
 
     /// <summary>This hospital signed a survivor set. It signs no other set in this session.</summary>
@@ -61,4 +64,18 @@ public abstract record MaskingEvent(Digest Session)
     /// New heads of other hospitals' privacy ledgers, from a round with plain sums. Belongs to no session.
     /// </summary>
     public sealed record LedgersWitnessed(ImmutableArray<SignedLedgerHead> Ledgers) : MaskingEvent(default(Digest));
+
+    /// <summary>The job has ended or pauses. The hub asks for none of its stored messages again.</summary>
+    public sealed record SessionsClosed(string Job) : MaskingEvent(default(Digest));
+
+    /// <summary>The last attempt of a plan that this hospital masked for.</summary>
+    public sealed record LastMasked(Digest Training, long Round, int Attempt);
+
+    /// <summary>The whole state. A recovery begins with the newest snapshot instead of the first event.</summary>
+    /// <param name="Parameters">The hashes of all models that this hospital has computed.</param>
+    public sealed record Snapshot(
+        ImmutableArray<SignedLedgerHead> Ledgers, ImmutableArray<ModelKnown> Models, ImmutableArray<Digest> Parameters,
+        ImmutableArray<HospitalId> LastSurvivors, ImmutableArray<LastMasked> Attempts,
+        ImmutableArray<MaskedReady> Masked, ImmutableArray<SurvivorSetSigned> Signed,
+        ImmutableArray<SharesReleased> Released) : MaskingEvent(default(Digest));
 }

@@ -46,13 +46,34 @@ public sealed record MaskingLedger
     /// <summary>Sessions whose stored messages the hub may request again.</summary>
     public IEnumerable<Digest> Sessions => Open.Keys;
 
-    /// <summary>Sessions that are over when the hub offers an attempt: all except the session of that
+    /// <summary>The jobs of those sessions, sorted.</summary>
+    public IEnumerable<string> JobsWithSessions =>
+        Open.Values.Select(entry => entry.Masked.Job).Distinct().Order(StringComparer.Ordinal);
+
+    /// <summary>The job of one of those sessions; null for any other session.</summary>
+    public string? FindJob(Digest session) => Of(session)?.Masked.Job;
+
+    /// <summary>Those sessions of one job.</summary>
+    public IEnumerable<Digest> ListSessions(string job) =>
+        Open.Where(pair => pair.Value.Masked.Job == job).Select(pair => pair.Key);
+
+    /// <summary>Sessions that are over when the hub offers an attempt: all of its job, except the session of that
     /// attempt.</summary>
     /// <param name="task">The hash of the step's plan.</param>
-    public IEnumerable<Digest> SessionsBefore(RoundId offered, Digest task) => Open
-        .Where(pair => pair.Value.Masked.Spec is var spec
-            && (spec.Task, spec.Round, spec.Attempt) != (task, offered.Round, offered.Attempt))
-        .Select(pair => pair.Key);
+    public IEnumerable<Digest> SessionsBefore(RoundId offered, Digest task) => ListSessions(offered.Job)
+        .Where(session => Open[session].Masked.Spec is var spec
+            && (spec.Task, spec.Round, spec.Attempt) != (task, offered.Round, offered.Attempt));
+
+    /// <summary>The event that restores this ledger.</summary>
+    public MaskingEvent.Snapshot ToSnapshot()
+    {
+        var attempts = Last.Select(pair => new MaskingEvent.LastMasked(pair.Key, pair.Value.Round, pair.Value.Attempt));
+        return new MaskingEvent.Snapshot(
+            Witness.ListAll(), Models.ListNewest(), Models.ListParameters(), LastSurvivors, [.. attempts],
+            [.. Open.Values.Select(entry => entry.Masked)],
+            [.. Open.Values.Select(entry => entry.Signed).OfType<MaskingEvent.SurvivorSetSigned>()],
+            [.. Open.Values.Select(entry => entry.Released).OfType<MaskingEvent.SharesReleased>()]);
+    }
 
     internal Entry? Of(Digest session) => Open.GetValueOrDefault(session);
 
@@ -63,7 +84,7 @@ public sealed record MaskingLedger
         (MaskingEvent.MaskedReady e, null) when IsAhead(e.Spec) => this with
         {
             Last = Last.SetItem(e.Spec.Training, (e.Spec.Round, e.Spec.Attempt)),
-            Open = Open.Add(e.Session, new Entry(e, null, null)),
+            Open = Open.RemoveRange(ListSessions(e.Job)).Add(e.Session, new Entry(e, null, null)),
             Witness = Witness.Remember(e.Ledgers),
         },
         (MaskingEvent.SurvivorSetSigned e, { Signed: null } entry) => this with
@@ -77,12 +98,25 @@ public sealed record MaskingLedger
         (MaskingEvent.ModelKnown e, _) => this with { Models = Models.Add(e) },
         (MaskingEvent.SurvivorsCleared, _) => this with { LastSurvivors = [] },
         (MaskingEvent.LedgersWitnessed e, _) => this with { Witness = Witness.Remember(e.Ledgers) },
+        (MaskingEvent.SessionsClosed e, _) => this with { Open = Open.RemoveRange(ListSessions(e.Job)) },
+        (MaskingEvent.Snapshot e, _) when ReferenceEquals(this, Empty) => Restore(e),
         _ => throw new InvalidOperationException(
             $"The ledger of session {@event.Session} cannot follow {@event.GetType().Name}."),
     };
 
     /// <summary>Forgets the stored messages of a session, once its receipt is stored.</summary>
     public MaskingLedger Close(Digest session) => this with { Open = Open.Remove(session) };
+
+    private static MaskingLedger Restore(MaskingEvent.Snapshot snapshot) => new()
+    {
+        Witness = LedgerWitness.Empty.Remember(snapshot.Ledgers),
+        Models = ModelChain.Restore(snapshot.Models, snapshot.Parameters),
+        LastSurvivors = snapshot.LastSurvivors,
+        Last = snapshot.Attempts.ToImmutableDictionary(last => last.Training, last => (last.Round, last.Attempt)),
+        Open = snapshot.Masked.ToImmutableDictionary(masked => masked.Session, masked => new Entry(masked,
+            snapshot.Signed.FirstOrDefault(signed => signed.Session == masked.Session),
+            snapshot.Released.FirstOrDefault(released => released.Session == masked.Session))),
+    };
 
     internal sealed record Entry(
         MaskingEvent.MaskedReady Masked, MaskingEvent.SurvivorSetSigned? Signed, MaskingEvent.SharesReleased? Released);

@@ -73,6 +73,15 @@ public sealed class ModelChain
             known.IsComputed ? _parameters.Add(known.Parameters) : _parameters);
     }
 
+    internal static ModelChain Restore(
+        ImmutableArray<MaskingEvent.ModelKnown> newest, ImmutableArray<Digest> parameters) => new(
+            newest.GroupBy(known => known.Training).ToImmutableDictionary(run => run.Key, run => run.ToImmutableArray()),
+            [.. parameters]);
+
+    internal ImmutableArray<MaskingEvent.ModelKnown> ListNewest() => [.. _newest.Values.SelectMany(run => run)];
+
+    internal ImmutableArray<Digest> ListParameters() => [.. _parameters];
+
     private MaskingEvent.ModelKnown? Find(Digest training, long round) =>
         _newest.GetValueOrDefault(training, []).FirstOrDefault(known => known.Round == round);
 }

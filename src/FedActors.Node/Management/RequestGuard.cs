@@ -30,7 +30,7 @@ internal sealed class RequestGuard(RequestDelegate next, NodePlan plan, ILogger<
         catch (Exception e) when (!context.RequestAborted.IsCancellationRequested)
         {
             // The exception's message could quote data.
-            var fault = new Fault(FaultNumber.Unexpected, $"An unexpected error occurred: {Unforeseen.PlaceOf(e)}.",
+            var fault = new Fault(FaultNumber.Unexpected, $"An unexpected error occurred: {UnexpectedError.Locate(e)}.",
                 $"management endpoint: {context.GetEndpoint()?.DisplayName}",
                 "Try again. If the error comes back, please report it.");
             log.LogError("{Fault}", fault);

@@ -3,6 +3,7 @@ using System.Net.NetworkInformation;
 using Akka.Actor;
 using FedActors.Actors.Operations;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Roles;
 
@@ -28,7 +29,7 @@ internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clo
         }
         try
         {
-            var view = await hub.Operators.AskAsync<JobScheduler.View>(new JobScheduler.ViewWanted(), cancel);
+            var view = await hub.Operators.AskAsync<Scheduling.View>(new Scheduling.ViewWanted(), cancel);
             Connections =
                 view.Hospitals.ToImmutableDictionary(one => one.Hospital, one => IsConnected(one, view.Patience));
         }
@@ -45,6 +46,6 @@ internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clo
         IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Any(listener => listener.Port == port);
 
     // A suspended hospital is not attached to any round, but it can be connected.
-    private bool IsConnected(JobScheduler.HospitalView hospital, TimeSpan patience) => hospital.IsAttached
+    private bool IsConnected(Scheduling.HospitalView hospital, TimeSpan patience) => hospital.IsAttached
         || hospital.Suspended is not null && clock.GetUtcNow() - hospital.LastHeard <= patience;
 }

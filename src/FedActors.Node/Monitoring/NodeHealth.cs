@@ -28,7 +28,7 @@ public sealed class NodeHealth(HealthCheckService checks)
                 faults.AddRange(found.Faults);
             else if (check.Exception is { } failure)
                 faults.Add(new Fault(FaultNumber.Unexpected,
-                    $"An unexpected error occurred: {Unforeseen.PlaceOf(failure)}.", $"health check '{name}'",
+                    $"An unexpected error occurred: {UnexpectedError.Locate(failure)}.", $"health check '{name}'",
                     "Run 'fedactors doctor'. If it finds nothing, please report the error."));
         }
         return [.. faults];

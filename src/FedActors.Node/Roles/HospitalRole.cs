@@ -9,6 +9,7 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
@@ -91,7 +92,7 @@ internal sealed class HospitalRole : IRole
         }
         if (_policy is not null)
             Privacy = OpenLedger(_policy, _hospital.Privacy!.Ledger);
-        var models = new ModelCache();
+        var models = new ModelCaches();
         var agent = StartAgent(system, models);
         var connection = Connect(system, agent, models);
         system.ActorOf(KitWatch.Props(Kit, connection), "kit");
@@ -105,7 +106,7 @@ internal sealed class HospitalRole : IRole
         Privacy?.Ledger?.Dispose();
     }
 
-    private IActorRef StartAgent(ActorSystem system, ModelCache models)
+    private IActorRef StartAgent(ActorSystem system, ModelCaches models)
     {
         var masking = new MaskingPolicy(WithoutNoise: _policy?.WithoutNoise ?? _hospital.WithoutNoise);
         var security = new SiteSecurity(
@@ -120,6 +121,7 @@ internal sealed class HospitalRole : IRole
             Analyses = _analyses,
             AllowsStart = start => _policy?.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
             Updates = PolicyFile.DefaultUpdates,
+            ProgramsAtOnce = _hospital.ProgramsAtOnce,
         };
         // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.
         var restarts = Backoff.OnStop(
@@ -128,7 +130,7 @@ internal sealed class HospitalRole : IRole
         return system.ActorOf(BackoffSupervisor.Props(restarts), "hospital");
     }
 
-    private IActorRef Connect(ActorSystem system, IActorRef agent, ModelCache models)
+    private IActorRef Connect(ActorSystem system, IActorRef agent, ModelCaches models)
     {
         var addresses = _hospital.Hubs.IsEmpty ? [Kit.HubAddress] : _hospital.Hubs;
         _hub = new HubClient(Kit, _identity.TlsKey, addresses, _hospital.Proxy, _clock);

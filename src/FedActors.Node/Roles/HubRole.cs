@@ -12,6 +12,7 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using Microsoft.Extensions.Logging;
@@ -26,7 +27,7 @@ internal sealed class HubRole : IRole
     private readonly NodeIdentity _identity;
     private readonly TrainerKind _trainers;
     private readonly TimeProvider _clock;
-    private readonly JobScheduler.Submit? _job;
+    private readonly Scheduling.Submit? _job;
     private HospitalPort? _port;
 
     /// <exception cref="FaultException">The job, the ports or the storage cannot be used.</exception>
@@ -201,7 +202,7 @@ internal sealed class HubRole : IRole
 
     // Finds hospitals that the hub's node file or job file names, but that are not in the kit.
     private static IEnumerable<Fault> FindStrangers(
-        NodePlan plan, HubPlan hub, JobScheduler.Submit? job, Roster roster)
+        NodePlan plan, HubPlan hub, Scheduling.Submit? job, Roster roster)
     {
         foreach (var stranger in hub.Cluster?.Hospitals.Where(one => !roster.Contains(one)) ?? [])
             yield return new Fault(FaultNumber.UnknownHospital,
@@ -210,17 +211,17 @@ internal sealed class HubRole : IRole
                 $"The hospitals are: {string.Join(", ", roster.Hospitals)}.");
         if (job is null)
             yield break;
-        foreach (var fault in FederationJob.Faults(
+        foreach (var fault in PlanCheck.FindFaults(
             FederationJob.Parse(job.Text, job.Where), roster.Hospitals, job.Where))
             yield return fault;
     }
 
-    private static JobScheduler.Submit ReadJob(string file, TrainerKind trainers)
+    private static Scheduling.Submit ReadJob(string file, TrainerKind trainers)
     {
         var submission = JobSubmission.Of(
             HoconStructure.ReadFile(file, FaultNumber.JobFileMissing, "Check that this user may read the file."), file,
             trainers.VersionOf);
         FederationJob.Parse(submission.Text, file);
-        return new JobScheduler.Submit(submission.Text, file, IsAtStart: true) { Start = submission.Start };
+        return new Scheduling.Submit(submission.Text, file, IsAtStart: true) { Start = submission.Start };
     }
 }

@@ -217,7 +217,7 @@ public static class SecureAggregationBench
         {
             RoundOpen open => masking.Receive(open, _view),
             Roster1 roster => masking.Receive(roster),
-            Survivors survivors => masking.Receive(survivors),
+            Survivors survivors => masking.Receive(survivors, lastSigned: []),
             UnmaskRequest request => masking.Receive(request),
             _ => throw new InvalidOperationException($"{message.GetType().Name} is not a question of this phase."),
         });

@@ -4,6 +4,7 @@ using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Simulation;
 using Microsoft.Data.Sqlite;
 
@@ -39,13 +40,13 @@ public sealed class HubLeaderTests : VirtualTimeTest
     [Test]
     public void A_command_at_a_node_that_does_not_lead_is_refused_at_once_and_never_carried_out()
     {
-        _leader.Tell(new JobScheduler.Suspend("a", "new scanner"), TestActor);
+        _leader.Tell(new Scheduling.Suspend("a", "new scanner"), TestActor);
         Assert.That(ExpectMsg<HubLeader.NotLeading>().IsBeginning, Is.False);
 
         _leader.Tell(new HubLeader.Lead());
-        _leader.Tell(new JobScheduler.ViewWanted(), TestActor);
+        _leader.Tell(new Scheduling.ViewWanted(), TestActor);
 
-        Assert.That(ExpectMsg<JobScheduler.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
+        Assert.That(ExpectMsg<Scheduling.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
     }
 
     [Test]
@@ -54,7 +55,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         using var away = new ManualResetEventSlim();
         _claim = () => away.Wait(TimeSpan.FromMinutes(1));
         _leader.Tell(new HubLeader.Lead());
-        _leader.Tell(new JobScheduler.Suspend("a", "new scanner"), TestActor);
+        _leader.Tell(new Scheduling.Suspend("a", "new scanner"), TestActor);
         await Received(_leader);
 
         Advance(OperatorHub.Patience);
@@ -62,8 +63,8 @@ public sealed class HubLeaderTests : VirtualTimeTest
         away.Set();
         await _leader.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), TimeSpan.FromSeconds(30));
 
-        _leader.Tell(new JobScheduler.ViewWanted(), TestActor);
-        Assert.That(ExpectMsg<JobScheduler.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
+        _leader.Tell(new Scheduling.ViewWanted(), TestActor);
+        Assert.That(ExpectMsg<Scheduling.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
     }
 
     [Test]
@@ -78,7 +79,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
 
         Advance(TimeSpan.FromMinutes(1));
 
-        _leader.Tell(new JobScheduler.ViewWanted(), TestActor);
+        _leader.Tell(new Scheduling.ViewWanted(), TestActor);
         Assert.That(ExpectMsg<HubLeader.NotLeading>().IsBeginning, Is.False);
         Assert.That(_claims, Is.EqualTo(1));
     }
@@ -103,7 +104,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         answer.Set();
 
         ExpectMsg<HubLeader.Resigned>();
-        _leader.Tell(new JobScheduler.ViewWanted(), TestActor);
+        _leader.Tell(new Scheduling.ViewWanted(), TestActor);
         Assert.That(ExpectMsg<HubLeader.NotLeading>().IsBeginning, Is.False);
     }
 

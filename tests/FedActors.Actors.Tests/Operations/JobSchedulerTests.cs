@@ -6,6 +6,7 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using FedActors.Data;
@@ -32,8 +33,8 @@ public sealed class JobSchedulerTests : ActorTest
         foreach (var hospital in Hospitals)
             hospitals.Hear(hospital);
         _blobs = CreateTestProbe();
-        _blobs.IgnoreMessages(message => message is BlobStore.Prune);
-        var hub = new HubServices(hospitals, _blobs, new ModelCache(), TimeProvider.System, ActorRefs.Nobody, null)
+        _blobs.IgnoreMessages(message => message is BlobProtocol.Prune);
+        var hub = new HubServices(hospitals, _blobs, new ModelCaches(), TimeProvider.System, ActorRefs.Nobody, null)
         {
             Analyses = HospitalTrainers.Kind.Analyses,
         };
@@ -46,37 +47,37 @@ public sealed class JobSchedulerTests : ActorTest
     {
         var read = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var isAsked = Journal.HoldReading("coordinator-former", read.Task);
-        Accepted(new JobScheduler.Suspend("berlin", "so that no job begins"));
+        Accepted(new Scheduling.Suspend("berlin", "so that no job begins"));
         Submit("former");
-        Accepted(new JobScheduler.Abort("former", "a trial"));
+        Accepted(new Scheduling.Abort("former", "a trial"));
         Submit("noisy", "privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
-        Accepted(new JobScheduler.Suspend("berlin", null));
+        Accepted(new Scheduling.Suspend("berlin", null));
         await isAsked.WaitAsync(TimeSpan.FromSeconds(30));
 
-        Accepted(new JobScheduler.Pause("noisy", "maintenance"));
+        Accepted(new Scheduling.Pause("noisy", "maintenance"));
         read.SetResult();
 
         // Each of these three replies shows that an actor has handled its earlier messages.
-        Ask<JobProtocol.JobRecords>(new JobScheduler.Ask("former", new JobProtocol.RecordsWanted()));
-        Assert.That(Ask<JobScheduler.View>(new JobScheduler.ViewWanted()).Jobs[1].Stage, Is.EqualTo(JobStage.Paused));
-        Ask<JobProtocol.JobRecords>(new JobScheduler.Ask("noisy", new JobProtocol.RecordsWanted()));
+        Ask<JobProtocol.JobRecords>(new Scheduling.Ask("former", new JobProtocol.RecordsWanted()));
+        Assert.That(Ask<Scheduling.View>(new Scheduling.ViewWanted()).Jobs[1].Stage, Is.EqualTo(JobStage.Paused));
+        Ask<JobProtocol.JobRecords>(new Scheduling.Ask("noisy", new JobProtocol.RecordsWanted()));
         Assert.That(_blobs.HasMessages, Is.False, "The job's first model must not be stored.");
 
-        Accepted(new JobScheduler.Resume("noisy"));
-        _blobs.ExpectMsg<BlobStore.Put>();
+        Accepted(new Scheduling.Resume("noisy"));
+        _blobs.ExpectMsg<BlobProtocol.Put>();
     }
 
     [Test]
     public async Task A_hub_that_starts_again_knows_how_far_a_paused_job_is()
     {
         Submit("small");
-        Accepted(new JobScheduler.Pause("small", "maintenance"));
+        Accepted(new Scheduling.Pause("small", "maintenance"));
         await _scheduler.GracefulStop(TimeSpan.FromSeconds(30));
 
         _scheduler = _open();
 
         // The Coordinator answers the scheduler before it answers this question.
-        Ask<JobProtocol.JobRecords>(new JobScheduler.Ask("small", new JobProtocol.RecordsWanted()));
+        Ask<JobProtocol.JobRecords>(new Scheduling.Ask("small", new JobProtocol.RecordsWanted()));
         Assert.That(Jobs()[0].Progress?.Committed, Is.EqualTo(0));
     }
 
@@ -85,10 +86,10 @@ public sealed class JobSchedulerTests : ActorTest
     {
         Submit("small");
 
-        var first = Ask<JobScheduler.View>(new JobScheduler.ViewWanted()).Jobs[0].Plan;
+        var first = Ask<Scheduling.View>(new Scheduling.ViewWanted()).Jobs[0].Plan;
 
         Assert.That(first, Is.Not.Null);
-        Assert.That(Ask<JobScheduler.View>(new JobScheduler.ViewWanted()).Jobs[0].Plan, Is.SameAs(first));
+        Assert.That(Ask<Scheduling.View>(new Scheduling.ViewWanted()).Jobs[0].Plan, Is.SameAs(first));
     }
 
     [Test]
@@ -96,7 +97,7 @@ public sealed class JobSchedulerTests : ActorTest
     {
         Submit("small", Open);
 
-        Accepted(new JobScheduler.Pause("small", "maintenance"));
+        Accepted(new Scheduling.Pause("small", "maintenance"));
 
         Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Paused }));
     }
@@ -105,21 +106,21 @@ public sealed class JobSchedulerTests : ActorTest
     public void A_job_ends_if_its_model_is_damaged()
     {
         Submit("small");
-        var start = _blobs.ExpectMsg<BlobStore.Put>();
-        _blobs.Reply(new BlobStore.Missing(start.Name));
+        var start = _blobs.ExpectMsg<BlobProtocol.Put>();
+        _blobs.Reply(new BlobProtocol.Missing(start.Name));
 
-        var ended = Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded());
+        var ended = Ask<Scheduling.Ended>(new Scheduling.WhenEnded());
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
         Assert.That(ended.Reason, Does.StartWith(FaultNumber.BlobDamaged.Code()));
     }
 
     private void Submit(string job, string keys = "") =>
-        Accepted(new JobScheduler.Submit(SmallFederation.JobText(job, keys), $"{job}.conf", IsAtStart: false));
+        Accepted(new Scheduling.Submit(SmallFederation.JobText(job, keys), $"{job}.conf", IsAtStart: false));
 
-    private void Accepted(object command) => Assert.That(Ask<JobScheduler.Accepted>(command).WasNew, Is.True);
+    private void Accepted(object command) => Assert.That(Ask<Scheduling.Accepted>(command).WasNew, Is.True);
 
-    private ImmutableArray<JobScheduler.JobView> Jobs() => Ask<JobScheduler.View>(new JobScheduler.ViewWanted()).Jobs;
+    private ImmutableArray<Scheduling.JobView> Jobs() => Ask<Scheduling.View>(new Scheduling.ViewWanted()).Jobs;
 
     private IEnumerable<JobStage> Stages() => Jobs().Select(job => job.Stage);
 

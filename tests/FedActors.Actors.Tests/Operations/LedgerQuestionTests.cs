@@ -5,6 +5,7 @@ using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
@@ -32,12 +33,12 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         foreach (var hospital in Hospitals)
             hospitals.Hear(hospital);
         _scheduler = Sys.ActorOf(JobScheduler.Props(
-            new HubServices(hospitals, _blobs, new ModelCache(), Clock, ActorRefs.Nobody, _consortium.Hub),
+            new HubServices(hospitals, _blobs, new ModelCaches(), Clock, ActorRefs.Nobody, _consortium.Hub),
             hospitals, null));
         var job = SmallFederation.JobText(
             "noisy", "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
-        _scheduler.Tell(new JobScheduler.Submit(job, "noisy.conf", IsAtStart: false), TestActor);
-        ExpectMsg<JobScheduler.Accepted>();
+        _scheduler.Tell(new Scheduling.Submit(job, "noisy.conf", IsAtStart: false), TestActor);
+        ExpectMsg<Scheduling.Accepted>();
         await Received(_scheduler);
         Advance(TimeSpan.FromSeconds(1));
         foreach (var hospital in Hospitals)
@@ -63,7 +64,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         Answer(Hospitals[1]);
         await Received(_scheduler);
         Advance(TimeSpan.FromSeconds(10));
-        var first = _blobs.ExpectMsg<BlobStore.Put>();
+        var first = _blobs.ExpectMsg<BlobProtocol.Put>();
 
         Answer(Hospitals[2], HeadOf(Hospitals[1], 7));
         await Received(_scheduler);
@@ -85,10 +86,10 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     private void Answer(HospitalId hospital, params SignedLedgerHead[] heads) =>
         _scheduler.Tell(new WitnessProtocol.LedgersRemembered(hospital, [.. heads]), TestActor);
 
-    private RoundProtocol.RoundOffered OfferedTo(HospitalId hospital, BlobStore.Put? first = null)
+    private RoundProtocol.RoundOffered OfferedTo(HospitalId hospital, BlobProtocol.Put? first = null)
     {
-        first ??= _blobs.ExpectMsg<BlobStore.Put>();
-        _blobs.Reply(new BlobStore.Stored(first.Name));
+        first ??= _blobs.ExpectMsg<BlobProtocol.Put>();
+        _blobs.Reply(new BlobProtocol.Stored(first.Name));
         return Hospitals.Select(each => (each, Offer: Told<RoundProtocol.RoundOffered>(each)))
             .Single(told => told.each == hospital).Offer;
     }

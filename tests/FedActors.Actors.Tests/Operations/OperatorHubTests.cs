@@ -2,6 +2,7 @@ using Akka.Actor;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Tests.Operations;
@@ -42,7 +43,7 @@ public sealed class OperatorHubTests : ActorTest
     private (OperatorHub Hub, IActorRef Scheduler) Hub(JobStage stage, string reason)
     {
         var job = new ScheduledJob("small", "", DateTimeOffset.UnixEpoch, JobStage.Waiting, reason, false);
-        var view = new JobScheduler.View([new JobScheduler.JobView(job, stage, Plans.Small())], []);
+        var view = new Scheduling.View([new Scheduling.JobView(job, stage, Plans.Small())], []);
         var scheduler = Sys.ActorOf(Props.Create<Scheduler>(view));
         return (new OperatorHub(scheduler, () => [], TimeProvider.System), scheduler);
     }
@@ -56,10 +57,10 @@ public sealed class OperatorHubTests : ActorTest
 
     private sealed class Scheduler : ReceiveActor
     {
-        public Scheduler(JobScheduler.View view)
+        public Scheduler(Scheduling.View view)
         {
-            Receive<JobScheduler.ViewWanted>(_ => Sender.Tell(view));
-            Receive<JobScheduler.Submit>(_ => Sender.Tell(new JobScheduler.Accepted("small", WasNew: true)));
+            Receive<Scheduling.ViewWanted>(_ => Sender.Tell(view));
+            Receive<Scheduling.Submit>(_ => Sender.Tell(new Scheduling.Accepted("small", WasNew: true)));
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -49,7 +50,7 @@ public sealed class RoundReportTests
     {
         var job = Job("first", JobStage.Running) with
         {
-            Progress = new JobScheduler.JobProgress(11, Now, TimeSpan.FromSeconds(2)),
+            Progress = new JobProgress(11, Now, TimeSpan.FromSeconds(2)),
         };
         Assert.That(RoundReport.Progress(job, Now.AddMinutes(5)),
             Is.EqualTo("round 12 of 60 for 5 min, 2.0 s a round"));
@@ -125,10 +126,10 @@ public sealed class RoundReportTests
             Does.Contain("the training program failed"));
     }
 
-    private static JobScheduler.JobView Job(string name, JobStage stage, string reason = "") => new(
+    private static Scheduling.JobView Job(string name, JobStage stage, string reason = "") => new(
         new ScheduledJob(name, "", Now, stage == JobStage.Running ? JobStage.Waiting : stage, reason, false), stage,
         Plans.Small(rounds: 60, minimum: 2));
 
-    private static JobScheduler.View View(ImmutableArray<JobScheduler.JobView> jobs, bool attached, string? suspended = null) =>
+    private static Scheduling.View View(ImmutableArray<Scheduling.JobView> jobs, bool attached, string? suspended = null) =>
         new(jobs, [new(Berlin, attached, Now, null), new(Paris, attached, Now, suspended)]);
 }

@@ -4,6 +4,7 @@ using Akka.TestKit;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
 using FedActors.Actors.Transport;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
@@ -30,7 +31,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         _hospitals = new RemoteHospitals(() => _members, Patience, Clock);
         _hospitals.Open(_gateway);
         Hear();
-        var hub = new HubServices(_hospitals, _blobs, new ModelCache(), Clock, ActorRefs.Nobody, null)
+        var hub = new HubServices(_hospitals, _blobs, new ModelCaches(), Clock, ActorRefs.Nobody, null)
         {
             Analyses = job => job.Name == "exact" ? new OlderThanMean(job) : TrainingRounds.Alone(job),
         };
@@ -41,7 +42,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     public async Task An_exact_job_waits_for_an_absent_hospital_until_its_deadline_and_names_it()
     {
         Tell("exact", "secure-aggregation.enabled = off");
-        ExpectMsg<JobScheduler.Accepted>();
+        ExpectMsg<Scheduling.Accepted>();
         await LookAsync();
         // The coordinator reads its journal on another thread, and then reports whom it needs.
         await AwaitAssertAsync(() => Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)")));
@@ -65,7 +66,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
             _scheduler.Tell(new WitnessProtocol.SurvivorsRemembered(hospital, WithoutNoise.SameHospitals, _members));
         }
 
-        Assert.That(ExpectMsg<JobScheduler.Accepted>().Notice, Does.Contain("rome (away)").And.Contain("Wait for rome")
+        Assert.That(ExpectMsg<Scheduling.Accepted>().Notice, Does.Contain("rome (away)").And.Contain("Wait for rome")
             .And.Contain("job.privacy.mode").And.Contain("policy clear-hospitals"));
         await LookAsync();
         Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)"));
@@ -80,7 +81,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         await Received(_scheduler);
 
         Advance(TimeSpan.FromSeconds(2));
-        Assert.That(ExpectMsg<JobScheduler.Accepted>().Notice, Is.Null);
+        Assert.That(ExpectMsg<Scheduling.Accepted>().Notice, Is.Null);
 
         await BeginsAsync("small");
     }
@@ -89,9 +90,9 @@ public sealed class WaitingJobTests : VirtualTimeTest
     public async Task A_job_whose_hospital_stays_away_lets_the_next_one_begin()
     {
         Tell("first", "secure-aggregation.enabled = off, cohort.require = [rome]");
-        Assert.That(ExpectMsg<JobScheduler.Accepted>().Notice, Does.Contain("among them rome").And.Contain("rome (away)"));
+        Assert.That(ExpectMsg<Scheduling.Accepted>().Notice, Does.Contain("among them rome").And.Contain("rome (away)"));
         Tell("second", "secure-aggregation.enabled = off");
-        ExpectMsg<JobScheduler.Accepted>();
+        ExpectMsg<Scheduling.Accepted>();
         await LookAsync();
         Assert.That(Jobs().Select(job => job.Stage), Is.All.EqualTo(JobStage.Waiting), "rome may come back");
 
@@ -105,7 +106,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     public async Task A_job_that_needs_a_revoked_hospital_fails_and_says_how_to_continue()
     {
         Tell("small", "secure-aggregation.enabled = off, cohort.require = [rome]");
-        ExpectMsg<JobScheduler.Accepted>();
+        ExpectMsg<Scheduling.Accepted>();
 
         _members = _members.Remove(Rome);
         await LookAsync();
@@ -139,11 +140,11 @@ public sealed class WaitingJobTests : VirtualTimeTest
     }
 
     private void Tell(string job, string keys = "") =>
-        _scheduler.Tell(new JobScheduler.Submit(SmallFederation.JobText(job, keys), $"{job}.conf", IsAtStart: false), TestActor);
+        _scheduler.Tell(new Scheduling.Submit(SmallFederation.JobText(job, keys), $"{job}.conf", IsAtStart: false), TestActor);
 
-    private ImmutableArray<JobScheduler.JobView> Jobs()
+    private ImmutableArray<Scheduling.JobView> Jobs()
     {
-        _scheduler.Tell(new JobScheduler.ViewWanted(), TestActor);
-        return ExpectMsg<JobScheduler.View>().Jobs;
+        _scheduler.Tell(new Scheduling.ViewWanted(), TestActor);
+        return ExpectMsg<Scheduling.View>().Jobs;
     }
 }

@@ -3,6 +3,7 @@ using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -83,7 +84,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
         var asked = CreateTestProbe();
         var handler = Connect(Hub(JobStage.Waiting, asked));
         handler.Tell(new Command("rounds-watch", []), TestActor);
-        asked.ExpectMsg<JobScheduler.ViewWanted>();
+        asked.ExpectMsg<Scheduling.ViewWanted>();
         Assert.That(ExpectMsg<CommandResponse>().Msg, Does.Contain("waits for hospitals"));
 
         Watch(handler);
@@ -114,18 +115,18 @@ public sealed class FedPaletteHandlerTests : ActorTest
                     0.5, null, 16, 9, 9,
                 TimeSpan.FromSeconds(1), Digest.Of("s"u8));
             var job = new ScheduledJob("small", "", At, stage, stage == JobStage.Done ? "its model" : "", false);
-            Receive<JobScheduler.ViewWanted>(wanted =>
+            Receive<Scheduling.ViewWanted>(wanted =>
             {
                 asked.Tell(wanted);
-                Sender.Tell(new JobScheduler.View(
-                    [new JobScheduler.JobView(job, stage, null)],
-                        [new JobScheduler.HospitalView(new HospitalId("berlin"), false, null, null)]));
+                Sender.Tell(new Scheduling.View(
+                    [new Scheduling.JobView(job, stage, null)],
+                        [new Scheduling.HospitalView(new HospitalId("berlin"), false, null, null)]));
             });
             var result = new JobResult("small", JobPlan.Train, ["berlin", "paris"]).ToBytes();
-            Receive<JobScheduler.ResultWanted>(_ => Sender.Tell(new BlobStore.Found(Digest.Of(result), [.. result])));
-            Receive<JobScheduler.Ask>(ask => Sender.Tell(ask.Job == "small"
+            Receive<Scheduling.ResultWanted>(_ => Sender.Tell(new BlobProtocol.Found(Digest.Of(result), [.. result])));
+            Receive<Scheduling.Ask>(ask => Sender.Tell(ask.Job == "small"
                 ? new JobProtocol.JobRecords(stage == JobStage.Done ? [record] : [], [])
-                : new JobScheduler.Refused(ExitCode.BadInput, [])));
+                : new Scheduling.Refused(ExitCode.BadInput, [])));
         }
     }
 }

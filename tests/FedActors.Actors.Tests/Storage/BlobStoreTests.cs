@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.TestKit;
 using FedActors.Actors.Storage;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Tests.Storage;
@@ -27,14 +28,14 @@ public sealed class BlobStoreTests : ActorTest
     {
         var database = StateDatabase.Open(Path.Combine(_folder.FullName, "state.db"));
         var store = Sys.ActorOf(BlobStore.Props(database));
-        store.Tell(new BlobStore.Put(NameOf(1), [1]), TestActor);
-        await ExpectMsgAsync<BlobStore.Stored>();
-        store.Tell(new BlobStore.Remove(NameOf(1)));
+        store.Tell(new BlobProtocol.Put(NameOf(1), [1]), TestActor);
+        await ExpectMsgAsync<BlobProtocol.Stored>();
+        store.Tell(new BlobProtocol.Remove(NameOf(1)));
 
         await store.GracefulStop(TimeSpan.FromMinutes(1));
 
-        Sys.ActorOf(BlobStore.Props(database)).Tell(new BlobStore.Get(NameOf(1)), TestActor);
-        await ExpectMsgAsync<BlobStore.Missing>();
+        Sys.ActorOf(BlobStore.Props(database)).Tell(new BlobProtocol.Get(NameOf(1)), TestActor);
+        await ExpectMsgAsync<BlobProtocol.Missing>();
     }
 
     [Test]
@@ -46,14 +47,14 @@ public sealed class BlobStoreTests : ActorTest
         ImmutableArray<Digest> names = [.. models.Select(model => Digest.Of(model))];
         foreach (var (name, model) in names.Zip(models))
         {
-            store.Tell(new BlobStore.Put(name, [.. model]) { Models = new BlobStore.ModelsOf("a", names) }, TestActor);
-            await ExpectMsgAsync<BlobStore.Stored>();
+            store.Tell(new BlobProtocol.Put(name, [.. model]) { Models = new BlobProtocol.ModelsOf("a", names) }, TestActor);
+            await ExpectMsgAsync<BlobProtocol.Stored>();
         }
 
-        store.Tell(new BlobStore.Prune([new BlobStore.ModelsOf("a", [names[2]])]));
+        store.Tell(new BlobProtocol.Prune([new BlobProtocol.ModelsOf("a", [names[2]])]));
 
-        store.Tell(new BlobStore.Get(names[2]), TestActor);
-        await ExpectMsgAsync<BlobStore.Found>();
+        store.Tell(new BlobProtocol.Get(names[2]), TestActor);
+        await ExpectMsgAsync<BlobProtocol.Found>();
         Assert.That(_folder.GetFiles().Sum(file => file.Length), Is.InRange(Size, 1.2 * Size));
     }
 
@@ -78,32 +79,32 @@ public sealed class BlobStoreTests : ActorTest
         Put("b", 6, 2);
         AssertKept(2, 3, 4, 6);
 
-        store.Tell(new BlobStore.Prune([new BlobStore.ModelsOf("a", [NameOf(4)])]));
+        store.Tell(new BlobProtocol.Prune([new BlobProtocol.ModelsOf("a", [NameOf(4)])]));
         AssertKept(2, 4, 6);
 
         // A long blob has several rows.
         var wide = RandomNumberGenerator.GetBytes(2_500_000);
-        store.Tell(new BlobStore.Put(Digest.Of(wide), [.. wide]), test.TestActor);
-        test.ExpectMsg<BlobStore.Stored>();
-        store.Tell(new BlobStore.Get(Digest.Of(wide)), test.TestActor);
-        Assert.That(test.ExpectMsg<BlobStore.Found>().Bytes.AsSpan().SequenceEqual(wide));
+        store.Tell(new BlobProtocol.Put(Digest.Of(wide), [.. wide]), test.TestActor);
+        test.ExpectMsg<BlobProtocol.Stored>();
+        store.Tell(new BlobProtocol.Get(Digest.Of(wide)), test.TestActor);
+        Assert.That(test.ExpectMsg<BlobProtocol.Found>().Bytes.AsSpan().SequenceEqual(wide));
 
         void Put(string job, byte model, params byte[] needed)
         {
-            store.Tell(new BlobStore.Put(NameOf(model), [model])
+            store.Tell(new BlobProtocol.Put(NameOf(model), [model])
             {
-                Models = new BlobStore.ModelsOf(job, [.. needed.Select(NameOf)]),
+                Models = new BlobProtocol.ModelsOf(job, [.. needed.Select(NameOf)]),
             }, test.TestActor);
-            test.ExpectMsg<BlobStore.Stored>();
+            test.ExpectMsg<BlobProtocol.Stored>();
         }
 
         void AssertKept(params byte[] models)
         {
             for (byte model = 1; model <= 6; model++)
             {
-                store.Tell(new BlobStore.Get(NameOf(model)), test.TestActor);
+                store.Tell(new BlobProtocol.Get(NameOf(model)), test.TestActor);
                 Assert.That(test.ExpectMsg<object>(),
-                    models.Contains(model) ? Is.InstanceOf<BlobStore.Found>() : Is.InstanceOf<BlobStore.Missing>(),
+                    models.Contains(model) ? Is.InstanceOf<BlobProtocol.Found>() : Is.InstanceOf<BlobProtocol.Missing>(),
                     $"{model}");
             }
         }

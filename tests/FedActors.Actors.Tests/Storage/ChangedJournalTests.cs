@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
+using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 using Microsoft.Data.Sqlite;
 

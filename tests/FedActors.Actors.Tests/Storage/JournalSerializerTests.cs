@@ -4,6 +4,7 @@ using Akka.Actor;
 using FedActors.Actors.Storage;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;

@@ -6,6 +6,7 @@ using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using Npgsql;
 
@@ -204,12 +205,12 @@ public sealed class PostgresDatabaseTests : ActorTest
         var store = Sys.ActorOf(BlobStore.Props(PostgresDatabase.Open(Plan)));
         var (one, two) = (Bytes(1), Bytes(2));
         Put(store, one);
-        store.Tell(new BlobStore.Remove(Digest.Of(one.AsSpan())), TestActor);
+        store.Tell(new BlobProtocol.Remove(Digest.Of(one.AsSpan())), TestActor);
         Put(store, two);
-        store.Tell(new BlobStore.Get(Digest.Of(two.AsSpan())), TestActor);
-        Assert.That(ExpectMsg<BlobStore.Found>().Bytes, Is.EqualTo(two));
-        store.Tell(new BlobStore.Get(Digest.Of(one.AsSpan())), TestActor);
-        ExpectMsg<BlobStore.Missing>();
+        store.Tell(new BlobProtocol.Get(Digest.Of(two.AsSpan())), TestActor);
+        Assert.That(ExpectMsg<BlobProtocol.Found>().Bytes, Is.EqualTo(two));
+        store.Tell(new BlobProtocol.Get(Digest.Of(one.AsSpan())), TestActor);
+        ExpectMsg<BlobProtocol.Missing>();
     }
 
     [Test]
@@ -225,10 +226,10 @@ public sealed class PostgresDatabaseTests : ActorTest
             $"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{_database}'");
         NpgsqlConnection.ClearAllPools();
 
-        store.Tell(new BlobStore.Get(Digest.Of(Bytes(1).AsSpan())), TestActor);
-        ExpectMsg<BlobStore.Failed>();
-        store.Tell(new BlobStore.Get(Digest.Of(Bytes(1).AsSpan())), TestActor);
-        ExpectMsg<BlobStore.Found>();
+        store.Tell(new BlobProtocol.Get(Digest.Of(Bytes(1).AsSpan())), TestActor);
+        ExpectMsg<BlobProtocol.Failed>();
+        store.Tell(new BlobProtocol.Get(Digest.Of(Bytes(1).AsSpan())), TestActor);
+        ExpectMsg<BlobProtocol.Found>();
     }
 
     [Test]
@@ -298,8 +299,8 @@ public sealed class PostgresDatabaseTests : ActorTest
 
     private void Put(IActorRef store, ImmutableArray<byte> bytes)
     {
-        store.Tell(new BlobStore.Put(Digest.Of(bytes.AsSpan()), bytes), TestActor);
-        ExpectMsg<BlobStore.Stored>();
+        store.Tell(new BlobProtocol.Put(Digest.Of(bytes.AsSpan()), bytes), TestActor);
+        ExpectMsg<BlobProtocol.Stored>();
     }
 
     private static ImmutableArray<byte> Bytes(byte content) => [.. Enumerable.Repeat(content, 1000)];

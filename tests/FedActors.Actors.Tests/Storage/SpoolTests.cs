@@ -1,4 +1,5 @@
 using FedActors.Actors.Storage;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Tests.Storage;

@@ -42,7 +42,7 @@ public sealed class StorageTroubleTests : ActorTest
     public void An_actor_whose_write_fails_records_the_reason_for_operators()
     {
         var hub = new HubServices(
-            new LocalHospitals(), Sys.ActorOf(BlobStore.Props(StateDatabase.InMemory)), new ModelCache(),
+            new LocalHospitals(), Sys.ActorOf(BlobStore.Props(StateDatabase.InMemory)), new ModelCaches(),
             TimeProvider.System, ActorRefs.Nobody, null);
         var coordinator = Watch(Sys.ActorOf(Coordinator.Props(hub)));
         Journal.FailWrite();
@@ -66,7 +66,7 @@ public sealed class SlowJournalTests() : VirtualTimeTest(StateDatabase.Patient
         var read = new TaskCompletionSource();
         var isAsked = Journal.HoldReading("coordinator", read.Task);
         var hub = new HubServices(
-            new LocalHospitals(), ActorRefs.Nobody, new ModelCache(), Clock, ActorRefs.Nobody, null);
+            new LocalHospitals(), ActorRefs.Nobody, new ModelCaches(), Clock, ActorRefs.Nobody, null);
         var coordinator = Watch(Sys.ActorOf(Coordinator.Props(hub)));
         await isAsked;
 

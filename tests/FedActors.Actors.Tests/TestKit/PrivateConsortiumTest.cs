@@ -4,6 +4,7 @@ using Akka.Actor;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
@@ -18,7 +19,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
     private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of(Cohort);
-    private readonly ModelCache _models = new();
+    private readonly ModelCaches _models = new();
 
     protected static ImmutableArray<HospitalId> Cohort { get; } = [.. Plans.Sites().Select(site => site.Hospital)];
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.TestKit;
 using FedActors.Actors.Site;
 using FedActors.Actors.Transport;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;

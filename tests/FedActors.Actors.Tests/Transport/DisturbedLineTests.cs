@@ -44,7 +44,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         var files = new HospitalFiles();
         var gateway = Sys.ActorOf(HospitalGateway.Props(consortium.Hub, Clock, files), "hospitals");
         hospitals.Open(gateway);
-        var models = new ModelCache();
+        var models = new ModelCaches();
         gateway.Tell(new HospitalGateway.Open(hospitals, models, Digest.Of("hub"u8), Epoch: 0));
         var hub = new HubServices(
             hospitals, Sys.ActorOf(Props.Create<MemoryBlobs>(_blobs)), models, Clock, ActorRefs.Nobody, consortium.Hub);
@@ -55,7 +55,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         {
             var masked = new FileSpool(Path.Combine(_folder, "masked", $"{site.Hospital}"), isFlushed: false);
             var security = consortium.SecurityOf(site.Hospital, masked) with { RequiresSecureSums = secure };
-            var cache = new ModelCache();
+            var cache = new ModelCaches();
             var agent = Sys.ActorOf(HospitalAgent.Props(site.WithTrainer() with { Security = security }, cache));
             var line = new LocalHub(gateway, files, site.Hospital).Disturb((ulong)(10 * seed + index), disturbed);
             lines.Add(line);

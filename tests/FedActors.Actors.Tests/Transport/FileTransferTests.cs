@@ -22,7 +22,7 @@ public sealed class FileTransferTests : ActorTest
 
     private readonly Office _office = new("berlin", "paris");
     private readonly HospitalFiles _files = new();
-    private readonly ModelCache _models = new();
+    private readonly ModelCaches _models = new();
     private readonly List<IDisposable> _open = [];
     private HospitalPort? _port;
 

@@ -16,7 +16,7 @@ public sealed class HospitalFilesTests
     private static readonly GlobalModel[] Models = [.. Enumerable.Range(1, 3).Select(i => GlobalModel.Of([i]))];
 
     private readonly HospitalFiles _files = new();
-    private readonly ModelCache _cache = new();
+    private readonly ModelCaches _cache = new();
 
     [Test]
     public void A_hospital_may_have_the_last_two_models_it_was_offered_and_no_other()

@@ -30,7 +30,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         {
             Identity = _consortium.Hub,
         };
-        _gateway.Tell(new HospitalGateway.Open(_hospitals, new ModelCache(), default, 0));
+        _gateway.Tell(new HospitalGateway.Open(_hospitals, new ModelCaches(), default, 0));
         var challenge = Ask<Challenge>(new Hello(Berlin, default) { Version = "1.0" });
         var session = SessionOf(Berlin, default, challenge.HubNonce);
         _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, _consortium.Hub.Key.Public, PieceBytes);

@@ -13,6 +13,7 @@ using FedActors.Actors.Transport;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.Time.Testing;
 
@@ -23,7 +24,7 @@ public sealed class HospitalPortTests : ActorTest
 {
     private readonly Office _office = new("berlin", "paris");
     private readonly HospitalFiles _files = new();
-    private readonly ModelCache _models = new();
+    private readonly ModelCaches _models = new();
     private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
     private Kit _kit = null!;
     private ECDsa _key = null!;

@@ -273,7 +273,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
             Berlin, _consortium.SecurityOf(Berlin, new MemorySpool()).Key, () => _consortium.Hub.Roster, _hub,
             SecureRandomSource.Instance, Clock)
         { KitsCompared = kitsCompared };
-        _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCache(), _downloads.FullName));
+        _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCaches(), _downloads.FullName));
     }
 
     private SessionAcceptor LedBy(string node, long epoch) =>

@@ -7,6 +7,7 @@ using FedActors.Actors.Operations;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using FedActors.Hosting;
@@ -164,7 +165,7 @@ public sealed class ProxyTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, Node hub, string name = "small")
     {
-        var ended = await hub.Scheduler.Ask<JobScheduler.Ended>(new JobScheduler.WhenEnded(), TimeSpan.FromSeconds(120));
+        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf(name), Is.EqualTo(await SmallFederation.Simulated(job)));
     }

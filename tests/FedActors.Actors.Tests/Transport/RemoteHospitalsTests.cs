@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Actors.Site;
 using FedActors.Actors.Transport;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Simulation;
 using Microsoft.Extensions.Time.Testing;

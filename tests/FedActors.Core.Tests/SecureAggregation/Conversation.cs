@@ -168,7 +168,7 @@ internal sealed class Conversation : IDisposable
                 RoundOpen open => hospital.Receive(open, View(id)),
                 Roster1 roster => hospital.Receive(roster),
                 MaskedWanted wanted => hospital.Receive(wanted),
-                Survivors survivors => hospital.Receive(survivors),
+                Survivors survivors => hospital.Receive(survivors, hospital.Ledger.LastSurvivors),
                 UnmaskRequest request => hospital.Receive(request),
                 Result result => hospital.Receive(result),
                 Abort abort => hospital.Receive(abort),

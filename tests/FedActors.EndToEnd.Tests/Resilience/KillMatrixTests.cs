@@ -2,6 +2,7 @@ using System.Runtime.Versioning;
 using System.Text;
 using System.Text.Json;
 using FedActors.Actors.Storage;
+using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using FedActors.TestNode;

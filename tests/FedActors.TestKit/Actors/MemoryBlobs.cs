@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Actors.Storage;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 
 namespace FedActors.TestKit;
@@ -12,14 +13,14 @@ public sealed class MemoryBlobs : ReceiveActor
 {
     public MemoryBlobs(ConcurrentDictionary<Digest, ImmutableArray<byte>> blobs)
     {
-        Receive<BlobStore.Put>(put =>
+        Receive<BlobProtocol.Put>(put =>
         {
             blobs[put.Name] = put.Bytes;
-            Sender.Tell(new BlobStore.Stored(put.Name));
+            Sender.Tell(new BlobProtocol.Stored(put.Name));
         });
-        Receive<BlobStore.Get>(get => Sender.Tell(blobs.TryGetValue(get.Name, out var bytes)
-            ? new BlobStore.Found(get.Name, bytes)
-            : new BlobStore.Missing(get.Name)));
-        Receive<BlobStore.Remove>(remove => blobs.TryRemove(remove.Name, out _));
+        Receive<BlobProtocol.Get>(get => Sender.Tell(blobs.TryGetValue(get.Name, out var bytes)
+            ? new BlobProtocol.Found(get.Name, bytes)
+            : new BlobProtocol.Missing(get.Name)));
+        Receive<BlobProtocol.Remove>(remove => blobs.TryRemove(remove.Name, out _));
     }
 }

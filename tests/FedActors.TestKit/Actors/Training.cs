@@ -2,6 +2,7 @@ using Akka.Actor;
 using FedActors.Actors;
 using FedActors.Actors.Site;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Hospital;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
 
@@ -10,14 +11,14 @@ namespace FedActors.TestKit;
 /// <summary>Asks a hospital's training worker as its agent does.</summary>
 internal static class Training
 {
-    public static TrainingWorker.Result Run(
+    public static JobTrainer.Result Run(
         ActorSystem system, HospitalSite site, RoundProtocol.RoundOffered offer, GlobalModel model)
     {
         var worker = system.ActorOf(TrainingWorker.Props(site));
-        return worker.Ask<TrainingWorker.Result>(TaskFor(offer, model), Patience).Result;
+        return worker.Ask<JobTrainer.Result>(TaskFor(offer, model), Patience).Result;
     }
 
-    public static TrainingWorker.Train TaskFor(RoundProtocol.RoundOffered offer, GlobalModel model)
+    public static JobTrainer.Train TaskFor(RoundProtocol.RoundOffered offer, GlobalModel model)
     {
         var run = new AnalysisRun(offer.Plan, TrainingRounds.Alone(offer.Plan));
         var step = new TrainingStep(offer.Plan, offer.Id.Round);

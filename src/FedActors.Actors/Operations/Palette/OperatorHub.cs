@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
@@ -26,14 +28,14 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     private static readonly TimeSpan ModelPatience = TimeSpan.FromMinutes(10);
 
     // Two commands may write these fields at the same time. Either value is correct.
-    private JobScheduler.View? _view;
+    private Scheduling.View? _view;
     private bool _isSilent;
 
     /// <summary>The current fault of the hub's database, or null.</summary>
     public Func<Fault?> Storage { get; init; } = () => null;
 
     /// <summary>The hub's jobs and hospitals. If the job scheduler does not answer, the last known state.</summary>
-    public async Task<JobScheduler.View> ViewAsync(CancellationToken cancel)
+    public async Task<Scheduling.View> ViewAsync(CancellationToken cancel)
     {
         try
         {
@@ -47,12 +49,12 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <summary>The hub's jobs and hospitals now. An older state would show a hospital that has gone away.</summary>
     /// <inheritdoc cref="AskAsync{T}(object, CancellationToken)" path="/exception"/>
-    public async Task<JobScheduler.View> CurrentViewAsync(CancellationToken cancel) =>
-        _view = await AskAsync<JobScheduler.View>(new JobScheduler.ViewWanted(), cancel);
+    public async Task<Scheduling.View> CurrentViewAsync(CancellationToken cancel) =>
+        _view = await AskAsync<Scheduling.View>(new Scheduling.ViewWanted(), cancel);
 
     /// <summary>The job with this name. Without a name: the job that trains, else the first job that has not ended,
     /// else the last job.</summary>
-    public async Task<JobScheduler.JobView> JobAsync(string? name, CancellationToken cancel)
+    public async Task<Scheduling.JobView> JobAsync(string? name, CancellationToken cancel)
     {
         var jobs = (await ViewAsync(cancel)).Jobs;
         var found = name is not null
@@ -66,42 +68,43 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     public Task<JobProtocol.JobRecords> RecordsAsync(string job, CancellationToken cancel) =>
-        AskAsync<JobProtocol.JobRecords>(new JobScheduler.Ask(job, new JobProtocol.RecordsWanted()), cancel);
+        AskAsync<JobProtocol.JobRecords>(new Scheduling.Ask(job, new JobProtocol.RecordsWanted()), cancel);
 
     /// <summary>The stored result; null unless the job is done.</summary>
-    public async Task<JobResult?> ResultAsync(JobScheduler.JobView job, CancellationToken cancel)
+    public async Task<JobResult?> ResultAsync(Scheduling.JobView job, CancellationToken cancel)
     {
         if (job.Stage != JobStage.Done)
             return null;
-        var found = await AskAsync<BlobStore.Found>(new JobScheduler.ResultWanted(job.Job.Name), cancel);
+        var found = await AskAsync<BlobProtocol.Found>(new Scheduling.ResultWanted(job.Job.Name), cancel);
         return JobResult.Parse(found.Bytes.AsSpan());
     }
 
     /// <summary>The job's newest model. If the job is done, this is its final model.</summary>
-    public async Task<GlobalModel> ModelAsync(JobScheduler.JobView job, CancellationToken cancel)
+    public async Task<GlobalModel> ModelAsync(Scheduling.JobView job, CancellationToken cancel)
     {
         var found = await ReadModelAsync(job.Job.Name, cancel);
-        return JobScheduler.ModelOf(job.Job.Prepare(job.Plan!), found);
+        var layout = job.Job.Prepare(job.Plan!).Model.Layout;
+        return GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(found.Bytes)!, found.Name).As(layout);
     }
 
     /// <summary>The bytes of the job's newest model. The store has checked their hash.</summary>
-    public Task<BlobStore.Found> ReadModelAsync(string job, CancellationToken cancel) =>
-        AskAsync<BlobStore.Found>(new JobScheduler.Ask(job, new JobProtocol.ModelWanted()), ModelPatience, cancel);
+    public Task<BlobProtocol.Found> ReadModelAsync(string job, CancellationToken cancel) =>
+        AskAsync<BlobProtocol.Found>(new Scheduling.Ask(job, new JobProtocol.ModelWanted()), ModelPatience, cancel);
 
     /// <summary>Stores the weights that a job will start from.</summary>
     public async Task KeepStartAsync(Digest name, ImmutableArray<byte> weights, CancellationToken cancel)
     {
         // A hub that does not answer at all must not keep the operator waiting for long.
         await CurrentViewAsync(cancel);
-        await AskAsync<BlobStore.Stored>(new JobScheduler.KeepStart(name, weights), ModelPatience, cancel);
+        await AskAsync<BlobProtocol.Stored>(new Scheduling.KeepStart(name, weights), ModelPatience, cancel);
     }
 
     /// <summary>The state of the job's open round, or null if no round is open.</summary>
-    public async Task<JobProtocol.RoundStatus?> RoundAsync(JobScheduler.JobView job, CancellationToken cancel)
+    public async Task<JobProtocol.RoundStatus?> RoundAsync(Scheduling.JobView job, CancellationToken cancel)
     {
         if (job.Stage != JobStage.Running)
             return null;
-        var question = new JobScheduler.Ask(job.Job.Name, new JobProtocol.RoundStatusWanted());
+        var question = new Scheduling.Ask(job.Job.Name, new JobProtocol.RoundStatusWanted());
         return await AskAsync<JobProtocol.IJobMessage>(question, cancel) as JobProtocol.RoundStatus;
     }
 
@@ -128,12 +131,12 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         {
             HubLeader.NotLeading { IsBeginning: true } => throw NotReady(),
             HubLeader.NotLeading => throw new FaultException(ExitCode.NotReady, NotLeading()),
-            BlobStore.Missing missing => throw new FaultException(ExitCode.VerificationFailed, new Fault(
+            BlobProtocol.Missing missing => throw new FaultException(ExitCode.VerificationFailed, new Fault(
                 FaultNumber.BlobDamaged, $"The model {missing.Name} is missing or damaged.",
                 "", "Restore the hub's database from a backup.")),
-            BlobStore.Failed failed => throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JournalFailed,
+            BlobProtocol.Failed failed => throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JournalFailed,
                 $"The model cannot be read: {failed.Reason}", "", "Check that the hub's database is running.")),
-            JobScheduler.Refused refused => throw new FaultException(refused.ExitCode, refused.Faults),
+            Scheduling.Refused refused => throw new FaultException(refused.ExitCode, refused.Faults),
             T wanted => wanted,
             _ => throw new InvalidOperationException($"The scheduler answered a {answer.GetType().Name}."),
         };

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
@@ -19,8 +20,8 @@ public static partial class OperatorPalette
 
     private static async Task<OperatorReply> SubmitAsync(OperatorHub hub, SubmitJob request, CancellationToken cancel)
     {
-        var accepted = await hub.AskAsync<JobScheduler.Accepted>(
-            new JobScheduler.Submit(request.File, request.FilePath, false), cancel);
+        var accepted = await hub.AskAsync<Scheduling.Accepted>(
+            new Scheduling.Submit(request.File, request.FilePath, false), cancel);
         if (accepted is { WasNew: true, Notice: null })
             await ThrowIfFailedAsync(hub, accepted.Job, cancel);
         return new OperatorReply(
@@ -37,12 +38,9 @@ public static partial class OperatorPalette
 
     /// <summary>The exit code for a job that has failed: 2 if a policy or a privacy budget refused the job, else 1.
     /// </summary>
-    /// <param name="reason">The job's reason. It begins with the number of the fault, if there is one.</param>
-    public static ExitCode ExitCodeOfFailure(string reason) =>
-        Enum.GetValues<FaultNumber>().Any(number =>
-            number.IsRefusal() && reason.StartsWith(number.Code(), StringComparison.Ordinal))
-            ? ExitCode.Refused
-            : ExitCode.Failed;
+    /// <param name="job">The job's document, as 'job list' and 'job watch' print it.</param>
+    public static ExitCode ExitCodeOfFailure(JsonNode job) =>
+        (bool?)job["refused"] == true ? ExitCode.Refused : ExitCode.Failed;
 
     // A job that cannot be trained fails within a moment. Wait that long, so that the submitter sees the reason.
     private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancel)
@@ -51,7 +49,7 @@ public static partial class OperatorPalette
         {
             var job = await hub.JobAsync(name, cancel);
             if (job.Stage == JobStage.Failed)
-                throw new FaultException(ExitCodeOfFailure(job.Job.Reason), new Fault(FaultNumber.JobFailed,
+                throw new FaultException(ExitCodeOfFailure(Document(job, "")), new Fault(FaultNumber.JobFailed,
                     $"Job '{name}' was accepted and failed at once: {job.Job.Reason}", name,
                     "Correct the cause. Then submit the job again, under another name if the message asks for one."));
             if (job.Stage != JobStage.Waiting)
@@ -66,9 +64,9 @@ public static partial class OperatorPalette
         async (hub, request, cancel) =>
         {
             var asked = change(request);
-            var (name, wasNew) = await hub.AskAsync<JobScheduler.Accepted>(asked, cancel);
+            var (name, wasNew) = await hub.AskAsync<Scheduling.Accepted>(asked, cancel);
             return new OperatorReply(
-                new JsonObject { [asked is JobScheduler.Suspend ? "hospital" : "job"] = name, ["new"] = wasNew },
+                new JsonObject { [asked is Scheduling.Suspend ? "hospital" : "job"] = name, ["new"] = wasNew },
                 wasNew ? done(name) : known(name));
         };
 
@@ -87,7 +85,7 @@ public static partial class OperatorPalette
         return ListOf("jobs", jobs.Select(job => Document(job, ReasonOf(job))),
             jobs.IsEmpty ? "There is no job." : table);
 
-        string ReasonOf(JobScheduler.JobView job) => RoundReport.Reason(view, job, storage);
+        string ReasonOf(Scheduling.JobView job) => RoundReport.Reason(view, job, storage);
     }
 
     private static string DescribeMethod(JobPlan plan)
@@ -147,7 +145,7 @@ public static partial class OperatorPalette
 
     // Null if the job gives no reason to doubt its result.
     private static async Task<string?> WarningAsync(
-        OperatorHub hub, JobScheduler.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
+        OperatorHub hub, Scheduling.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
     {
         var result = await DescribeAsync(hub, job, records.Committed, cancel);
         return result is { Warnings.IsEmpty: false } ? string.Join('\n', result.Warnings) : null;
@@ -155,7 +153,7 @@ public static partial class OperatorPalette
 
     // The stored result. Before the job is done: what its rounds of training say, or null if there is none.
     private static async Task<JobResult?> DescribeAsync(
-        OperatorHub hub, JobScheduler.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
+        OperatorHub hub, Scheduling.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
     {
         var result = await hub.ResultAsync(job, cancel);
         if (result is null && job.Plan is { } plan && rounds.Any(round => round.Iteration > 0))
@@ -200,13 +198,13 @@ public static partial class OperatorPalette
         return new OperatorReply(document, document.ToJsonString());
     }
 
-    private static JobResult WarnNotDone(JobResult result, JobScheduler.JobView job, RoundRecord round) =>
+    private static JobResult WarnNotDone(JobResult result, Scheduling.JobView job, RoundRecord round) =>
         (result with { ModelSha256 = $"{round.Model}" }).Warn(FaultNumber.JobNotDone,
             $"The job is not done. This model is from round {round.Iteration} of {job.Plan!.LastRound}. "
                 + $"Stage of the job: {Word(job.Stage)}.");
 
     private static async Task<JobResult> DescribeForExportAsync(
-        OperatorHub hub, JobScheduler.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
+        OperatorHub hub, Scheduling.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
     {
         var name = job.Job.Name;
         return await DescribeAsync(hub, job, rounds, cancel)
@@ -223,7 +221,7 @@ public static partial class OperatorPalette
         if (link is not null && !Digest.TryParse(link, out _))
             throw new FaultException(new Fault(FaultNumber.Usage, $"'{link}' is not a link.", "--link",
                 "Write the 64 hex digits that 'audit verify' printed."));
-        var links = (await hub.AskAsync<JournalAudit.Audited>(new JobScheduler.AuditWanted(job), cancel)).Links;
+        var links = (await hub.AskAsync<Scheduling.Audited>(new Scheduling.AuditWanted(job), cancel)).Links;
         var noted = link is null
             ? links.Length - 1
             : links.ToList().FindIndex(one => link.Equals($"{one}", StringComparison.OrdinalIgnoreCase));
@@ -284,11 +282,13 @@ public static partial class OperatorPalette
                 : "")
             + (plan.StartFrom is { } earlier ? $", plus all that the model of '{earlier}' reveals" : "");
 
-    private static JsonObject Document(JobScheduler.JobView job, string reason) => new()
+    private static JsonObject Document(Scheduling.JobView job, string reason) => new()
     {
         ["job"] = job.Job.Name,
         ["stage"] = Word(job.Stage),
         ["reason"] = reason,
+        ["code"] = job.Job.Number?.Code(),
+        ["refused"] = job.Job.Number?.IsRefusal() == true,
         ["submittedAt"] = job.Job.SubmittedAt.ToString("O", CultureInfo.InvariantCulture),
         ["rounds"] = job.Plan?.LastRound,
         ["committed"] = job.Progress?.Committed,

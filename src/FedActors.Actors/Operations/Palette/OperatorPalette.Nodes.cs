@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
@@ -56,7 +57,7 @@ public static partial class OperatorPalette
         return new OperatorReply(document, string.Join('\n', lines));
     }
 
-    private static JsonObject Document(JobScheduler.HospitalView one) => new()
+    private static JsonObject Document(Scheduling.HospitalView one) => new()
     {
         ["hospital"] = one.Hospital.ToString(),
         ["attached"] = one.IsAttached,
@@ -66,7 +67,7 @@ public static partial class OperatorPalette
         ["otherKit"] = one.OtherKit,
     };
 
-    private static string State(JobScheduler.HospitalView one) =>
+    private static string State(Scheduling.HospitalView one) =>
         one.Suspended is not null ? "suspended" : one.IsAttached ? "attached" : "away";
 
     private static OperatorReply Cluster(OperatorHub hub)

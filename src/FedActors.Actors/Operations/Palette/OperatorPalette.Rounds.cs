@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 using static FedActors.Actors.Operations.Palette.OperatorRequest;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using FedActors.Core.Hub;
 using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
 namespace FedActors.Actors.Operations.Palette;
@@ -9,7 +10,7 @@ public static partial class OperatorPalette
 {
     private static readonly OperatorArgument Job =
         new("job", "NAME",
-            "The name of the job. Default: the job that trains, else the first job that has not ended, else the last "
+            "The name of the job. Default: the oldest running job, else the first job that has not ended, else the last "
                 + "job.", ArgumentKind.Option);
 
     private static readonly OperatorArgument NameOfJob =
@@ -36,19 +37,18 @@ public static partial class OperatorPalette
             "job watch breast-tumour", NameOfJob, request => request.Name),
         Change<AbortJob>("job", "abort", "Ends a job. Committed rounds are kept. The open round is discarded.",
             "job abort breast-tumour --reason \"wrong scaling\"", [NameOfJob, Reason], Asking<AbortJob>(
-                request => new JobScheduler.Abort(request.Name, ReasonOrDefault(request.Reason)),
+                request => new Scheduling.Abort(request.Name, ReasonOrDefault(request.Reason)),
                 job => $"Job '{job}' will end. If a round is open, the hub closes this round first.",
                 job => $"Job '{job}' has already ended or is about to end. Nothing was changed.")),
         Change<PauseJob>("job", "pause",
-            "Pauses a job. Committed rounds are kept. The open round is discarded. The job keeps "
-                + "its place in the queue.",
+            "Pauses a job. Committed rounds are kept. The open round is discarded. Other jobs continue.",
             "job pause breast-tumour --reason \"maintenance on Sunday\"", [NameOfJob, Reason], Asking<PauseJob>(
-                request => new JobScheduler.Pause(request.Name, ReasonOrDefault(request.Reason)),
+                request => new Scheduling.Pause(request.Name, ReasonOrDefault(request.Reason)),
                 job => $"Job '{job}' will pause. If a round is open, the hub closes this round first.",
                 job => $"Job '{job}' is already paused. Nothing was changed.")),
         Change<ResumeJob>("job", "resume", "Resumes a paused job from its last committed round.",
             "job resume breast-tumour", [NameOfJob], Asking<ResumeJob>(
-                request => new JobScheduler.Resume(request.Name),
+                request => new Scheduling.Resume(request.Name),
                 job => $"Job '{job}' is resumed.", job => $"Job '{job}' is not paused. Nothing was changed.")),
         Query<ExportJob>("job", "export",
             "Prints a job's result as JSON, without the model's weights. If the job has not ended, the result "
@@ -77,12 +77,12 @@ public static partial class OperatorPalette
             "hospitals show berlin", [NameOfHospital, Job], HospitalAsync),
         Change<SuspendHospital>("hospitals", "suspend", "Suspends a hospital: no round invites it until it is resumed.",
             "hospitals suspend berlin --reason \"new scanner\"", [NameOfHospital, Reason], Asking<SuspendHospital>(
-                request => new JobScheduler.Suspend(request.Name, ReasonOrDefault(request.Reason)),
+                request => new Scheduling.Suspend(request.Name, ReasonOrDefault(request.Reason)),
                 hospital => $"'{hospital}' is suspended. No round will invite it.",
                 hospital => $"'{hospital}' is already suspended. Nothing was changed.")),
         Change<ResumeHospital>("hospitals", "resume", "Resumes a suspended hospital: rounds invite it again.",
             "hospitals resume berlin", [NameOfHospital], Asking<ResumeHospital>(
-                request => new JobScheduler.Suspend(request.Name, null),
+                request => new Scheduling.Suspend(request.Name, null),
                 hospital => $"'{hospital}' is resumed. The next round can invite it.",
                 hospital => $"'{hospital}' is not suspended. Nothing was changed.")),
         Query<ShowCluster>("cluster", "show", "Lists the hub's nodes, their roles, and the leading node.",

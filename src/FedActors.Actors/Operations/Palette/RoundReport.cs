@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
@@ -40,7 +41,7 @@ public static class RoundReport
 
     /// <summary>The job's open round, or the reason why the job waits.</summary>
     public static OperatorReply Now(
-        JobScheduler.View view, JobScheduler.JobView job, JobProtocol.RoundStatus? open, Fault? storage) =>
+        Scheduling.View view, Scheduling.JobView job, JobProtocol.RoundStatus? open, Fault? storage) =>
         open is not null
             ? new(Document(open), $"Round {open.Id.Round}, attempt {open.Id.Attempt} is {RoundWords.Of(open.Phase)}"
                 + $": {open.Ready.Length} of {open.Cohort.Length} trained, {open.Dropped.Length} out"
@@ -48,7 +49,7 @@ public static class RoundReport
             : Blocked(view, job, storage);
 
     /// <summary>The reason why a job waits.</summary>
-    public static OperatorReply Blocked(JobScheduler.View view, JobScheduler.JobView job, Fault? storage)
+    public static OperatorReply Blocked(Scheduling.View view, Scheduling.JobView job, Fault? storage)
     {
         var reason = Waiting(view, job, storage);
         return new(new JsonObject { ["job"] = job.Job.Name, ["waiting"] = true, ["reason"] = reason }, reason);
@@ -57,7 +58,7 @@ public static class RoundReport
     /// <param name="isLast">Show only the last failed attempt.</param>
     /// <param name="warning">What is wrong with the whole job; null if nothing is.</param>
     public static OperatorReply Explain(
-        JobScheduler.View view, JobScheduler.JobView job, int round, JobProtocol.JobRecords records,
+        Scheduling.View view, Scheduling.JobView job, int round, JobProtocol.JobRecords records,
         JobProtocol.RoundStatus? open, DateTimeOffset now, bool isLast, string? warning = null)
     {
         List<string> lines = warning is null ? [] : [warning];
@@ -261,7 +262,7 @@ public static class RoundReport
                 .SequenceEqual(other.Dropped.Select(drop => (drop.Hospital, drop.Reason)));
     }
 
-    private static IEnumerable<string> Out(Dropout drop, JobScheduler.View view)
+    private static IEnumerable<string> Out(Dropout drop, Scheduling.View view)
     {
         var (what, fix) = RoundWords.Of(drop.Reason);
         if (drop.Reason == DropReason.Silent)
@@ -282,7 +283,7 @@ public static class RoundReport
 
     /// <summary>Why a job waits or how it ended. Empty while the job trains without problems.</summary>
     /// <param name="storage">The fault of the hub's database, or null.</param>
-    public static string Reason(JobScheduler.View view, JobScheduler.JobView job, Fault? storage)
+    public static string Reason(Scheduling.View view, Scheduling.JobView job, Fault? storage)
     {
         if (job.Stage.IsOver())
             return job.Job.Reason;
@@ -292,7 +293,7 @@ public static class RoundReport
     }
 
     // An open round waits for a lost hospital until its deadline.
-    private static string NameAbsent(JobScheduler.View view)
+    private static string NameAbsent(Scheduling.View view)
     {
         var away = view.Hospitals.Where(one => one is { IsAttached: false, Suspended: null }).ToList();
         return away.Count == 0 ? "" : $"Not connected: {string.Join(", ", away.Select(one => one.Hospital))}";
@@ -300,7 +301,7 @@ public static class RoundReport
 
     /// <summary>Why a job does not train now, and what to do.</summary>
     /// <param name="storage">The fault of the hub's database, or null.</param>
-    public static string Waiting(JobScheduler.View view, JobScheduler.JobView job, Fault? storage)
+    public static string Waiting(Scheduling.View view, Scheduling.JobView job, Fault? storage)
     {
         var name = job.Job.Name;
         // The caller may have asked for the job before it began, and for the view afterwards.
@@ -311,23 +312,13 @@ public static class RoundReport
             return $"Job {name} waits: {storage.What} {storage.Fix}";
         if (job.Stage == JobStage.Running)
             return $"Job {name} is between two rounds.";
-        // A paused job holds up all later jobs. A waiting job does so only until the hub's patience ends.
-        var before = view.Jobs.TakeWhile(one => one.Job.Name != name).Where(one => !one.Stage.IsOver())
-            .MinBy(one => one.Stage != JobStage.Paused);
         var lack = LackOfHospitals(view, job);
-        if ((view.Jobs.FirstOrDefault(one => one.Stage == JobStage.Running) ?? before) is { } other)
-            return $"Job {name} waits behind job {other.Job.Name}, which "
-                + (other.Stage == JobStage.Running ? "is running."
-                    : other.Stage == JobStage.Paused ? "is paused. To resume that job, run 'job "
-                        + $"resume {other.Job.Name}'."
-                    : "is also waiting. See 'job list'.")
-                + (lack is null || other.Stage == JobStage.Waiting ? "" : $" {lack}");
         return lack ?? (job.Job.Reason.Length > 0 ? $"Job {name} waits: {job.Job.Reason}"
             : $"Job {name} begins soon. If its inputs need statistics, the hospitals count their patients first.");
     }
 
     // Null if the hospitals that the job needs are attached.
-    private static string? LackOfHospitals(JobScheduler.View view, JobScheduler.JobView job)
+    private static string? LackOfHospitals(Scheduling.View view, Scheduling.JobView job)
     {
         var away = view.Hospitals.Where(one => !one.IsAttached).Select(one => one.Hospital).ToImmutableArray();
         var (attached, cohort) = (view.Hospitals.Length - away.Length, job.Plan?.Cohort);
@@ -346,7 +337,7 @@ public static class RoundReport
     /// The job's committed rounds, the time spent on the open round, and the usual time per round. Empty if that is
     /// unknown.
     /// </summary>
-    public static string Progress(JobScheduler.JobView job, DateTimeOffset now)
+    public static string Progress(Scheduling.JobView job, DateTimeOffset now)
     {
         if (job is not { Progress: { } progress, Plan: { Model.Kind: not ModelKind.None } plan })
             return "";
@@ -367,7 +358,7 @@ public static class RoundReport
         _ => $"{(long)time.TotalHours} h",
     };
 
-    private static string State(JobScheduler.View view, HospitalId hospital, DateTimeOffset now) =>
+    private static string State(Scheduling.View view, HospitalId hospital, DateTimeOffset now) =>
         view.Hospitals.FirstOrDefault(one => one.Hospital == hospital) is { } known
             ? known.IsAttached
                 ? $"which is attached, last heard {Ago(known.LastHeard, now)}"

@@ -1,15 +1,18 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
 
-namespace FedActors.Core.Rounds;
+namespace FedActors.Core.Hub;
 
 /// <summary>A job as the scheduler knows it.</summary>
 /// <param name="SubmittedAt">When the job was last submitted. Attempts count from this time.</param>
 /// <param name="Stage">Never <see cref="JobStage.Running"/>, because the journal does not hold that stage.</param>
 /// <param name="Reason">Why the job ended or is about to end; else empty.</param>
 /// <param name="IsToEnd">Whether an operator ended the job.</param>
-/// <param name="IsPaused">Whether an operator paused the job. It keeps its turn.</param>
+/// <param name="IsPaused">Whether an operator paused the job.</param>
 public sealed record ScheduledJob(
     string Name, string Text, DateTimeOffset SubmittedAt, JobStage Stage, string Reason, bool IsToEnd,
     bool IsPaused = false)
@@ -26,6 +29,15 @@ public sealed record ScheduledJob(
     /// <inheritdoc cref="SchedulerEvent.JobEnded.Result"/>
     public Digest? Result { get; init; }
 
+    /// <summary>The start weights that the job's text names; null if it names none.</summary>
+    public Digest? GivenStart { get; init; }
+
+    /// <summary>The number of the fault that has ended the job; null unless the job has failed.</summary>
+    public FaultNumber? Number { get; init; }
+
+    /// <summary>How far the job came before it ended; null if it has not ended, or if it did not run.</summary>
+    public JobProgress? Progress { get; init; }
+
     /// <summary>The job's plan with the decided inputs; the same plan if none are recorded.</summary>
     public JobPlan Prepare(JobPlan plan)
     {
@@ -36,7 +48,7 @@ public sealed record ScheduledJob(
     }
 }
 
-/// <summary>The jobs of a hub, in the order in which their files were first submitted. One trains at a time.</summary>
+/// <summary>The jobs of a hub, in the order in which their files were first submitted.</summary>
 public sealed record SchedulerState
 {
     /// <summary>The longest job file in characters. The journal holds the whole text.</summary>
@@ -50,10 +62,17 @@ public sealed record SchedulerState
     public ImmutableSortedDictionary<HospitalId, string> Suspended { get; private init; } =
         ImmutableSortedDictionary<HospitalId, string>.Empty;
 
-    /// <summary>The job whose turn it is: the first that has not ended; null if all have.</summary>
-    public ScheduledJob? Current => Jobs.Find(job => job.Stage == JobStage.Waiting);
+    /// <summary>The newest heads of the hospitals' privacy ledgers, from all jobs.</summary>
+    public LedgerWitness Witness { get; private init; } = LedgerWitness.Empty;
 
-    public ScheduledJob? Find(string name) => Jobs.Find(job => job.Name == name);
+    /// <summary>The job that ended last; null if none has.</summary>
+    public ScheduledJob? LastEnded => LastEndedName is null ? null : Find(LastEndedName);
+
+    private string? LastEndedName { get; init; }
+
+    private ImmutableDictionary<string, int> Positions { get; init; } = [];
+
+    public ScheduledJob? Find(string name) => Positions.TryGetValue(name, out var position) ? Jobs[position] : null;
 
     /// <summary>
     /// Accepts a new job. If the same text is submitted again, a failed or aborted job continues. A job that waits,
@@ -61,17 +80,19 @@ public sealed record SchedulerState
     /// </summary>
     /// <param name="isAtStart">Whether the text is the hub's own job file, which it reads at every start. A job that an
     /// operator ended stays ended then.</param>
-    public Decision<SchedulerEvent> DecideSubmit(string job, string text, bool isAtStart, DateTimeOffset now)
+    public Decision<SchedulerEvent> DecideSubmit(
+        string job, string text, bool isAtStart, DateTimeOffset now, Digest? start = null)
     {
+        var submitted = new SchedulerEvent.JobSubmitted(now, job, text) { GivenStart = start };
         if (text.Length > LongestText)
             return Decision<SchedulerEvent>.Reject(
                 $"The job file has {text.Length} characters; the limit is {LongestText}.");
         if (Find(job) is not { } known)
-            return Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobSubmitted(now, job, text));
+            return Decision<SchedulerEvent>.Accept(submitted);
         if (known.Text != text)
             return Decision<SchedulerEvent>.Reject($"There is a job '{job}' already, with another text.");
         return known.Stage == JobStage.Failed || known.Stage == JobStage.Aborted && !isAtStart
-            ? Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobSubmitted(now, job, text))
+            ? Decision<SchedulerEvent>.Accept(submitted)
             : Decision<SchedulerEvent>.Accept();
     }
 
@@ -117,15 +138,19 @@ public sealed record SchedulerState
             ? Decision<SchedulerEvent>.Accept(new SchedulerEvent.HospitalResumed(now, hospital))
             : Decision<SchedulerEvent>.Accept();
 
-    /// <summary>
-    /// Records that the current job has ended. If it had already ended, this agrees and writes nothing.
-    /// </summary>
-    public Decision<SchedulerEvent> DecideEnd(
-        string job, JobStage stage, string reason, DateTimeOffset now, int committed = 0, Digest? result = null) =>
-        Find(job) is { Stage: JobStage.Waiting }
-            ? Decision<SchedulerEvent>.Accept(
-                new SchedulerEvent.JobEnded(now, job, stage, reason, committed) { Result = result })
-            : Decision<SchedulerEvent>.Accept();
+    /// <summary>The event that remembers the newer ones of these heads; none if all are known.</summary>
+    /// <param name="heads">Their signatures are checked.</param>
+    public ImmutableArray<SchedulerEvent> DecideWitness(ImmutableArray<SignedLedgerHead> heads, DateTimeOffset now)
+    {
+        var news = heads.RemoveAll(head => !Witness.IsAhead(head));
+        return news.IsEmpty ? [] : [new SchedulerEvent.LedgersWitnessed(now, news)];
+    }
+
+    public SchedulerEvent.Snapshot ToSnapshot(DateTimeOffset now)
+    {
+        var suspended = Suspended.Select(pair => new SchedulerEvent.HospitalSuspended(now, pair.Key, pair.Value));
+        return new SchedulerEvent.Snapshot(now, [.. Jobs], [.. suspended], Witness.ListAll(), LastEndedName);
+    }
 
     /// <exception cref="InvalidOperationException">The journal holds an event this state cannot follow.</exception>
     public SchedulerState Apply(SchedulerEvent @event) => @event switch
@@ -138,11 +163,11 @@ public sealed record SchedulerState
                 Reason = "",
                 IsToEnd = false,
                 IsPaused = false,
+                Number = null,
+                Progress = null,
             }),
-        SchedulerEvent.JobSubmitted e when Find(e.Job) is null => this with
-        {
-            Jobs = Jobs.Add(new ScheduledJob(e.Job, e.Text, e.At, JobStage.Waiting, "", false)),
-        },
+        SchedulerEvent.JobSubmitted e when Find(e.Job) is null =>
+            Add(new ScheduledJob(e.Job, e.Text, e.At, JobStage.Waiting, "", false) { GivenStart = e.GivenStart }),
         SchedulerEvent.AbortAsked e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
             Change(known with { Reason = e.Reason, IsToEnd = true }),
         SchedulerEvent.JobPaused e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
@@ -157,11 +182,39 @@ public sealed record SchedulerState
         SchedulerEvent.HospitalResumed e => this with { Suspended = Suspended.Remove(e.Hospital) },
         SchedulerEvent.JobEnded e when Find(e.Job) is { Stage: JobStage.Waiting } known
             && e.Stage is (JobStage.Done or JobStage.Failed or JobStage.Aborted) =>
-            Change(known with { Stage = e.Stage, Reason = e.Reason, Result = e.Result, IsToEnd = false, IsPaused = false }),
+            End(known, e),
+        SchedulerEvent.LedgersWitnessed e => this with { Witness = Witness.Remember(e.Ledgers) },
+        SchedulerEvent.Snapshot e when Jobs.IsEmpty => Restore(e),
         _ => throw new InvalidOperationException(
             $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),
     };
 
-    private SchedulerState Change(ScheduledJob job) =>
-        this with { Jobs = Jobs.SetItem(Jobs.FindIndex(known => known.Name == job.Name), job) };
+    private static SchedulerState Restore(SchedulerEvent.Snapshot snapshot) => new()
+    {
+        Jobs = [.. snapshot.Jobs],
+        Positions = snapshot.Jobs.Index().ToImmutableDictionary(job => job.Item.Name, job => job.Index),
+        Suspended = snapshot.Suspended.ToImmutableSortedDictionary(one => one.Hospital, one => one.Reason),
+        Witness = LedgerWitness.Empty.Remember(snapshot.Ledgers),
+        LastEndedName = snapshot.LastEnded,
+    };
+
+    private SchedulerState Add(ScheduledJob job) =>
+        this with { Jobs = Jobs.Add(job), Positions = Positions.Add(job.Name, Jobs.Count) };
+
+    private SchedulerState End(ScheduledJob job, SchedulerEvent.JobEnded end)
+    {
+        var ended = job with
+        {
+            Stage = end.Stage,
+            Reason = end.Reason,
+            Number = end.Number,
+            Progress = end.Progress,
+            Result = end.Result,
+            IsToEnd = false,
+            IsPaused = false,
+        };
+        return Change(ended) with { LastEndedName = job.Name };
+    }
+
+    private SchedulerState Change(ScheduledJob job) => this with { Jobs = Jobs.SetItem(Positions[job.Name], job) };
 }

@@ -1,4 +1,3 @@
-using FedActors.Actors.Storage;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
@@ -6,7 +5,7 @@ using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using FedActors.Core.Studies;
 
-namespace FedActors.Actors.Site;
+namespace FedActors.Core.Hospital;
 
 /// <summary>A hospital's own patients, key and rules. They never leave the hospital.</summary>
 /// <param name="Hospital">The hospital's name.</param>
@@ -52,9 +51,15 @@ public sealed record HospitalSite(
     /// <summary>
     /// This site with the current list of members. Call this before a new attempt at a round, never during one.
     /// </summary>
-    public HospitalSite Renewed() => Security is { Newest: { } newest } security
-        ? this with { Security = security with { Roster = newest() } }
-        : this;
+    public HospitalSite Renewed()
+    {
+        if (Security?.Newest?.Invoke() is not { } roster || ReferenceEquals(roster, Security.Roster))
+            return this;
+        return this with { Security = Security with { Roster = roster } };
+    }
+
+    /// <summary>How many jobs may run a program of this hospital at the same time; at least 1.</summary>
+    public int ProgramsAtOnce { get; init; } = 1;
 
     /// <summary>The limits on a job's updates, for a hospital without a policy. Null sets no limit.</summary>
     public UpdateLimits? Updates { get; init; }
@@ -70,7 +75,7 @@ public sealed record HospitalSite(
 /// <param name="PatientId">The column that tells which rows belong to one patient. Null if each row is a
 /// patient.</param>
 public sealed record SitePrivacy(
-    HospitalPolicy Policy, PrivacyLedgerFile? Ledger, PrivacyRefusal? Unavailable, IRandomSource Random,
+    HospitalPolicy Policy, IStoredLedger? Ledger, PrivacyRefusal? Unavailable, IRandomSource Random,
     TimeProvider Clock, string? PatientId = null)
 {
     /// <summary>Whether a round with groups of patients takes a time that does not depend on them. A simulation has

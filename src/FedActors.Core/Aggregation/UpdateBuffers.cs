@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 
-namespace FedActors.Actors.Storage;
+namespace FedActors.Core.Aggregation;
 
 /// <summary>
 /// A pool of arrays for updates. A new array for every hospital and round would live until the hub has the update. The

@@ -4,9 +4,10 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 
-namespace FedActors.Core.Rounds;
+namespace FedActors.Core.Hospital;
 
 /// <summary>The phase of a hospital in its current round.</summary>
 public enum ParticipationPhase
@@ -91,18 +92,21 @@ public readonly record struct ParticipationState
             return new OfferAnswer.NotInvited($"{offer.Id} does not invite {Hospital}.");
         if (offer.PlanHash != PlanHash.Of(offer.Plan))
             return Refuse(FaultNumber.SecaggPlanMismatch, "The plan does not match its hash.");
+        // Otherwise one plan could have two participations, and each could train on another model.
+        if (offer.Id.Job != offer.Plan.Name)
+            return Refuse(FaultNumber.SecaggPlanMismatch, "The round belongs to another job than the plan.");
         var most = Math.Min((long)Submissions * offer.Plan.Cohort.Attempts, MostAttempts);
         if (offer.Id.Attempt > most)
             return Refuse(FaultNumber.TooManyAttempts,
                 $"This is attempt {offer.Id.Attempt} at the round. With cohort.attempts = "
                     + $"{offer.Plan.Cohort.Attempts}, this hospital takes part in at most {most}.");
         if (facts.Misfit is { } misfit)
-            return new OfferAnswer.Decline(DropReason.Refused, misfit.ToString());
+            return new OfferAnswer.Decline(DropReason.Refused, misfit.ToString(), misfit.Number);
         if (facts.Round is not { } round)
             return new OfferAnswer.Decline(DropReason.ModelUnavailable, $"The model {offer.Model} did not arrive.");
         var plan = round.Step.Plan;
         if ((RefuseJob(offer, plan, facts) ?? RefusePlan(offer, plan, facts)) is { } refusal)
-            return new OfferAnswer.Decline(DropReason.PrivacyRefused, refusal.ToString());
+            return new OfferAnswer.Decline(DropReason.PrivacyRefused, refusal.ToString(), refusal.Number);
         if (facts.RequiresSecureSums && !offer.Plan.SecureAggregation.Enabled)
             return Refuse(FaultNumber.SecureSumsRequired,
                 "The job asks for plain sums, and this hospital sends none (job.secure-aggregation.enabled, "
@@ -137,7 +141,7 @@ public readonly record struct ParticipationState
 
     private static OfferAnswer.Decline Refuse(
         FaultNumber number, string what, DropReason reason = DropReason.Refused) =>
-        new(reason, $"{number.Code()}: {what}");
+        new(reason, $"{number.Code()}: {what}", number);
 
     // The rules about the whole job. Its steps share one budget, and each serves the algorithm that the job names.
     private static PrivacyRefusal? RefuseJob(RoundProtocol.RoundOffered offer, JobPlan step, HospitalFacts facts)
@@ -201,7 +205,8 @@ public abstract record OfferAnswer
         public static Train Instance { get; } = new();
     }
 
-    public sealed record Decline(DropReason Reason, string Detail) : OfferAnswer;
+    /// <param name="Number">The number of the fault that the detail describes; null if it has none.</param>
+    public sealed record Decline(DropReason Reason, string Detail, FaultNumber? Number = null) : OfferAnswer;
 
     /// <summary>The hospital knows this offer: it continues, or it repeats its answer.</summary>
     public sealed record Known(ParticipationPhase Phase) : OfferAnswer;

@@ -1,21 +1,29 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
 
-namespace FedActors.Core.Rounds;
+namespace FedActors.Core.Hub;
 
 /// <summary>
 /// An event in the journal of the job scheduler. New kinds may be added; existing kinds never change.
 /// </summary>
 public abstract record SchedulerEvent(DateTimeOffset At)
 {
-    /// <summary>A job waits for its turn. It is new, or it ended and was submitted again.</summary>
+    /// <summary>A job is new, or it ended and was submitted again.</summary>
     /// <param name="Text">The job file as it was submitted.</param>
-    public sealed record JobSubmitted(DateTimeOffset At, string Job, string Text) : SchedulerEvent(At);
+    public sealed record JobSubmitted(DateTimeOffset At, string Job, string Text) : SchedulerEvent(At)
+    {
+        /// <inheritdoc cref="ScheduledJob.GivenStart"/>
+        public Digest? GivenStart { get; init; }
+    }
 
-    /// <summary>An operator ended the job. Its open round ends before another job begins.</summary>
+    /// <summary>An operator ended the job. Its open round ends first.</summary>
     public sealed record AbortAsked(DateTimeOffset At, string Job, string Reason) : SchedulerEvent(At);
 
-    /// <summary>An operator paused the job. It keeps its turn.</summary>
+    /// <summary>An operator paused the job.</summary>
     public sealed record JobPaused(DateTimeOffset At, string Job, string Reason) : SchedulerEvent(At);
 
     /// <summary>An operator resumed the job.</summary>
@@ -41,13 +49,27 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     public sealed record HospitalResumed(DateTimeOffset At, HospitalId Hospital) : SchedulerEvent(At);
 
     /// <summary>The job is done, failed or aborted. Its committed rounds stay.</summary>
-    /// <param name="Committed">The number of committed rounds. 0 if the scheduler does not know it.</param>
-    public sealed record JobEnded(DateTimeOffset At, string Job, JobStage Stage, string Reason, int Committed = 0)
-        : SchedulerEvent(At)
+    public sealed record JobEnded(DateTimeOffset At, string Job, JobStage Stage, string Reason) : SchedulerEvent(At)
     {
+        /// <inheritdoc cref="ScheduledJob.Number"/>
+        public FaultNumber? Number { get; init; }
+
+        /// <inheritdoc cref="ScheduledJob.Progress"/>
+        public JobProgress? Progress { get; init; }
+
         /// <summary>The name of the result in the blob store; null unless the job is done.</summary>
         public Digest? Result { get; init; }
     }
+
+    /// <summary>Hospitals have signed newer heads of their privacy ledgers, in any job.</summary>
+    public sealed record LedgersWitnessed(DateTimeOffset At, ImmutableArray<SignedLedgerHead> Ledgers)
+        : SchedulerEvent(At);
+
+    /// <summary>The whole state. A recovery begins with the newest snapshot instead of the first event.</summary>
+    /// <param name="LastEnded">The name of the job that ended last; null if none has.</param>
+    public sealed record Snapshot(
+        DateTimeOffset At, ImmutableArray<ScheduledJob> Jobs, ImmutableArray<HospitalSuspended> Suspended,
+        ImmutableArray<SignedLedgerHead> Ledgers, string? LastEnded) : SchedulerEvent(At);
 }
 
 public static class JobStages
@@ -59,7 +81,7 @@ public static class JobStages
 /// <summary>The stage of a job. The numbers are frozen because the scheduler's journal holds them.</summary>
 public enum JobStage
 {
-    /// <summary>The job waits for its turn or for enough hospitals.</summary>
+    /// <summary>The job waits, for example for enough hospitals.</summary>
     Waiting = 1,
     Running = 2,
     Done = 3,

@@ -4,14 +4,13 @@ using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using FedActors.Core.Studies;
 
-namespace FedActors.Actors.Site;
+namespace FedActors.Core.Rounds;
 
 /// <summary>
-/// The newest weights and findings of this process, by hash. All hospitals of the process share one copy. The cache
+/// The newest weights and findings of one job, by hash. All hospitals of the process share one copy. The cache
 /// also keeps those before, because a hospital may still work with them when the next round opens. It keeps
 /// no earlier model that is large.
 /// </summary>

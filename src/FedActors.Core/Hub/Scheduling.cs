@@ -1,17 +1,22 @@
 using System.Collections.Immutable;
-using Akka.Actor;
-using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 
-namespace FedActors.Actors.Operations;
+namespace FedActors.Core.Hub;
 
-// The commands and questions that the scheduler takes, and its answers.
-public sealed partial class JobScheduler
+/// <summary>The commands and questions that the <see cref="SchedulerMachine"/> takes, and its answers. They stay within
+/// the process of the leading node.</summary>
+public static class Scheduling
 {
+    /// <summary>A message about a job that the hub must know. Otherwise the answer is <see cref="Refused"/>.</summary>
+    public interface IJobCommand
+    {
+        string Job { get; }
+    }
+
     /// <summary>
     /// Operator → scheduler. Submits a job, or continues it. Answered by <see cref="Accepted"/> or
     /// <see cref="Refused"/>.
@@ -19,53 +24,52 @@ public sealed partial class JobScheduler
     /// <param name="Text">The text of a job file.</param>
     /// <param name="Where">The path of the job file, for error messages.</param>
     /// <param name="IsAtStart">Whether the hub submits its own job file at its start.</param>
-    public sealed record Submit(string Text, string Where, bool IsAtStart) : INoSerializationVerificationNeeded
+    public sealed record Submit(string Text, string Where, bool IsAtStart)
     {
         /// <summary>Weights that the hub must store before the job starts; null if there are none.</summary>
         public GlobalModel? Start { get; init; }
     }
 
     /// <summary>Operator → scheduler. Stores the weights that a job will start from. Answered by
-    /// <see cref="BlobStore.Stored"/> or <see cref="BlobStore.Failed"/>.</summary>
-    public sealed record KeepStart(Digest Name, ImmutableArray<byte> Weights) : INoSerializationVerificationNeeded;
+    /// <see cref="BlobProtocol.Stored"/> or <see cref="BlobProtocol.Failed"/>.</summary>
+    public sealed record KeepStart(Digest Name, ImmutableArray<byte> Weights);
 
     /// <summary>
     /// Operator → scheduler. Aborts a job. The job ends after its open round. Answered like <see cref="Submit"/>.
     /// </summary>
-    public sealed record Abort(string Job, string Reason) : INoSerializationVerificationNeeded;
+    public sealed record Abort(string Job, string Reason) : IJobCommand;
 
     /// <summary>
     /// Operator → scheduler. Pauses a job. Its open round ends without a sum. Answered like <see cref="Submit"/>.
     /// </summary>
-    public sealed record Pause(string Job, string Reason) : INoSerializationVerificationNeeded;
+    public sealed record Pause(string Job, string Reason) : IJobCommand;
 
     /// <summary>Operator → scheduler. Continues a paused job. Answered like <see cref="Submit"/>.</summary>
-    public sealed record Resume(string Job) : INoSerializationVerificationNeeded;
+    public sealed record Resume(string Job) : IJobCommand;
 
     /// <summary>
     /// Operator → scheduler. Leaves a hospital out of the rounds. If the reason is null, includes the hospital again.
     /// Answered like <see cref="Submit"/>.
     /// </summary>
-    public sealed record Suspend(string Hospital, string? Reason) : INoSerializationVerificationNeeded;
+    public sealed record Suspend(string Hospital, string? Reason);
 
     /// <summary>Scheduler → operator. The journal holds the change.</summary>
     /// <param name="Job">The name of the job or hospital.</param>
     /// <param name="WasNew">False if the command changed nothing.</param>
-    public sealed record Accepted(string Job, bool WasNew) : INoSerializationVerificationNeeded
+    public sealed record Accepted(string Job, bool WasNew)
     {
         /// <summary>Why the job cannot begin yet, or which hospitals it leaves out. Else null.</summary>
         public string? Notice { get; init; }
     }
 
     /// <summary>Scheduler → operator. The command was refused and changed nothing.</summary>
-    public sealed record Refused(ExitCode ExitCode, ImmutableArray<Fault> Faults) : INoSerializationVerificationNeeded;
+    public sealed record Refused(ExitCode ExitCode, ImmutableArray<Fault> Faults);
 
     /// <summary>Anyone → scheduler. Asks for all jobs and hospitals. Answered by <see cref="View"/>.</summary>
-    public sealed record ViewWanted : INoSerializationVerificationNeeded;
+    public sealed record ViewWanted;
 
     /// <summary>Scheduler → requester. The current state of all jobs and hospitals.</summary>
     public sealed record View(ImmutableArray<JobView> Jobs, ImmutableArray<HospitalView> Hospitals)
-        : INoSerializationVerificationNeeded
     {
         /// <summary>How long an open round waits for an absent hospital.</summary>
         public TimeSpan Patience { get; init; }
@@ -73,26 +77,14 @@ public sealed partial class JobScheduler
 
     /// <param name="Job">The job. If it waits for hospitals or for the database, its reason says so. While it trains,
     /// its reason names the attached hospitals that it leaves out.</param>
-    /// <param name="Plan">Null if this version cannot read the job's text.</param>
-    public sealed record JobView(ScheduledJob Job, JobStage Stage, JobPlan? Plan)
+    /// <param name="ReadPlan">Returns the <see cref="Plan"/>. Safe to call from any thread.</param>
+    public sealed record JobView(ScheduledJob Job, JobStage Stage, Func<JobPlan?> ReadPlan)
     {
+        /// <summary>Null if this version cannot read the job's text.</summary>
+        public JobPlan? Plan => ReadPlan();
+
         /// <summary>Null if the job has neither ended nor trained since the hub's start.</summary>
         public JobProgress? Progress { get; init; }
-    }
-
-    /// <param name="Committed">Number of committed rounds.</param>
-    /// <param name="Since">When the last round was committed, or when the job began or continued.</param>
-    /// <param name="PerRound">Average time for a round. Newer rounds count more. Zero before the first round.</param>
-    public sealed record JobProgress(int Committed, DateTimeOffset Since, TimeSpan PerRound)
-    {
-        /// <summary>Counts only rounds that improve the model, as <c>training.rounds</c> does.</summary>
-        public JobProgress After(RoundRecord record, DateTimeOffset now)
-        {
-            if (record.Iteration == 0)
-                return this with { Since = now };
-            var perRound = PerRound == TimeSpan.Zero ? record.Duration : 0.8 * PerRound + 0.2 * record.Duration;
-            return new JobProgress(record.Iteration, now, perRound);
-        }
     }
 
     /// <param name="LastHeard">Null if the hospital has sent nothing since the hub's start.</param>
@@ -111,22 +103,26 @@ public sealed partial class JobScheduler
     /// Anyone → scheduler. Forwards a question to the job's Coordinator, which answers it. Answered by
     /// <see cref="Refused"/> if there is no such job.
     /// </summary>
-    public sealed record Ask(string Job, JobProtocol.IJobMessage Question) : INoSerializationVerificationNeeded;
+    public sealed record Ask(string Job, JobProtocol.IJobMessage Question) : IJobCommand;
 
     /// <summary>Operator → scheduler. Asks for the result of a job that is done. The blob store answers.</summary>
-    public sealed record ResultWanted(string Job) : INoSerializationVerificationNeeded;
+    public sealed record ResultWanted(string Job) : IJobCommand;
 
     /// <summary>
     /// Operator → scheduler. Reads the job's journal again from its first event, and checks that it is consistent.
-    /// Answered by <see cref="JournalAudit.Audited"/> or <see cref="Refused"/>.
+    /// Answered by <see cref="Audited"/> or <see cref="Refused"/>.
     /// </summary>
-    public sealed record AuditWanted(string Job) : INoSerializationVerificationNeeded;
+    public sealed record AuditWanted(string Job) : IJobCommand;
+
+    /// <summary>Audit → requester. Every event follows from the events before it.</summary>
+    /// <param name="Links">The links of the <see cref="AuditChain"/>: index r holds the link of round r.</param>
+    public sealed record Audited(ImmutableArray<Digest> Links);
 
     /// <summary>
     /// Anyone → scheduler. Answered by <see cref="Ended"/> as soon as all jobs have ended.
     /// </summary>
-    public sealed record WhenEnded : INoSerializationVerificationNeeded;
+    public sealed record WhenEnded;
 
     /// <summary>Scheduler → requester. How the last job ended.</summary>
-    public sealed record Ended(JobStage Stage, string Reason) : INoSerializationVerificationNeeded;
+    public sealed record Ended(JobStage Stage, string Reason);
 }

@@ -1,0 +1,280 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Machines;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+
+namespace FedActors.Core.Hospital;
+
+/// <summary>
+/// One hospital. Each job has its own <see cref="Participation"/>. This machine owns what the jobs share: the journal
+/// with all signed survivor sets, the privacy budget that is kept for jobs about to begin, and the turns of programs.
+/// Secrets are in memory only. After a restart, the hospital repeats what it stored, or drops out of the attempt.
+/// </summary>
+public sealed class HospitalMachine : StateMachine
+{
+    /// <summary>Host → machine. The data officer has cleared the hospitals of the last sum.</summary>
+    /// <param name="Next">The message that the machine handles afterwards.</param>
+    public sealed record ClearingOrdered(object Next);
+
+    /// <summary>Connection → machine. The machine sends this message back as soon as it is not computing the job's next
+    /// state from a sum. The job's <see cref="ModelCache"/> then has that state, unless the sum gave none.</summary>
+    public sealed record NextStateAwaited(string Job);
+
+    /// <summary>Starts the actor that runs a <see cref="JobTrainer"/>.</summary>
+    public sealed record StartTrainer(Peer.Child Child) : Effect.StartChild(Child);
+
+    /// <summary>Starts the actor that runs each <see cref="MaskingTask"/>.</summary>
+    public sealed record StartMasker(Peer.Child Child) : Effect.StartChild(Child);
+
+    /// <summary>Sends chunks of a masked vector from the spool, as <see cref="ReadMasked"/> returns them.</summary>
+    public sealed record UploadMasked(Peer To, Digest Session, int FirstChunk, int MostChunks) : Effect;
+
+    /// <summary>Deletes a masked vector from the spool.</summary>
+    public sealed record DeleteMasked(Digest Session) : Effect;
+
+    /// <summary>The journal has the officer's order. Delete the file that gave it.</summary>
+    public sealed record DeleteClearMark : Effect;
+
+    private sealed record Sweep;
+
+    /// <summary>The most jobs that a hospital keeps in memory. A further job replaces the one that was silent longest.
+    /// An honest hub runs half as many.</summary>
+    public const int MostJobs = 64;
+
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(10);
+
+    private readonly HospitalSite _site;
+    private readonly OrderedDictionary<string, Participation> _jobs = [];
+    private Peer.Child? _masker;
+    private long _trainers;
+
+    public HospitalMachine(HospitalSite site, ModelCaches models)
+    {
+        _site = site;
+        Models = models;
+        Programs = new ProgramQueue(site.Hospital, site.ProgramsAtOnce, Effects);
+    }
+
+    /// <summary>The site with the current list of members.</summary>
+    internal HospitalSite Site => _site.Renewed();
+
+    internal HospitalId Id => _site.Hospital;
+
+    internal ModelCaches Models { get; }
+
+    internal ProgramQueue Programs { get; }
+
+    /// <summary>The state of the journal. Every session checks its survivor set against this one copy.</summary>
+    internal MaskingLedger Ledger { get; private set; } = MaskingLedger.Empty;
+
+    public override void Apply(object @event) => Ledger = Ledger.Apply((MaskingEvent)@event);
+
+    public override object TakeSnapshot() => Ledger.ToSnapshot();
+
+    public override void Dispose()
+    {
+        foreach (var job in _jobs.Values)
+            job.Dispose();
+        base.Dispose();
+    }
+
+    /// <summary>The messages that an <see cref="UploadMasked"/> stands for. This reads the disk.</summary>
+    public static IEnumerable<MaskedChunk> ReadMasked(UploadMasked upload, HospitalSite site) =>
+        site.Security!.Spool.Read(upload.Session, upload.FirstChunk * ChunkSize, ChunkSize, upload.MostChunks)
+            .Select((piece, index) => new MaskedChunk(upload.Session, site.Hospital, upload.FirstChunk + index, piece));
+
+    private protected override void React(object input, Peer sender)
+    {
+        switch (input)
+        {
+            case RoundProtocol.RoundOffered offer:
+                Join(offer.Id.Job).Receive(offer, sender);
+                break;
+            case RoundProtocol.IRoundMessage message:
+                OnRoundMessage(message, sender);
+                break;
+            case FromCoordinator message:
+                OnSessionMessage(message, sender);
+                break;
+            case JobTrainer.Result result:
+                Programs.Release(result.Offer);
+                _jobs.GetValueOrDefault(result.Offer.Id.Job)?.OnTrained(result);
+                break;
+            case MaskingTask.Outcome outcome:
+                OnMaskerDone(outcome);
+                break;
+            case NextStateAwaited awaited when _jobs.TryGetValue(awaited.Job, out var job):
+                job.Receive(awaited, sender);
+                break;
+            case NextStateAwaited:
+                Effects.Send(sender, input);
+                break;
+            case WitnessProtocol.LedgersAsked asked:
+                var patients = _site.Privacy?.Policy.NominalPatients ?? 0;
+                Effects.Send(sender, new WitnessProtocol.LedgersRemembered(Id, Ledger.Witness.Of(asked.Of), patients));
+                break;
+            case WitnessProtocol.SurvivorsAsked:
+                var rule = _site.Security?.Policy.WithoutNoise ?? WithoutNoise.Refuse;
+                Effects.Send(sender, new WitnessProtocol.SurvivorsRemembered(Id, rule, Ledger.LastSurvivors));
+                break;
+            case ClearingOrdered ordered:
+                Record(new MaskingEvent.SurvivorsCleared());
+                Effects.Add(new DeleteClearMark());
+                Effects.Warn("{Hospital}: the data officer cleared the hospitals of the last sum", Id);
+                React(ordered.Next, sender);
+                break;
+            case Signal.Recovered:
+                foreach (var name in Ledger.JobsWithSessions)
+                    Join(name);
+                break;
+            case Signal.WriteFailed failed:
+                Abandon(failed.Reason);
+                break;
+            case Sweep:
+                foreach (var silent in _jobs.Values.Where(job => job.IsAbandoned).ToArray())
+                    Leave(silent);
+                break;
+        }
+    }
+
+    private void OnRoundMessage(RoundProtocol.IRoundMessage message, Peer sender)
+    {
+        if (message is RoundProtocol.RoundClosed { Ledgers.IsEmpty: false } closed)
+            Witness(closed);
+        if (_jobs.TryGetValue(message.Id.Job, out var job))
+            job.Receive(message, sender);
+        else if (message is RoundProtocol.SignatureWanted wanted)
+            SignModel(wanted, sender);
+    }
+
+    private void Witness(RoundProtocol.RoundClosed closed)
+    {
+        if (Site.Security is { Roster: var roster } && Ledger.Witness.NewsIn(closed.Ledgers, roster) is [_, ..] news)
+            Record(new MaskingEvent.LedgersWitnessed(news));
+    }
+
+    // The messages of a secure sum name their session, but not their job.
+    private void OnSessionMessage(FromCoordinator message, Peer sender)
+    {
+        if (_site.Security is null)
+            return;
+        var session = message.Session;
+        var job = _jobs.Values.FirstOrDefault(job => job.Owns(session, (message as RoundOpen)?.Spec));
+        if (job is not null)
+            job.Receive(message, sender);
+        else if (message is RoundOpen)
+            Withdraw(message, AbortCode.PlanMismatch, sender);
+        else if (message is not (Result or Abort))
+            Withdraw(message, AbortCode.SecretsLost, sender);
+    }
+
+    private void OnMaskerDone(MaskingTask.Outcome outcome)
+    {
+        if (outcome is MaskingTask.Failed failed)
+            LogUnexpected(failed.Place);
+        if (_jobs.GetValueOrDefault(outcome.Task.Job)?.TryTake(outcome) != true)
+            outcome.Discard();
+        if (outcome is not MaskingTask.NotStored notStored)
+            return;
+        Abandon(notStored.Reason);
+        Effects.Stop(Peer.Self);
+    }
+
+    // What was not written was never sent. Leave all rounds, or the hub waits for those messages.
+    private void Abandon(string reason)
+    {
+        Effects.Error("The journal of {Hospital} refused a write: {Reason}", Id, reason);
+        foreach (var job in _jobs.Values)
+            job.Withdraw();
+    }
+
+    private Participation Join(string name)
+    {
+        if (_jobs.TryGetValue(name, out var known))
+            return known;
+        if (_jobs.Count >= MostJobs)
+            Leave(_jobs.Values.MinBy(job => job.LastHeard)!);
+        if (_jobs.Count == 0)
+            Effects.Repeat(new Sweep(), SweepInterval);
+        return _jobs[name] = new Participation(this, name);
+    }
+
+    /// <summary>Frees all memory of a job. The journal keeps what protects the patients.</summary>
+    internal void Leave(Participation job)
+    {
+        job.Close();
+        _jobs.Remove(job.Name);
+        if (_jobs.Count == 0)
+            Effects.CancelTimer(new Sweep());
+    }
+
+    /// <summary>Signs a model that this hospital has computed itself. Otherwise answers without a signature.</summary>
+    internal void SignModel(RoundProtocol.SignatureWanted wanted, Peer asker)
+    {
+        if (_site.Security is not { Key: var key })
+            return;
+        var signature = Ledger.Models.Supports(wanted.Claim) ? key.Sign(wanted.Claim.Statement()) : default;
+        Effects.Send(asker, new RoundProtocol.ModelSigned(wanted.Id, Id, wanted.Claim, signature));
+    }
+
+    /// <summary>Tells the hub that this hospital cannot follow a session, so that nobody waits for it.</summary>
+    internal void Withdraw(FromCoordinator message, AbortCode code, Peer aggregator)
+    {
+        var security = Site.Security!;
+        if (!security.Roster.Coordinator.Verifies(message.Statement(), message.Signature))
+            return;
+        Effects.Warn("{Hospital} cannot follow a session: {Code}", Id, code);
+        Effects.Send(aggregator, new Withdrawal(message.Session, Id, code, Id, Digest.Of([])).SignedBy(security.Key));
+    }
+
+    /// <summary>Whether the ledger could pay for this round only with budget that is kept for another job.</summary>
+    internal bool IsReservedForOthers(ChargeRequest request)
+    {
+        var others = _jobs.Values.Where(job => job.Name != request.Job).Select(job => job.Reservation)
+            .OfType<ChargeRequest>().ToList();
+        if (others.Count == 0 || _site.Privacy is not { Ledger.Ledger: var ledger, Policy.Lifetime: var limit })
+            return false;
+        // The trainer reports what the ledger itself refuses.
+        if (ledger.Charge(request, limit, Now) is LedgerDecision.Refused)
+            return false;
+        foreach (var other in others)
+            ledger = (ledger.Charge(other, limit, Now) as LedgerDecision.Accepted)?.Next ?? ledger;
+        return ledger.Charge(request, limit, Now) is LedgerDecision.Refused;
+    }
+
+    /// <summary>The ledger's head for a job with noise. Hub and other hospitals remember it. So nobody can put back an
+    /// older ledger unnoticed.</summary>
+    internal SignedLedgerHead? SignLedgerHead()
+    {
+        if (_site.Privacy?.Ledger?.Ledger is not { } ledger || _site.Security is not { Key: var key })
+            return null;
+        return SignedLedgerHead.By(key, Id, ledger.Scope, ledger.Head);
+    }
+
+    /// <summary>Deletes a session's stored messages. No more requests for them will come.</summary>
+    internal void Forget(Digest session)
+    {
+        Ledger = Ledger.Close(session);
+        Effects.Add(new DeleteMasked(session));
+    }
+
+    internal Peer.Child StartNewTrainer()
+    {
+        var trainer = new Peer.Child($"trainer-{++_trainers}");
+        Effects.Add(new StartTrainer(trainer));
+        return trainer;
+    }
+
+    internal void Compute(MaskingTask task)
+    {
+        if (_masker is null)
+            Effects.Add(new StartMasker(_masker = new Peer.Child("masker")));
+        Effects.Send(_masker, task);
+    }
+
+    internal void LogUnexpected(string place) => Effects.Error(
+        "{Number}: an unexpected error stopped a step at {Hospital}: {Reason}", FaultNumber.Unexpected.Code(), Id, place);
+}

@@ -1,0 +1,452 @@
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Machines;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+
+namespace FedActors.Core.Hospital;
+
+/// <summary>
+/// A hospital's part in one job. An offer passes three gates before any patient is read: the hospital's rules
+/// (<see cref="ParticipationState"/>), the chain of models (<see cref="ModelCheck"/>), and the budget of other jobs.
+/// Then the job's trainer makes the update. The update leaves in the clear, or through a <see cref="SecureUpload"/>.
+/// </summary>
+internal sealed class Participation : IDisposable
+{
+    private const string UnexpectedDetail = "An unexpected error occurred at the hospital. See the hospital's log.";
+
+    // The hub's word that a job is closed can get lost. So a silent job is freed after this time.
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromHours(1);
+
+    private readonly HospitalMachine _hospital;
+    private readonly ModelCheck _models;
+    private readonly SecureUpload _secure;
+    private readonly Queue<(object Message, Peer Sender)> _deferred = new();
+    private readonly HashSet<string> _logged = [];                              // later rounds do not repeat a line
+    private ParticipationState _state;
+    private RoundId? _newest;                                                   // also counts questions and refusals
+    private Request? _request;                                                  // the last one that was trained for
+    private Request? _question;                                                 // the trainer checks it now
+    private RoundProtocol.Declined? _declined;
+    private Peer.Child? _trainer;
+    private CancellationTokenSource _training = new();
+    private byte[] _plain = [];                                                 // the encoded update of a plain sum
+    private Digest _plainHash;
+
+    public Participation(HospitalMachine hospital, string name)
+    {
+        _hospital = hospital;
+        Name = name;
+        LastHeard = hospital.Now;
+        _state = ParticipationState.Of(hospital.Id);
+        _models = new ModelCheck(hospital, this);
+        _secure = new SecureUpload(hospital, this);
+    }
+
+    public string Name { get; }
+
+    public DateTimeOffset LastHeard { get; private set; }
+
+    /// <summary>The charge that this job is about to make; null if there is none.</summary>
+    public ChargeRequest? Reservation { get; private set; }
+
+    /// <summary>Whether the hub has been silent for so long that no round can be open.</summary>
+    public bool IsAbandoned
+    {
+        get
+        {
+            var silence = _hospital.Now - LastHeard - LongestSilence;
+            if (_state.Phase is ParticipationPhase.Idle or ParticipationPhase.Declined)
+                return silence > TimeSpan.Zero;
+            return silence - RoundProtocol.LongestQueue > _request!.Offer.Plan.Cohort.Deadline;
+        }
+    }
+
+    private ReactionBuilder Effects => _hospital.Effects;
+
+    private Peer.Child Trainer => _trainer ??= _hospital.StartNewTrainer();
+
+    /// <summary>Whether the messages of a secure session belong to this job.</summary>
+    /// <param name="spec">The session's round, if the message names it.</param>
+    public bool Owns(Digest session, RoundSpec? spec) => _secure.Session == session
+        || _hospital.Ledger.FindJob(session) == Name
+        || spec is not null && spec.Training == _request?.Claim.Training;
+
+    /// <summary>Takes a message of the hub.</summary>
+    public void Receive(object message, Peer sender)
+    {
+        LastHeard = _hospital.Now;
+        if (MustWait(message))
+        {
+            _deferred.Enqueue((message, sender));
+            return;
+        }
+        switch (message)
+        {
+            case RoundProtocol.RoundOffered offer:
+                Answer(offer, sender);
+                break;
+            case RoundProtocol.ModelProven proven:
+                _models.Receive(proven);
+                break;
+            case RoundProtocol.SignatureWanted wanted:
+                _hospital.SignModel(wanted, sender);
+                break;
+            case FromCoordinator session:
+                _secure.Receive(session, sender);
+                break;
+            case RoundProtocol.UploadRequested request:
+                Upload(request, sender);
+                break;
+            case RoundProtocol.SumPublished published when _secure.LastSum is { } sum:
+                _models.Follow(published, sum, _request, sender);
+                break;
+            case HospitalMachine.NextStateAwaited:
+                Effects.Send(sender, message);
+                break;
+            case RoundProtocol.RoundClosed closed:
+                OnRoundClosed(closed.Id);
+                break;
+            // Connections repeat messages. The job may have continued since.
+            case RoundProtocol.JobClosed closed when _newest?.IsBefore(closed.Id) != false:
+                _hospital.Leave(this);
+                break;
+        }
+    }
+
+    /// <summary>Takes the masker's answer. Returns false if this job no longer waits for it.</summary>
+    public bool TryTake(MaskingTask.Outcome outcome)
+    {
+        if (!_secure.TryTake(outcome) && !_models.TryTake(outcome))
+            return false;
+        for (var waiting = _deferred.Count; waiting > 0 && _deferred.TryDequeue(out var next); waiting--)
+            Receive(next.Message, next.Sender);
+        return true;
+    }
+
+    /// <summary>The offered state is known to be the job's. Only now does the trainer see the job.</summary>
+    public void Accept(Request request)
+    {
+        if (request.HasNoise && !TryReserve(request))
+            return;
+        if (request.Offer.AsksOnly)
+        {
+            _question = request;
+            Effects.Send(Trainer, new JobTrainer.Train(request.Offer, request.Round, CancellationToken.None));
+            return;
+        }
+        if (request.IsSecure)
+            _secure.Prepare(request);
+        _state = _state.Begin(request.Offer.Id);
+        _request = request;
+        _declined = null;
+        var task = new JobTrainer.Train(request.Offer, request.Round, _training.Token);
+        if (request.Offer.Plan.Model.Kind == ModelKind.External)
+            _hospital.Programs.Add(task, Trainer, request.Sender);
+        else
+            Effects.Send(Trainer, task);
+    }
+
+    public void OnTrained(JobTrainer.Result result)
+    {
+        // The hub can offer the same round again with other hospitals. The noise of the first offer is then wrong.
+        var isTraining = _state.Phase == ParticipationPhase.Training;
+        var request = _question ?? (isTraining ? _request : null);
+        if (!ReferenceEquals(result.Offer, request?.Offer))
+            return;
+        _question = null;
+        switch (result)
+        {
+            case JobTrainer.Ready:
+                Effects.Send(request.Sender, new RoundProtocol.Ready(request.Offer.Id, _hospital.Id));
+                break;
+            case JobTrainer.Trained trained:
+                Send(request, trained.Update);
+                break;
+            case JobTrainer.Refused refused:
+                Decline(request, DropReason.PrivacyRefused, $"{refused.Reason}", refused.Reason.Number);
+                break;
+            case JobTrainer.Unfit unfit:
+                Decline(request, DropReason.Refused, $"{unfit.Fault}", unfit.Fault.Number);
+                break;
+            case JobTrainer.StateNotKept failed:
+                Effects.Error("{Hospital} cannot keep its state of {RoundId}: {Reason}",
+                    _hospital.Id, request.Offer.Id, failed.Reason);
+                Decline(request, DropReason.StateNotKept, "The hospital's own state of the round cannot be written.");
+                break;
+            case JobTrainer.Failed failed:
+                _hospital.LogUnexpected(failed.Reason);
+                Decline(request, DropReason.Failed, UnexpectedDetail);
+                break;
+        }
+    }
+
+    /// <summary>The masker has failed. Only this attempt fails, and the hub hears of it at once.</summary>
+    public void DeclineAfterError() => Decline(_request!, DropReason.Failed, UnexpectedDetail);
+
+    public void Decline(Request request, DropReason reason, string detail, FaultNumber? number = null) =>
+        Decline(request.Offer, request.Sender, new OfferAnswer.Decline(reason, detail, number));
+
+    /// <summary>Leaves the open session, because the hospital cannot write.</summary>
+    public void Withdraw()
+    {
+        _secure.Withdraw();
+        EndAttempt();
+    }
+
+    /// <summary>Ends the attempt, the trainer and the stored sessions.</summary>
+    public void Close()
+    {
+        EndAttempt();
+        _secure.ForgetAll();
+        Effects.Send(_trainer ?? Peer.Nobody, new JobTrainer.Close());
+        while (_deferred.TryDequeue(out var next))
+        {
+            // These belong to the job's next start, or somebody waits for their answer.
+            if (next.Message is not RoundProtocol.JobClosed)
+                Effects.Forward(Peer.Self, next.Message, next.Sender);
+        }
+    }
+
+    public void Dispose() => EndAttempt();
+
+    // The masker owns the session while it works. Whatever depends on the next model waits for that model.
+    private bool MustWait(object message) => message switch
+    {
+        FromCoordinator => _secure.IsBusy,
+        RoundProtocol.RoundOffered or RoundProtocol.SignatureWanted or RoundProtocol.SumPublished
+            or RoundProtocol.JobClosed or HospitalMachine.NextStateAwaited => _models.IsComputing,
+        _ => false,
+    };
+
+    private void Answer(RoundProtocol.RoundOffered offer, Peer sender)
+    {
+        var site = _hospital.Site;
+        var facts = GatherFacts(offer, site);
+        var answer = _state.Answer(offer, facts);
+        LogOffer(offer, answer);
+        if (answer is not OfferAnswer.NotInvited && _newest?.IsBefore(offer.Id) != false)
+            _newest = offer.Id;
+        switch (answer)
+        {
+            case OfferAnswer.Train when offer.AsksOnly && _models.IsChecking(offer.Id):
+                Effects.Send(sender, new RoundProtocol.Ready(offer.Id, _hospital.Id));
+                break;
+            case OfferAnswer.Train:
+                Begin(new Request(offer, facts.Round!, sender, site));
+                break;
+            case OfferAnswer.Decline decline:
+                if (decline.Number == FaultNumber.JobNotAllowed)
+                    Effects.Send(Trainer, new JobTrainer.KeepForApproval(offer));
+                Decline(offer, sender, decline);
+                break;
+            case OfferAnswer.Known:
+                AnswerAgain(offer, sender);
+                break;
+            case OfferAnswer.Behind behind:
+                Effects.Warn("{Hospital} leaves {RoundId} out: {Reason}", _hospital.Id, offer.Id, behind.Reason);
+                Effects.Send(sender, new RoundProtocol.Declined(offer.Id, _hospital.Id, DropReason.Ahead, behind.Reason));
+                break;
+            case OfferAnswer.NotInvited other:
+                Effects.Warn("{Hospital} does not answer an offer: {Reason}", _hospital.Id, other.Reason);
+                break;
+        }
+    }
+
+    private void Begin(Request request)
+    {
+        // No session of an earlier offer may mask the new update.
+        EndAttempt();
+        if (HasOtherMembers(request.Offer, request.Site))
+            DeclineOtherMembers(request.Offer, request.Sender);
+        else if (request.IsSecure)
+            _models.Check(request);
+        else
+            Accept(request);
+    }
+
+    // A restarted hub offers the same attempt again, and expects the answer at its new address.
+    private void AnswerAgain(RoundProtocol.RoundOffered offer, Peer sender)
+    {
+        if (_state.Phase == ParticipationPhase.Declined)
+        {
+            Effects.Send(sender, _declined!);
+            return;
+        }
+        if (offer.AsksOnly)
+        {
+            Effects.Send(sender, new RoundProtocol.Ready(offer.Id, _hospital.Id));
+            return;
+        }
+        _request = _request! with { Sender = sender };
+        if (_state.Phase == ParticipationPhase.Training)
+            _hospital.Programs.Repeat(Name, sender);
+        else if (HasOtherMembers(offer, _request.Site))
+            DeclineOtherMembers(offer, sender);
+        else
+            Announce(_request);
+    }
+
+    // An offer contains no question. The hospital asks its own copy of the analysis.
+    private HospitalFacts GatherFacts(RoundProtocol.RoundOffered offer, HospitalSite site)
+    {
+        var facts = new HospitalFacts(
+            Round: null, CanMask: site.Security is not null, site.Security is { RequiresSecureSums: true },
+            site.Privacy?.Policy, CanKeep: site.Own is not null, PatientId: site.Privacy?.PatientId)
+        {
+            WithoutNoise = site.Security?.Policy.WithoutNoise ?? WithoutNoise.AnyHospitals,
+            Updates = site.Updates,
+            Masking = site.Security?.Policy,
+            LastSurvivors = _hospital.Ledger.LastSurvivors,
+        };
+        if (offer.Plan.SecureAggregation.Enabled)
+            facts = facts with { Masked = _hospital.Ledger.LastOf(RoundCode.TrainingOf(offer.PlanHash)) };
+        try
+        {
+            return facts with { Round = _hospital.Models.Find(Name).Derive(offer, site.Analyses) };
+        }
+        catch (FaultException e)
+        {
+            return facts with { Misfit = e.Faults[0] };
+        }
+        // Plan and state come from the hub and are not proven yet. They can cause any exception.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            var misfit = new Fault(FaultNumber.SecaggPlanMismatch, "The offered state does not fit the job.",
+                UnexpectedError.Locate(e), "Use the same version of FedActors at the hub and at the hospital.");
+            return facts with { Misfit = PlanRules.FaultOf(offer.Plan) ?? misfit };
+        }
+    }
+
+    // A new kit takes effect with the next attempt. A secure sum keeps its list of members.
+    private static bool HasOtherMembers(RoundProtocol.RoundOffered offer, HospitalSite site) =>
+        offer.Roster is { } roster && site.Security is { } security && security.Roster.Hash != roster;
+
+    private void DeclineOtherMembers(RoundProtocol.RoundOffered offer, Peer sender)
+    {
+        var detail = $"{FaultNumber.KitsDiffer.Code()}: This hospital has the kit of version "
+            + $"{_hospital.Site.Security!.Roster.Version}, and the hub opened the round with another list of members.";
+        Decline(offer, sender, new OfferAnswer.Decline(DropReason.OtherMembers, detail, FaultNumber.KitsDiffer));
+    }
+
+    // Otherwise two jobs could both hear "ready", and each could get the last budget of some hospitals.
+    private bool TryReserve(Request request)
+    {
+        var charge = HospitalRound.Price(request.Round.Restate(request.Offer));
+        if (_hospital.IsReservedForOthers(charge))
+        {
+            Decline(request, DropReason.BudgetReserved, $"{FaultNumber.BudgetExhausted.Code()}: The rest of the "
+                + "privacy budget is kept for another job that is about to begin.", FaultNumber.BudgetExhausted);
+            return false;
+        }
+        Reservation = charge;
+        return true;
+    }
+
+    private void Send(Request request, byte[] update)
+    {
+        Effects.Info("{Hospital} trained {RoundId}", _hospital.Id, request.Offer.Id);
+        _state = _state.Ready();
+        Reservation = null;
+        if (request.IsSecure)
+            _secure.Hold(update);
+        else
+        {
+            _plain = update;
+            _plainHash = update.Length > RoundProtocol.ChunkBytes ? Digest.Of(update) : default;
+        }
+        Announce(request);
+    }
+
+    private void Announce(Request request)
+    {
+        if (request.IsSecure)
+            Effects.Send(request.Sender, new RoundProtocol.UpdateReady(request.Offer.Id, _hospital.Id));
+        else
+            UploadPlain(request.Sender, fromOffset: 0, credit: 1);
+    }
+
+    private void Upload(RoundProtocol.UploadRequested request, Peer aggregator)
+    {
+        // A repeated message of an attempt that is over. Nobody waits for an answer.
+        if (_request is not null && request.Id != _request.Offer.Id)
+            return;
+        if (_request is null or { IsSecure: true })
+            _secure.Upload(request, aggregator);
+        else if (_state.Phase == ParticipationPhase.Ready)
+            UploadPlain(aggregator, request.FromOffset, request.Credit);
+    }
+
+    private void UploadPlain(Peer aggregator, long fromOffset, int credit)
+    {
+        var offset = (int)Math.Clamp(fromOffset, 0, _plain.Length);
+        for (var sent = 0; sent < credit && offset < _plain.Length; sent++)
+        {
+            var piece = _plain.AsMemory(offset, Math.Min(RoundProtocol.ChunkBytes, _plain.Length - offset));
+            // Connections repeat messages. A hospital with secure sums may reuse this memory for its next update: the
+            // message gets a copy. If all sums are plain, the message borrows the memory.
+            var bytes = _request!.Site.Security is null ? ByteString.Own(piece) : new ByteString(piece.Span);
+            var head = offset == 0 && _request.HasNoise ? _hospital.SignLedgerHead() : null;
+            Effects.Send(aggregator, new RoundProtocol.UpdateChunk(
+                _request.Offer.Id, _hospital.Id, offset, _plain.Length, _plainHash, bytes, head));
+            offset += piece.Length;
+        }
+    }
+
+    private void LogOffer(RoundProtocol.RoundOffered offer, OfferAnswer answer)
+    {
+        var plan = offer.Plan;
+        if (_logged.Add("offered"))
+            Effects.Info("Job {Job} is offered to {Hospital}: {Model} by {Algorithm}, {Rounds} rounds, noise: {Noise}",
+                Name, _hospital.Id, EnumText.Of(plan.Model.Kind), EnumText.Of(plan.Training.Algorithm),
+                plan.Training.Rounds, EnumText.Of(plan.Privacy.Mode));
+        if (answer is OfferAnswer.Train && !offer.AsksOnly && _logged.Add("accepted"))
+            Effects.Info("{Hospital} takes part in job {Job}", _hospital.Id, Name);
+    }
+
+    private void Decline(RoundProtocol.RoundOffered offer, Peer sender, OfferAnswer.Decline answer)
+    {
+        // Reasons differ by their number. The text after the number may change with every attempt.
+        if (_logged.Add($"{answer.Reason} {answer.Number}"))
+            Effects.Info("{Hospital} declines job {Job}, from {RoundId} on: {Reason}",
+                _hospital.Id, Name, offer.Id, answer.Detail);
+        EndAttempt();
+        _state = _state.Decline(offer.Id);
+        _declined = new RoundProtocol.Declined(offer.Id, _hospital.Id, answer.Reason, answer.Detail)
+        {
+            Number = answer.Number,
+        };
+        Effects.Send(sender, _declined);
+    }
+
+    private void OnRoundClosed(RoundId id)
+    {
+        if (id == _state.Round)
+            _secure.ForgetCurrent();
+        // A late receipt must not end a later attempt.
+        if (id == _newest || id == _state.Round && _state.Phase != ParticipationPhase.Idle)
+            EndAttempt();
+    }
+
+    // Ends the attempt: its checks, training, update and session. The hospital joins no session until it trains again.
+    private void EndAttempt()
+    {
+        if (_state.Phase == ParticipationPhase.Training)
+        {
+            _hospital.Programs.Cancel(Name);
+            _training.Cancel();
+            _training = new CancellationTokenSource();
+        }
+        _models.Cancel();
+        _secure.End();
+        UpdateBuffers.Return(_plain);
+        _plain = [];
+        _question = null;
+        Reservation = null;
+        _state = _state.Close();
+    }
+}

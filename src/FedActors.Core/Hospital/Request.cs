@@ -1,0 +1,21 @@
+using FedActors.Core.Machines;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+
+namespace FedActors.Core.Hospital;
+
+/// <summary>An offer that the hospital's rules allow.</summary>
+/// <param name="Round">The question, as the hospital has derived it.</param>
+/// <param name="Sender">Gets the hospital's answer.</param>
+/// <param name="Site">With the list of members that counts for this attempt.</param>
+internal sealed record Request(RoundProtocol.RoundOffered Offer, RoundTask Round, Peer Sender, HospitalSite Site)
+{
+    /// <summary>Names the offered state for its round.</summary>
+    public ModelClaim Claim => field ??=
+        new ModelClaim(RoundCode.TrainingOf(Offer.PlanHash), Offer.Id.Round, State.Name(Offer.Findings, Offer.Model));
+
+    public bool IsSecure => Offer.Plan.SecureAggregation.Enabled;
+
+    public bool HasNoise => Offer.Plan.Privacy.Mode != Jobs.PrivacyMode.Off;
+}

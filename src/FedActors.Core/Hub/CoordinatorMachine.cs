@@ -1,0 +1,444 @@
+using System.Collections.Immutable;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Machines;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+
+namespace FedActors.Core.Hub;
+
+/// <summary>
+/// Runs one job, round after round. Its journal holds the roster, the committed rounds and the failed attempts. A
+/// round is committed only after its state is stored. Messages: <see cref="JobProtocol"/>.
+/// </summary>
+public sealed class CoordinatorMachine : StateMachine
+{
+    /// <summary>Starts the supervisor of one attempt.</summary>
+    public sealed record StartSupervisor(Peer.Child Child, RoundId Id, CohortPlan Rules) : Effect.StartChild(Child);
+
+    private readonly HubContext _hub;
+    private readonly StateStore _store;
+    private readonly HashSet<Peer> _children = [];
+    private FederationState _state = FederationState.Empty;
+    private Peer _submitter = Peer.Nobody;
+    private string _name = "";
+    private RunningJob? _job;
+    private Attempt? _attempt;
+    private ImmutableDictionary<HospitalId, Rounds.Dropout> _refusals = [];     // the newest of each hospital
+    private bool _hasOffered;                                                   // hospitals keep memory for the job
+    private bool _isDismissed;
+
+    /// <param name="journal">The name of the journal. The job's blobs belong to it.</param>
+    public CoordinatorMachine(HubContext hub, string journal)
+    {
+        _hub = hub;
+        _store = new StateStore(journal, Effects);
+    }
+
+    private bool IsAtHub => !_hub.Hospitals.Members.IsDefault;
+
+    public override void Apply(object @event) => _state = _state.Apply((FederationEvent)@event);
+
+    private protected override void React(object input, Peer sender)
+    {
+        switch (input)
+        {
+            case JobProtocol.StartJob start:
+                Start(start, sender);
+                break;
+            case JobProtocol.AbortJob abort:
+                Abort(abort);
+                break;
+            case JobProtocol.Dismiss:
+                Dismiss();
+                break;
+            case JobProtocol.LedgersSeen seen:
+                _job?.Remember(seen.Heads);
+                break;
+            case WitnessProtocol.SurvivorsRemembered answer:
+                _job?.Remember(answer);
+                break;
+            case SupervisionProtocol.RoundEnded ended when IsAwaited(ended.Id):
+                Fold(ended);
+                break;
+            case SupervisionProtocol.RoundFailed failed when IsAwaited(failed.Id):
+                OnAttemptFailed(failed);
+                break;
+            case JobProtocol.ModelEvaluated evaluated when evaluated.Id == _attempt?.Ended?.Id:
+                OnEvaluated(evaluated.Metrics);
+                break;
+            case BlobProtocol.Stored stored:
+                _store.Receive(stored.Name, []);
+                break;
+            case BlobProtocol.Found found:
+                _store.Receive(found.Name, found.Bytes);
+                break;
+            case BlobProtocol.Missing missing:
+                Fail(FaultNumber.BlobDamaged, $"The model {missing.Name} is missing or damaged.");
+                break;
+            case BlobProtocol.Failed failed:
+                Fail(FaultNumber.JournalFailed, $"A model could not be saved: {failed.Reason}");
+                break;
+            case Signal.ChildFailed failed when sender == _attempt?.Supervisor && IsAwaited(_state.Next):
+                OnAttemptFailed(new SupervisionProtocol.RoundFailed(_state.Next, failed.Number, failed.Reason, []));
+                break;
+            case Signal.ChildStopped:
+                OnChildStopped(sender);
+                break;
+            case Signal.WriteFailed failed:
+                Fail(FaultNumber.JournalFailed, $"The journal refused a write: {failed.Reason}");
+                break;
+            case Signal.Crashed crashed:
+                Fail(FaultNumber.Unexpected, $"An unexpected error occurred: {crashed.Place}.");
+                break;
+            default:
+                Answer(input, sender);
+                break;
+        }
+    }
+
+    private void Answer(object question, Peer asker)
+    {
+        switch (question)
+        {
+            case JobProtocol.RecordsWanted:
+                Effects.Send(asker, new JobProtocol.JobRecords([.. _state.Rounds], [.. _state.Failures]));
+                break;
+            case JobProtocol.ModelWanted when _state.Model != default:
+                Effects.Forward(Peer.Blobs, new BlobProtocol.Get(_state.Model), asker);
+                break;
+            case JobProtocol.RoundStatusWanted when _attempt is not null:
+                Effects.Forward(_attempt.Supervisor, question, asker);
+                break;
+            case JobProtocol.ModelWanted or JobProtocol.RoundStatusWanted:
+                Effects.Send(asker, new JobProtocol.NoRound());
+                break;
+        }
+    }
+
+    private bool IsAwaited(RoundId id) => _attempt is { Ended: null } && id == _state.Next;
+
+    private void Start(JobProtocol.StartJob start, Peer submitter)
+    {
+        _submitter = submitter;
+        _name = start.Plan.Name;
+        var job = new RunningJob(start, _hub, Now);
+        var first = job.Run.Start(start.Start);
+        var decision = _state.DecideJob(_name, start.Identity, start.Roster, first.Weights.Hash, Now);
+        if (decision is Decision<FederationEvent>.Rejected rejected)
+        {
+            Effects.Send(submitter, new JobProtocol.JobRefused(_name, rejected.Reason));
+            return;
+        }
+        _job = job;
+        if (_state.Rounds.IsEmpty)
+            _store.Save(first, committed: State.Empty, () => Begin(decision, first));
+        else
+            _store.Load(_state.Rounds[^1], state => Begin(decision, state));
+    }
+
+    private void Begin(Decision<FederationEvent> accepted, State state)
+    {
+        Record(((Decision<FederationEvent>.Accepted)accepted).Events);
+        var started = new JobProtocol.JobStarted(_name, [.. _state.Rounds]) { Ledgers = ListLedgers() };
+        Effects.Send(_submitter, started);
+        Publish(state);
+        // Only simulated hospitals share this memory with the hub. They may have lost the end of their journals.
+        if (!_state.Rounds.IsEmpty)
+        {
+            var claim = new ModelClaim(RoundCode.TrainingOf(_job!.PlanHash), _state.Next.Round, state.Hash);
+            _hub.Models.Open(_name).Trust(claim);
+        }
+        OpenNext();
+    }
+
+    private ImmutableArray<Privacy.SignedLedgerHead> ListLedgers() => _state.Witness.Of(_state.Roster);
+
+    private void Publish(State state)
+    {
+        _job!.State = state;
+        _hub.Models.Open(_name).Add(state);
+    }
+
+    private void OpenNext()
+    {
+        if (_job!.AbortReason is { } reason)
+        {
+            Fail(FaultNumber.JobAborted, reason);
+            return;
+        }
+        try
+        {
+            if (_job.Run.NextStep(_job.State) is { } step)
+                Open(_job, step);
+            else
+                Finish(_job);
+        }
+        catch (FaultException e)
+        {
+            Fail(e.Faults[0]);
+        }
+    }
+
+    private void Open(RunningJob job, Step step)
+    {
+        if (job.IsNewModel(step))
+            Effects.Send(_submitter, new JobProtocol.ModelDecided(step.Plan));
+        if (IsAtHub && !_hub.Hospitals.Members.SequenceEqual(_state.Roster))
+        {
+            Wait("Hospitals joined or left the federation.");
+            return;
+        }
+        var invitation = job.Invite(step, _state.Roster);
+        if (invitation is Invitation.Blocked blocked && IsAtHub)
+        {
+            Wait(blocked.Reason);
+            return;
+        }
+        // In a simulation, missing hospitals do not return. So do not wait: the round reports that too few are there.
+        var invited = invitation as Invitation.Ready ?? new Invitation.Ready(_state.Roster, NeedsAll: false);
+        if (invited.LeftOut != job.LeftOut)
+            Effects.Send(_submitter, new JobProtocol.HospitalsLeftOut(_name, invited.LeftOut));
+        job.LeftOut = invited.LeftOut;
+        OpenAttempt(job, invited);
+    }
+
+    private void OpenAttempt(RunningJob job, Invitation.Ready invited)
+    {
+        var (id, cohort) = (_state.Next, invited.Cohort);
+        var round = job.Run.PlanRound(job.State, cohort);
+        var rules = round.Step.Plan.CohortRules;
+        if (invited.NeedsAll)
+            rules = rules with { Require = cohort };
+        var previousSum = _state.Rounds.IsEmpty ? Digest.Of([]) : _state.Rounds[^1].Sum;
+        var order = new SupervisionProtocol.OpenRound(id, job.Plan, job.PlanHash, _state.Model, previousSum, cohort)
+        {
+            Findings = job.State.Findings.Hash,
+            Step = round.Step,
+            Ledgers = _state.Witness.Remember(job.Ledgers).Of(cohort),
+            AsksFirst = job.MustAskBefore(round.Step),
+            Refusals = [.. _refusals.Values.OrderBy(refusal => refusal.Hospital)],
+        };
+        if (job.Plan.Training.KeepsOwnState)
+            order = order with { LastIncluded = _state.LastIncluded(cohort) };
+        var supervisor = new Peer.Child($"round-{id.Round}-{id.Attempt}");
+        _attempt = new Attempt(supervisor, round);
+        _children.Add(supervisor);
+        _hasOffered = true;
+        Effects.Add(new StartSupervisor(supervisor, id, rules));
+        Effects.Send(supervisor, order);
+    }
+
+    // The scheduler starts the job again when it can continue.
+    private void Wait(string reason)
+    {
+        Effects.Send(_submitter, new JobProtocol.JobWaits(_name, reason) { Required = _job!.FixedHospitals ?? [] });
+        _job = null;
+        _hub.Models.Forget(_name);
+    }
+
+    private void Fold(SupervisionProtocol.RoundEnded ended)
+    {
+        var (job, round) = (_job!, _attempt!.Round);
+        UpdateBuffers.Settle(job.State.Weights.Bytes);
+        _attempt = _attempt with { Ended = ended };
+        try
+        {
+            // A restarted round keeps its hospitals, even if this machine would now invite others.
+            var cohort = ended.Survivors.Union(ended.Dropped.Select(drop => drop.Hospital)).Order().ToImmutableArray();
+            if (!cohort.SequenceEqual(round.Cohort))
+                round = job.Run.PlanRound(job.State, cohort);
+            _attempt = _attempt with { Next = job.Run.Fold(round, ended.Sum) };
+        }
+        catch (FaultException e)
+        {
+            Discard(e.Faults[0]);
+            return;
+        }
+        _store.Save(_attempt.Next, committed: job.State, EvaluateOrCommit);
+    }
+
+    // The sum gives no model. If the job is submitted again, a new attempt asks the hospitals.
+    private void Discard(Fault fault)
+    {
+        var ended = _attempt!.Ended!;
+        RecordFailure(new(ended.Id, fault.Number, fault.What, ended.Dropped) { Ledgers = ended.Ledgers });
+        Fail(fault with { What = $"Round {ended.Id.Round}: {fault.What}" });
+    }
+
+    private void EvaluateOrCommit()
+    {
+        var (step, plan) = (_attempt!.Round.Step, _job!.Plan);
+        var isDue = step.Iteration % plan.Evaluation.Every == 0 || step.Iteration == plan.LastRound;
+        if (step.Iteration == 0 || !isDue || !_hub.HasEvaluator)
+        {
+            Commit(metrics: null);
+            return;
+        }
+        var weights = _attempt.Next!.Weights.As(step.Plan.Model.Layout);
+        Effects.Send(Peer.Evaluator, new JobProtocol.EvaluateModel(_state.Next, step.Plan, [.. weights.Parameters]));
+    }
+
+    private void OnEvaluated(Metrics? metrics)
+    {
+        if (metrics is null)
+            Discard(Divergence.Fault("Training diverged. The next model's predictions are not finite."));
+        else
+            Commit(metrics);
+    }
+
+    private void Commit(Metrics? metrics)
+    {
+        var (ended, next) = (_attempt!.Ended!, _attempt.Next!);
+        var record = DescribeRound(_attempt.Round, ended, next, metrics);
+        Record(((Decision<FederationEvent>.Accepted)_state.DecideCommit(record, Now, ended.Ledgers)).Events);
+        _job!.RememberSum(record.Included);
+        _refusals = _refusals.RemoveRange(record.Included);
+        RememberRefusals(record.Dropped);
+        Publish(next);
+        Effects.Send(_submitter, new JobProtocol.RoundReported(record) { Ledgers = ended.Ledgers });
+        CloseAttempt(ended.Id, record.Model);
+        OpenNext();
+    }
+
+    private RoundRecord DescribeRound(RoundTask round, SupervisionProtocol.RoundEnded ended, State next, Metrics? metrics)
+    {
+        var bytesDown = (long)next.Weights.Bytes * (ended.Survivors.Length + ended.Dropped.Length);
+        return new RoundRecord(
+            ended.Id, ended.Survivors, ended.Dropped, next.Weights.Hash, next.Loss, metrics, ended.Sum.TotalWeight,
+            ended.BytesUp, bytesDown, Now - ended.OpenedAt, ended.SumHash, ended.ByHospitals)
+        {
+            Shortened = ended.Sum.Shortened,
+            TensorsBeyond = round.NameTensorsBeyond(ended.Sum),
+            Failed = ended.Sum.Failed,
+            Findings = next.Findings.Hash,
+            Step = round.Step.Name,
+            Iteration = round.Step.Iteration,
+        };
+    }
+
+    private void RememberRefusals(ImmutableArray<Rounds.Dropout> dropped)
+    {
+        foreach (var dropout in dropped.Where(dropout => dropout.IsRefusal))
+            _refusals = _refusals.SetItem(dropout.Hospital, dropout);
+    }
+
+    private void OnAttemptFailed(SupervisionProtocol.RoundFailed failed)
+    {
+        var plan = _attempt!.Round.Step.Plan;
+        // The sites' kits are being replaced. The next attempt waits until all sites have the same list of members.
+        if (_state.IsChangeOfKits(failed, hospital => _hub.Hospitals.OtherKitOf(hospital) is not null))
+            failed = failed with { Number = FaultNumber.MembersChanged };
+        RecordFailure(failed);
+        var end = JobEnd.After(plan, _state.Roster.Length, failed, _state.AttemptsSince(_job!.SubmittedAt));
+        Effects.Send(_submitter, new JobProtocol.AttemptReported(failed.Id, failed.Number, failed.Reason, failed.Dropped)
+        {
+            Ledgers = failed.Ledgers,
+            EndsJob = end is not null,
+        });
+        if (_job.AbortReason is { } reason)
+            Fail(FaultNumber.JobAborted, reason);
+        else if (end is not null)
+            Fail(end);
+        // A hub pauses briefly, then asks its hospitals again which sums they take part in.
+        else if (IsAtHub)
+            Wait($"The next attempt at round {failed.Id.Round} starts within seconds. The last attempt failed: "
+                + failed.Reason);
+        else
+            OpenNext();
+    }
+
+    private void RecordFailure(SupervisionProtocol.RoundFailed failed)
+    {
+        Record(((Decision<FederationEvent>.Accepted)_state.DecideFailure(failed, Now)).Events);
+        RememberRefusals(failed.Dropped);
+        CloseAttempt(failed.Id, committed: null);
+    }
+
+    private void CloseAttempt(RoundId id, Digest? committed)
+    {
+        Effects.Send(_attempt!.Supervisor, new SupervisionProtocol.CloseRound(id, committed));
+        _attempt = null;
+    }
+
+    private void Finish(RunningJob job)
+    {
+        var result = job.Run.Finish(job.State, _state.Rounds);
+        result = RoundSummary.WarnOfUninvited(result, _state.Rounds, _state.Roster);
+        _store.SaveResult(_name, job.State, result, stored =>
+        {
+            Effects.Send(_submitter, new JobProtocol.JobFinished(_name, job.State, result, stored));
+            Release();
+        });
+    }
+
+    // Aborts the open attempt first. If its sum is already known, the round is committed before the job ends.
+    private void Abort(JobProtocol.AbortJob asked)
+    {
+        if (asked.Job != _name || _job is not { AbortReason: null })
+            return;
+        _job.AbortReason = asked.Reason;
+        if (_attempt is { Ended: null })
+            Effects.Send(_attempt.Supervisor, new SupervisionProtocol.AbortRound(_state.Next, asked.Reason));
+    }
+
+    private void Fail(FaultNumber number, string reason) => Fail(new Fault(number, reason, "", JobEnd.Again));
+
+    private void Fail(Fault fault)
+    {
+        Effects.Send(_submitter, new JobProtocol.JobFailed(_name, fault));
+        // Only a recovery can show which events the journal holds. The open attempt then continues.
+        if (fault.Number == FaultNumber.JournalFailed)
+            Effects.Stop(Peer.Self);
+        else
+            Release();
+    }
+
+    // Frees the job's memory here and at the hospitals. The next start asks every hospital again.
+    private void Release()
+    {
+        if (_hasOffered)
+        {
+            var closed = new RoundProtocol.JobClosed(_state.Next);
+            foreach (var hospital in _state.Roster)
+                Effects.Tell(hospital, closed);
+        }
+        if (_job is not null)
+            _hub.Models.Forget(_name);
+        _job = null;
+        _hasOffered = false;
+        _refusals = [];
+    }
+
+    // A supervisor first tells the hospitals that its attempt is over. So wait until it has stopped.
+    private void Dismiss()
+    {
+        _isDismissed = true;
+        Release();
+        if (_children.Count == 0 || _attempt is not null)
+            Effects.Stop(Peer.Self);
+    }
+
+    private void OnChildStopped(Peer child)
+    {
+        _children.Remove(child);
+        if (child == _attempt?.Supervisor)
+            Fail(FaultNumber.JournalFailed, "The journal of the round cannot be read.");
+        else if (_isDismissed && _children.Count == 0)
+            Effects.Stop(Peer.Self);
+    }
+
+    /// <summary>The attempt that is open.</summary>
+    private sealed record Attempt(Peer.Child Supervisor, RoundTask Round)
+    {
+        /// <summary>Null until the sum is open.</summary>
+        public SupervisionProtocol.RoundEnded? Ended { get; init; }
+
+        /// <summary>The state that follows from the sum. It is not committed yet.</summary>
+        public State? Next { get; init; }
+    }
+}

@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Core.Hub;
+
+/// <summary>What a hub knows of its hospitals at this moment. The defaults describe a simulation.</summary>
+public interface IHospitalView
+{
+    /// <summary>The current hospitals of the federation, sorted. Default if the members never change.</summary>
+    ImmutableArray<HospitalId> Members => default;
+
+    /// <summary>Why a round cannot invite this hospital now, such as "away". Null if it can.</summary>
+    string? AbsenceOf(HospitalId hospital) => null;
+
+    /// <summary>
+    /// What to do if the hospital's list of members differs from the hub's. Such a hospital cannot take part in secure
+    /// sums. Null if the lists agree, or if the hospital has not reported its list yet.
+    /// </summary>
+    string? OtherKitOf(HospitalId hospital) => null;
+
+    /// <summary>
+    /// Whether rounds continue without this hospital, because it is suspended, no longer a member, or away for longer
+    /// than the hub's patience.
+    /// </summary>
+    bool IsGone(HospitalId hospital) => false;
+
+    /// <summary>How far the hospitals have downloaded the job's newest open sum, in bytes.</summary>
+    long CountSumBytesSent(string job) => 0;
+
+    /// <summary>The hospitals that an operator has left out of the rounds.</summary>
+    ImmutableHashSet<HospitalId> Suspended => [];
+
+    /// <summary>
+    /// How much memory the training and updates of hospitals in this process may use at once, in bytes. Not limited if
+    /// each hospital has its own process.
+    /// </summary>
+    long UpdateMemoryBytes => long.MaxValue;
+
+    /// <summary>Says for each hospital why a round of this job cannot invite it now; null if it can.</summary>
+    Func<HospitalId, string?> ExplainAbsences(JobPlan plan) =>
+        hospital => AbsenceOf(hospital) ?? (plan.SecureAggregation.Enabled ? OtherKitOf(hospital) : null);
+
+    /// <summary>The hospital's connection, for operators.</summary>
+    Scheduling.HospitalView Describe(HospitalId hospital) => new(hospital, AbsenceOf(hospital) is null, null, null);
+
+    /// <summary>How long an open round waits for an absent hospital.</summary>
+    TimeSpan Patience => TimeSpan.Zero;
+}

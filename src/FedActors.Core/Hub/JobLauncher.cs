@@ -1,0 +1,556 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Machines;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Core.Hub;
+
+/// <summary>
+/// The scheduler's part of one unfinished job. It starts the job's coordinator as often as needed, and ends the job.
+/// <code>
+///   Idle ──▶ Asking ──▶ Loading ──▶ Running ──▶ ended
+///    ▲  enough    │ ledgers, │ start      │ rounds
+///    │  hospitals │ last sums│ weights    │
+///    └────────────┴──────────┴────────────┘ paused, hospitals are missing, an attempt or the database failed
+/// </code>
+/// </summary>
+/// <param name="isNew">Whether the job has never begun.</param>
+internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool isNew)
+{
+    /// <summary>The timer's message: the job waits no longer for the hospitals' answers.</summary>
+    public sealed record AnswersDue(string Job);
+
+    private enum Phase { Idle, Asking, Loading, Running }
+
+    // A hospital may go away before it answers.
+    private static readonly TimeSpan LedgersDue = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan SurvivorsDue = TimeSpan.FromSeconds(2);
+
+    // How often to ask again if a job waits for the hospitals of the last sum. A data officer may clear that set.
+    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
+
+    private readonly HashSet<HospitalId> _awaited = [];
+    private ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> _remembered = [];
+    private DateTimeOffset _askedAt;
+    private Phase _phase;
+    private Peer? _coordinator;
+    private Peer? _reader;                                                      // reads the job to start from
+    private Digest? _start;                                                     // the weights that are being loaded
+    private Peer _submitter = Peer.Nobody;                                      // waits for its acknowledgement
+    private Fit? _fit;
+    private bool? _isExact;
+    private ImmutableArray<HospitalId>? _required = isNew ? [] : null;          // null: only the coordinator knows
+    private Delay? _delay;
+    private DateTimeOffset _restUntil;
+    private TimeSpan _pause = FirstPause;
+    private JobProgress? _progress;
+    private string _leftOut = "";
+
+    public string Name => name;
+
+    /// <summary>Whether the job runs or is about to.</summary>
+    public bool IsActive => _phase != Phase.Idle;
+
+    /// <summary>The job's coordinator. It is started when it is first needed.</summary>
+    public Peer Coordinator => _coordinator ??= scheduler.StartCoordinatorFor(this);
+
+    private ScheduledJob Job => scheduler.State.Find(name)!;
+
+    private JobPlan Plan => scheduler.Plans.Get(Job);
+
+    private IHospitalView Hospitals => scheduler.Hub.Hospitals;
+
+    private ReactionBuilder Effects => scheduler.Effects;
+
+    private DateTimeOffset Now => scheduler.Now;
+
+    private bool IsExact => _isExact ??= scheduler.Hub.Analyses(Plan).Limits.IsExact;
+
+    private bool HasNoise => Plan.Privacy.Mode != PrivacyMode.Off;
+
+    private bool AsksForSurvivors => Plan.SecureAggregation.Enabled && !HasNoise;
+
+    /// <summary>Adds what only the memory knows.</summary>
+    public Scheduling.JobView Complete(Scheduling.JobView view)
+    {
+        var job = view.Job;
+        if (job.Reason.Length == 0)
+            job = job with { Reason = IsActive ? _leftOut : _delay?.Reason ?? "" };
+        var stage = IsActive ? JobStage.Running : job.Stage;
+        return view with { Job = job, Stage = job.IsPaused ? JobStage.Paused : stage, Progress = _progress };
+    }
+
+    /// <summary>Tells the submitter that the job is accepted. If the job cannot begin yet, the answer says why, while
+    /// there is time to change the job.</summary>
+    public void Acknowledge(Peer submitter)
+    {
+        _submitter = submitter;
+        if (AsksForSurvivors)
+            AskForSurvivors();
+        ContinueIfAnswered();
+    }
+
+    /// <summary>The job's plan if the job can begin now; else null. Ends a job that can never begin.</summary>
+    public JobPlan? FindDuePlan(bool isHubFull)
+    {
+        if (Job.IsToEnd)
+        {
+            End(JobStage.Aborted, Job.Reason);
+            return null;
+        }
+        if (Job.IsPaused || _awaited.Count > 0 || !EndUnlessFit())
+            return null;
+        if (Plan.StartFrom is { } earlier && scheduler.State.Find(earlier) is { Stage: JobStage.Waiting })
+            Wait($"It starts from the model of job {earlier}, which has not ended yet.");
+        else if (Invite() is Invitation.Blocked obstacle)
+            WaitFor(obstacle);
+        else if (isHubFull)
+            Wait($"{SchedulerMachine.MostRunning} jobs are running. This job begins when one of them ends or pauses.");
+        else if (Now >= _restUntil)
+            return Plan;
+        return null;
+    }
+
+    /// <summary>Before a job with noise, asks the hospitals for the heads of the ledgers. Before a job with secure sums
+    /// and no noise, asks which sums they take part in.</summary>
+    public void Begin(JobPlan plan)
+    {
+        _phase = Phase.Asking;
+        Effects.Info("Job {Job} begins with {Attached} hospitals attached", plan.Name, ListAttached().Count());
+        if (AsksForSurvivors)
+            AskForSurvivors();
+        else if (HasNoise && scheduler.Hub.Identity is not null)
+        {
+            scheduler.AskForLedgers();
+            AwaitAnswers(LedgersDue);
+        }
+        ContinueIfAnswered();
+    }
+
+    /// <summary>An operator has aborted or paused the job. Only the coordinator can close an open round.</summary>
+    public void Interrupt(string reason)
+    {
+        if (_phase == Phase.Running)
+        {
+            Effects.Send(Coordinator, new JobProtocol.AbortJob(name, reason));
+            return;
+        }
+        _phase = Phase.Idle;
+        if (Job.IsToEnd)
+            End(JobStage.Aborted, reason);
+        else
+            DismissCoordinator();
+    }
+
+    // An absent hospital answers when it returns. Its answer then goes to the running job.
+    public void OnSurvivorsRemembered(WitnessProtocol.SurvivorsRemembered answer)
+    {
+        if (scheduler.Plans.Find(Job) is null || !AsksForSurvivors)
+            return;
+        _remembered = _remembered.SetItem(answer.Hospital, answer);
+        if (_phase == Phase.Running)
+            Effects.Send(Coordinator, answer);
+        else if (_awaited.Remove(answer.Hospital))
+            ContinueIfAnswered();
+    }
+
+    public void OnLedgersRemembered(HospitalId hospital, ImmutableArray<SignedLedgerHead> news)
+    {
+        if (!IsActive || !HasNoise)
+            return;
+        if (_phase == Phase.Running && !news.IsEmpty)
+            Effects.Send(Coordinator, new JobProtocol.LedgersSeen(news));
+        else if (_awaited.Remove(hospital))
+            ContinueIfAnswered();
+    }
+
+    public void OnAnswersDue()
+    {
+        if (_awaited.Count == 0)
+            return;
+        if (HasNoise && IsActive)
+            Effects.Warn("No answer from {Names} about the other hospitals' privacy ledgers",
+                string.Join(", ", _awaited.Order()));
+        _awaited.Clear();
+        ContinueIfAnswered();
+    }
+
+    /// <summary>Takes an answer of the blob store. It may be meant for another job.</summary>
+    public void OnBlob(object answer)
+    {
+        if (_phase != Phase.Loading)
+            return;
+        switch (answer)
+        {
+            case BlobProtocol.Found found when found.Name == _start:
+                var weights = GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(found.Bytes)!, found.Name);
+                Start(weights.As(Plan.Model.Layout).WithoutState());
+                break;
+            case BlobProtocol.Missing missing when missing.Name == _start:
+                Fail(FaultNumber.BlobDamaged, "the model to start from is missing or damaged.");
+                break;
+            case BlobProtocol.Failed failed when failed.Name == _start:
+                TryAgain($"The model to start from could not be read: {failed.Reason}");
+                break;
+        }
+    }
+
+    public void OnChildStopped(Peer child)
+    {
+        if (child == _reader && _phase == Phase.Loading)
+            TryAgain($"The journal of job {Plan.StartFrom} cannot be read.");
+        if (child != _coordinator)
+            return;
+        _coordinator = null;
+        if (_phase == Phase.Running)
+            TryAgain("The coordinator stopped: its journal cannot be read or written.");
+    }
+
+    public void OnReport(JobProtocol.IJobMessage report, Peer sender)
+    {
+        switch (report)
+        {
+            case JobProtocol.JobRecords records when sender == _reader:
+                LoadEarlierModel(records.Committed);
+                break;
+            case JobProtocol.JobRecords records when sender == _coordinator:
+                _progress ??= JobProgress.Replay(records.Committed, Now);
+                break;
+            case var _ when sender == _coordinator && _phase == Phase.Running:
+                OnProgress(report);
+                break;
+        }
+    }
+
+    private void OnProgress(JobProtocol.IJobMessage report)
+    {
+        switch (report)
+        {
+            case JobProtocol.JobStarted started:
+                scheduler.Witness(started.Ledgers);
+                _progress = JobProgress.Replay(started.Committed, Now);
+                _delay = null;
+                _required = null;
+                _leftOut = "";
+                break;
+            // A later job may start from this model, and an operator may export it before the job is done.
+            case JobProtocol.ModelDecided decided when Job.Prepared is null && Plan.StartFrom is null:
+                RecordPrepared(decided.Plan);
+                break;
+            case JobProtocol.HospitalsLeftOut told:
+                _leftOut = told.Reason;
+                if (told.Reason.Length > 0)
+                    Effects.Warn("Job {Job}: {Reason}", name, told.Reason);
+                break;
+            case JobProtocol.RoundReported reported:
+                scheduler.Witness(reported.Ledgers);
+                OnCommitted(reported.Record);
+                break;
+            case JobProtocol.AttemptReported attempt:
+                scheduler.Witness(attempt.Ledgers);
+                OnAttemptFailed(attempt);
+                break;
+            case JobProtocol.JobWaits waits:
+                _remembered = [];
+                _required = waits.Required;
+                Wait(waits.Reason);
+                break;
+            case JobProtocol.JobRefused refused:
+                End(JobStage.Failed, refused.Reason);
+                break;
+            case JobProtocol.JobFailed failed:
+                OnFailed(failed.Fault);
+                break;
+            case JobProtocol.JobFinished finished:
+                Finish(finished);
+                break;
+        }
+    }
+
+    private void OnCommitted(RoundRecord record)
+    {
+        _pause = FirstPause;
+        _progress = _progress?.After(record, Now);
+        Effects.Add(new SchedulerMachine.CountAttempt(record));
+        // The loss comes from patients, so only 'rounds list' shows it.
+        Effects.Info("Round {Round} is committed with {Hospitals} hospitals, in job {Job}",
+            record.Id.Round, record.Included.Length, name);
+        if (record.Failed > 0)
+            Effects.Warn("{Number}: training failed at a hospital in round {Round}. Run 'rounds explain {Again} --job "
+                + "{Job}'", FaultNumber.NotFinite.Code(), record.Id.Round, record.Id.Round, name);
+    }
+
+    private void OnAttemptFailed(JobProtocol.AttemptReported attempt)
+    {
+        Rest();
+        // An operator who pauses or aborts a job must not cause an alert.
+        if (attempt.Number != FaultNumber.JobAborted)
+            Effects.Add(new SchedulerMachine.CountAttempt(Committed: null));
+        if (!attempt.EndsJob)
+            Effects.Warn("{Number}: round {Round}, attempt {Attempt} ended without a sum, in job {Job}: {Reason}",
+                attempt.Number.Code(), attempt.Id.Round, attempt.Id.Attempt, name, attempt.Reason);
+    }
+
+    // Only a failed database is tried again. Other failures were already retried as often as the job allows.
+    private void OnFailed(Fault fault)
+    {
+        if (Job.IsToEnd)
+            End(JobStage.Aborted, Job.Reason);
+        else if (fault.Number == FaultNumber.JobAborted)
+            _phase = Phase.Idle;
+        else if (fault.Number == FaultNumber.JournalFailed)
+            TryAgain($"{fault.Code}: {fault.What} The job continues automatically when the database accepts writes "
+                + "again.");
+        else
+            Fail(fault);
+    }
+
+    private void Finish(JobProtocol.JobFinished finished)
+    {
+        // A warning can quote figures that come from patients. So the log gets only its number.
+        foreach (var warning in finished.Result.Warnings)
+            Effects.Warn("{Number}: the result of job {Job} has a warning. Run 'job show'", warning.Code, name);
+        var reason = finished.Result.ModelSha256 is { } model ? $"its model is {model}" : "its result is stored";
+        End(JobStage.Done, reason, result: finished.Stored);
+    }
+
+    // Ends the job if its text cannot be read any more, or if the remaining hospitals can never carry it out.
+    private bool EndUnlessFit()
+    {
+        var members = Hospitals.Members;
+        try
+        {
+            if (_fit?.Members == members && ReferenceEquals(_fit.Plan, Plan))
+                return true;
+            if (PlanCheck.FindFaults(Plan, members, name).FirstOrDefault() is { } fault)
+            {
+                Fail(fault with
+                {
+                    Fix = $"{fault.Fix} Hospitals joined or left the federation since the job was submitted. The "
+                        + "committed rounds are kept. To continue from them, change the job file, give the job another "
+                        + $"name, and add start-from = {name}. An exact fit needs no start-from.",
+                });
+                return false;
+            }
+            _fit = new Fit(Plan, members);
+            return true;
+        }
+        catch (FaultException e)
+        {
+            Fail(e.Faults[0]);
+            return false;
+        }
+    }
+
+    private Invitation Invite()
+    {
+        var absence = Hospitals.ExplainAbsences(Plan);
+        if (!IsExact)
+            return Invitation.Of(Plan, round: 1, Hospitals.Members, absence, _remembered);
+        // Only the coordinator knows the hospitals of a job that has begun. It names them when it has to wait.
+        if (_required is not { } required)
+            return new Invitation.Ready([], NeedsAll: true);
+        if (required.IsEmpty)
+            required = Hospitals.Members.RemoveAll(Hospitals.Suspended.Contains);
+        return Invitation.OfAll(Plan, required, absence, _remembered);
+    }
+
+    private void WaitFor(Invitation.Blocked obstacle)
+    {
+        Wait(obstacle.Reason);
+        if (IsExact && Now - _delay!.Since > Plan.Cohort.Patience)
+            Fail(new Fault(obstacle.Number, obstacle.Reason, "job.cohort.patience", JobEnd.Again));
+        else if (obstacle.Number == FaultNumber.SameHospitalsOnly && Now - _askedAt > AskAgainAfter)
+            AskForSurvivors();
+    }
+
+    // The log reports only the first reason. The list of jobs shows the current reason.
+    private void Wait(string reason)
+    {
+        if (_delay is null)
+            Effects.Info("Job {Job} waits: {Reason}", name, reason);
+        _delay = new Delay(_delay?.Since ?? Now, reason);
+        _phase = Phase.Idle;
+    }
+
+    private void TryAgain(string reason)
+    {
+        Effects.Warn("Job {Job} pauses for {Pause}: {Reason}", name, _pause, reason);
+        Rest();
+        _delay = new Delay(_delay?.Since ?? Now, reason);
+        _phase = Phase.Idle;
+    }
+
+    // Each pause is longer than the one before, until a round is committed.
+    private void Rest()
+    {
+        _restUntil = Now + _pause;
+        _pause = _pause * 2 < LongestPause ? _pause * 2 : LongestPause;
+    }
+
+    private IEnumerable<HospitalId> ListAttached() =>
+        Hospitals.Members.Where(hospital => Hospitals.AbsenceOf(hospital) is null);
+
+    private void AskForSurvivors()
+    {
+        _askedAt = Now;
+        _remembered = [];
+        foreach (var hospital in Hospitals.Members)
+            Effects.Tell(hospital, WitnessProtocol.SurvivorsAsked.Instance);
+        AwaitAnswers(SurvivorsDue);
+    }
+
+    private void AwaitAnswers(TimeSpan due)
+    {
+        _awaited.UnionWith(ListAttached());
+        Effects.StartTimer(new AnswersDue(name), due);
+    }
+
+    private void ContinueIfAnswered()
+    {
+        if (_awaited.Count > 0)
+            return;
+        Effects.CancelTimer(new AnswersDue(name));
+        if (_submitter != Peer.Nobody)
+            AnswerSubmitter(DescribeInvitation());
+        if (_phase != Phase.Asking)
+            return;
+        if (Invite() is Invitation.Blocked obstacle)
+            Wait(obstacle.Reason);
+        else if (PatientTotal.NeedsNominal(Plan))
+            FixNominalPatients();
+        else
+            Load();
+    }
+
+    private string? DescribeInvitation() => Invite() switch
+    {
+        Invitation.Blocked blocked => blocked.Reason,
+        Invitation.Ready { LeftOut.Length: > 0 } ready => ready.LeftOut,
+        _ => null,
+    };
+
+    private void AnswerSubmitter(string? notice)
+    {
+        Effects.Send(_submitter, new Scheduling.Accepted(name, WasNew: true) { Notice = notice });
+        _submitter = Peer.Nobody;
+    }
+
+    // The journal keeps the total, so that a restart or a changed policy does not change the plan.
+    private void FixNominalPatients()
+    {
+        var invited = Hospitals.Members.RemoveAll(Hospitals.Suspended.Contains);
+        var silent = invited.RemoveAll(scheduler.NominalPatients.ContainsKey);
+        var names = string.Join(", ", silent);
+        if (invited.Length - silent.Length < Plan.Cohort.Minimum)
+        {
+            TryAgain($"No answer from {names} about the public number of patients.");
+            return;
+        }
+        try
+        {
+            var counts = invited.Except(silent).Select(hospital => scheduler.NominalPatients[hospital]);
+            var plan = PatientTotal.AddNominal(Plan, counts);
+            if (PlanCheck.FindFaults(plan, Hospitals.Members, name).FirstOrDefault() is { } fault)
+                throw new FaultException(fault);
+            if (!silent.IsEmpty)
+                Effects.Warn("Job {Job}: the public number of patients leaves out {Names}, which did not answer",
+                    name, names);
+            RecordPrepared(plan);
+            // The next look begins the job with the completed plan.
+            _phase = Phase.Idle;
+        }
+        catch (FaultException e)
+        {
+            Fail(e.Faults[0]);
+        }
+    }
+
+    private void RecordPrepared(JobPlan plan)
+    {
+        var meaning = string.Join('\n', plan.Model.Meaning);
+        scheduler.Record(new SchedulerEvent.JobPrepared(Now, name, meaning, plan.Patients, plan.DistinctPatients));
+    }
+
+    private void Load()
+    {
+        _phase = Phase.Loading;
+        _start = null;
+        if (Plan.StartFrom is { } earlier)
+            _reader = scheduler.ReadRoundsFor(this, earlier);
+        else if (Plan.Start is { } given)
+            LoadWeights(given);
+        else
+            Start(GlobalModel.None);
+    }
+
+    private void LoadEarlierModel(ImmutableArray<RoundRecord> rounds)
+    {
+        _reader = null;
+        if (_phase != Phase.Loading)
+            return;
+        if (rounds.Any(record => record.Iteration > 0))
+            LoadWeights(rounds[^1].Model);
+        else
+            Fail(FaultNumber.NoModelToStartFrom, $"job {Plan.StartFrom} has no model yet.");
+    }
+
+    private void LoadWeights(Digest weights)
+    {
+        _start = weights;
+        Effects.Send(Peer.Blobs, new BlobProtocol.Get(weights));
+    }
+
+    private void Start(GlobalModel initial)
+    {
+        if (Plan.StartFrom is not null && Job.Start is null)
+            scheduler.Record(new SchedulerEvent.StartChosen(Now, name, initial.Hash));
+        var plan = Plan with { Start = Job.Start ?? Plan.Start };
+        _phase = Phase.Running;
+        Effects.Send(Coordinator, new JobProtocol.StartJob(plan, PlanHash.Of(plan), Hospitals.Members, initial)
+        {
+            Ledgers = HasNoise ? scheduler.State.Witness.Of(Hospitals.Members) : [],
+            SubmittedAt = Job.SubmittedAt,
+            Remembered = AsksForSurvivors ? _remembered : null,
+            AsksFirst = true,
+        });
+    }
+
+    private void Fail(Fault fault) => End(JobStage.Failed, $"{fault}", fault.Number);
+
+    private void Fail(FaultNumber number, string what) => End(JobStage.Failed, $"{number.Code()}: {what}", number);
+
+    private void End(JobStage stage, string reason, FaultNumber? number = null, Digest? result = null)
+    {
+        _phase = Phase.Idle;
+        AnswerSubmitter(notice: null);
+        DismissCoordinator();
+        Effects.CancelTimer(new AnswersDue(name));
+        scheduler.End(new SchedulerEvent.JobEnded(Now, name, stage, reason)
+        {
+            Number = number,
+            Progress = _progress,
+            Result = result,
+        });
+    }
+
+    // The coordinator also tells the hospitals that they may free the job's memory.
+    private void DismissCoordinator()
+    {
+        Effects.Send(_coordinator ?? Peer.Nobody, new JobProtocol.Dismiss());
+        _coordinator = null;
+    }
+
+    /// <summary>These members can carry out this plan.</summary>
+    private sealed record Fit(JobPlan Plan, ImmutableArray<HospitalId> Members);
+
+    /// <summary>Since when the job has waited, and why it waits now.</summary>
+    private sealed record Delay(DateTimeOffset Since, string Reason);
+}

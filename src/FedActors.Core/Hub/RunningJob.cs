@@ -1,0 +1,89 @@
+using System.Collections.Immutable;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Core.Hub;
+
+/// <summary>What a coordinator knows of its job beyond the journal, from one start until the job waits or ends.
+/// </summary>
+internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, DateTimeOffset now)
+{
+    private readonly bool _asksFirst = start.AsksFirst;
+    private ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> _remembered = start.Remembered ?? [];
+    private Digest? _askedPlan;
+    private bool _hasTrained;
+
+    public JobPlan Plan { get; } = start.Plan;
+
+    public Digest PlanHash { get; } = Jobs.PlanHash.Of(start.Plan);
+
+    public AnalysisRun Run { get; } = new(start.Plan, hub.Analyses(start.Plan));
+
+    /// <summary>Attempts at a round count from this time.</summary>
+    public DateTimeOffset SubmittedAt { get; } = start.SubmittedAt ?? now;
+
+    /// <summary>Heads of privacy ledgers that the hub knows from other jobs and from the hospitals.</summary>
+    public ImmutableArray<SignedLedgerHead> Ledgers { get; private set; } = start.Ledgers;
+
+    /// <summary>The state of the analysis after the last committed round.</summary>
+    public State State { get; set; } = State.Empty;
+
+    /// <summary>As last reported in <see cref="JobProtocol.HospitalsLeftOut"/>.</summary>
+    public string LeftOut { get; set; } = "";
+
+    /// <summary>Why an operator has aborted or paused the job; else null.</summary>
+    public string? AbortReason { get; set; }
+
+    /// <summary>The hospitals of an exact job that has a sum; else null.</summary>
+    public ImmutableArray<HospitalId>? FixedHospitals => State.Find<FixedHospitals>()?.ToIds();
+
+    public void Remember(ImmutableArray<SignedLedgerHead> heads) => Ledgers = Ledgers.AddRange(heads);
+
+    public void Remember(WitnessProtocol.SurvivorsRemembered answer) =>
+        _remembered = _remembered.SetItem(answer.Hospital, answer);
+
+    /// <summary>These hospitals signed this set, and now remember it as their last sum.</summary>
+    public void RememberSum(ImmutableArray<HospitalId> survivors)
+    {
+        foreach (var hospital in survivors)
+        {
+            if (_remembered.TryGetValue(hospital, out var known))
+                Remember(known with { Last = survivors });
+        }
+    }
+
+    /// <summary>Chooses the hospitals of the next round.</summary>
+    public Invitation Invite(Step step, ImmutableArray<HospitalId> roster)
+    {
+        var absence = hub.Hospitals.ExplainAbsences(Plan);
+        if (!Run.Limits.IsExact)
+            return Invitation.Of(step.Plan, step.Iteration, roster, absence, _remembered);
+        // An exact job takes all hospitals that no operator has suspended, and keeps them from its first sum on.
+        var required = FixedHospitals ?? roster.RemoveAll(hub.Hospitals.Suspended.Contains);
+        return Invitation.OfAll(step.Plan, required, absence, _remembered);
+    }
+
+    /// <summary>Whether this is the first step that trains, and earlier sums have decided its inputs.</summary>
+    public bool IsNewModel(Step step)
+    {
+        if (step.Iteration == 0 || _hasTrained)
+            return false;
+        _hasTrained = true;
+        return Jobs.PlanHash.Of(step.Plan) != PlanHash;
+    }
+
+    /// <summary>Whether the hospitals must say that they are ready before they answer this step. They do so before the
+    /// first step, and before each step that needs a new grant of their ledgers.</summary>
+    public bool MustAskBefore(Step step)
+    {
+        if (!_asksFirst)
+            return false;
+        var plan = Plan.Privacy.Mode == PrivacyMode.Off ? PlanHash : Jobs.PlanHash.Of(step.Plan);
+        var isNew = plan != _askedPlan;
+        _askedPlan = plan;
+        return isNew;
+    }
+}

@@ -1,0 +1,412 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Machines;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Core.Hub;
+
+/// <summary>
+/// Keeps a hub's jobs, and obeys its operators. Jobs run side by side: each unfinished job has its own
+/// <see cref="JobLauncher"/> and its own coordinator, and waits for no other job. An ended job is only a record in the
+/// state. Messages: <see cref="Scheduling"/>.
+/// </summary>
+/// <param name="own">The hub's own job, which is submitted at every start. Null if there is none.</param>
+public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.Submit? own) : StateMachine
+{
+    /// <summary>Starts a coordinator on the job's journal.</summary>
+    public sealed record StartCoordinator(Peer.Child Child, string Job) : Effect.StartChild(Child);
+
+    /// <summary>Starts an actor that checks the job's journal, answers the asker, and stops.</summary>
+    public sealed record StartAudit(Peer.Child Child, string Job, Peer Asker) : Effect.StartChild(Child);
+
+    /// <summary>From now on, <see cref="IHospitalView.Suspended"/> holds exactly these hospitals.</summary>
+    public sealed record SetSuspended(ImmutableHashSet<HospitalId> Hospitals) : Effect;
+
+    /// <summary>Counts an attempt for the node's metrics.</summary>
+    /// <param name="Committed">Null if the attempt failed.</param>
+    public sealed record CountAttempt(RoundRecord? Committed) : Effect;
+
+    private sealed record Look;
+
+    /// <summary>The most jobs that run at the same time. Each holds its model in the hub's memory, and its patients in
+    /// each hospital's. Paused and waiting jobs do not count.</summary>
+    public const int MostRunning = 32;
+
+    // How often the scheduler looks for newly attached hospitals.
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(200);
+
+    private readonly OrderedDictionary<string, JobLauncher> _launchers = [];    // unfinished jobs, oldest first
+    private readonly Dictionary<Peer, JobLauncher> _byChild = [];
+    private readonly HashSet<HospitalId> _owingLedgers = [];
+    private readonly HashSet<Digest> _uploaded = [];                            // start weights that await their job
+    private readonly List<Peer> _awaitingEnd = [];
+    private long _children;
+
+    internal HubContext Hub => hub;
+
+    internal JobCatalog Plans { get; } = new(read);
+
+    internal SchedulerState State { get; private set; } = SchedulerState.Empty;
+
+    /// <summary>The hospitals' public numbers of patients, from their answers about ledgers.</summary>
+    internal Dictionary<HospitalId, long> NominalPatients { get; } = [];
+
+    public static string NameJournal(string job) => $"coordinator-{job}";
+
+    public override void Apply(object @event) => State = State.Apply((SchedulerEvent)@event);
+
+    public override object TakeSnapshot() => State.ToSnapshot(Now);
+
+    private protected override void React(object input, Peer sender)
+    {
+        switch (input)
+        {
+            case Signal.Recovered:
+                OnRecovered();
+                break;
+            case Signal.WriteFailed failed:
+                Effects.Error("The scheduler's journal refused a write: {Reason}", failed.Reason);
+                break;
+            case Look:
+                BeginWaitingJobs();
+                break;
+            case JobLauncher.AnswersDue due:
+                _launchers.GetValueOrDefault(due.Job)?.OnAnswersDue();
+                break;
+            case WitnessProtocol.LedgersRemembered answer:
+                OnLedgersRemembered(answer);
+                break;
+            case WitnessProtocol.SurvivorsRemembered answer:
+                foreach (var launcher in _launchers.Values.ToArray())
+                    launcher.OnSurvivorsRemembered(answer);
+                break;
+            case BlobProtocol.Found or BlobProtocol.Missing or BlobProtocol.Failed:
+                foreach (var launcher in _launchers.Values.ToArray())
+                    launcher.OnBlob(input);
+                break;
+            case Signal.ChildStopped:
+                if (_byChild.Remove(sender, out var orphan))
+                    orphan.OnChildStopped(sender);
+                break;
+            case JobProtocol.IJobMessage report:
+                _byChild.GetValueOrDefault(sender)?.OnReport(report, sender);
+                break;
+            default:
+                Obey(input, sender);
+                break;
+        }
+    }
+
+    private void Obey(object command, Peer sender)
+    {
+        switch (command)
+        {
+            case Scheduling.IJobCommand { Job: var job } when State.Find(job) is null:
+                var names = string.Join(", ", State.Jobs.Select(known => known.Name));
+                var fix = State.Jobs.IsEmpty ? "Submit a job first." : $"The jobs are: {names}.";
+                Refuse(sender, new Fault(FaultNumber.UnknownJob, $"There is no job named '{job}'.", "", fix));
+                break;
+            case Scheduling.Submit submit:
+                Submit(submit, sender);
+                break;
+            case Scheduling.KeepStart keep:
+                _uploaded.Add(keep.Name);
+                var put = new BlobProtocol.Put(keep.Name, keep.Weights) { Models = ListNeededStarts() };
+                Effects.Forward(Peer.Blobs, put, sender);
+                break;
+            case Scheduling.Abort abort:
+                Abort(abort, sender);
+                break;
+            case Scheduling.Pause pause:
+                Pause(pause, sender);
+                break;
+            case Scheduling.Resume resume:
+                if (TryChange(State.DecideResume(resume.Job, Now), resume.Job, "There is nothing to resume.", sender))
+                    Effects.Info("Job {Job} is resumed", resume.Job);
+                break;
+            case Scheduling.Suspend suspend:
+                Suspend(suspend, sender);
+                break;
+            case Scheduling.ViewWanted:
+                Effects.Send(sender, Describe());
+                break;
+            case Scheduling.Ask ask when _launchers.TryGetValue(ask.Job, out var launcher):
+                Effects.Forward(launcher.Coordinator, ask.Question, sender);
+                break;
+            case Scheduling.Ask ask:
+                AskJournal(ask.Job, ask.Question, sender);
+                break;
+            case Scheduling.ResultWanted wanted:
+                var result = State.Find(wanted.Job)!.Result.GetValueOrDefault();
+                Effects.Forward(Peer.Blobs, new BlobProtocol.Get(result), sender);
+                break;
+            case Scheduling.AuditWanted wanted:
+                Effects.Add(new StartAudit(NameChild("audit"), wanted.Job, sender));
+                break;
+            case Scheduling.WhenEnded:
+                _awaitingEnd.Add(sender);
+                AnswerIfAllEnded();
+                break;
+        }
+    }
+
+    private void OnRecovered()
+    {
+        Effects.Add(new SetSuspended([.. State.Suspended.Keys]));
+        foreach (var job in State.Jobs.Where(job => job.Stage == JobStage.Waiting))
+        {
+            var launcher = AddLauncher(job.Name, isNew: false);
+            // A paused job trains later, and operators want to know how far it is.
+            if (job.IsPaused)
+                Effects.Send(launcher.Coordinator, new JobProtocol.RecordsWanted());
+        }
+        // Submit the hub's own job after every recovery, because the journal may have refused it before.
+        if (own?.Start is { } start)
+            Effects.Forward(Peer.Self, new Scheduling.KeepStart(start.Hash, start.ToBytes()), Peer.Nobody);
+        if (own is not null)
+            Effects.Forward(Peer.Self, own, Peer.Nobody);
+    }
+
+    private JobLauncher AddLauncher(string job, bool isNew)
+    {
+        if (_launchers.Count == 0)
+            Effects.Repeat(new Look(), LookInterval);
+        return _launchers[job] = new JobLauncher(this, job, isNew);
+    }
+
+    private void BeginWaitingJobs()
+    {
+        var running = _launchers.Values.Count(launcher => launcher.IsActive);
+        // Jobs with noise begin one look apart. So all hospitals give their last budget to the same job.
+        var hasNoisyBegun = false;
+        foreach (var launcher in _launchers.Values.Where(launcher => !launcher.IsActive).ToArray())
+        {
+            if (launcher.FindDuePlan(isHubFull: running >= MostRunning) is not { } plan)
+                continue;
+            var isNoisy = plan.Privacy.Mode != PrivacyMode.Off;
+            if (isNoisy && hasNoisyBegun)
+                continue;
+            hasNoisyBegun |= isNoisy;
+            running++;
+            launcher.Begin(plan);
+        }
+    }
+
+    private void Submit(Scheduling.Submit submit, Peer sender)
+    {
+        JobPlan plan;
+        try
+        {
+            plan = Plans.Admit(submit, hub.Hospitals.Members, State);
+            _ = hub.Analyses(plan);                                             // refuses settings that do not fit
+        }
+        catch (FaultException e)
+        {
+            Refuse(sender, e.ExitCode, e.Faults);
+            return;
+        }
+        var known = State.Find(plan.Name);
+        if (plan.Start is { } start && _uploaded.Remove(start) && known is { Stage: JobStage.Done })
+            PruneStarts();
+        switch (State.DecideSubmit(plan.Name, submit.Text, submit.IsAtStart, Now, plan.Start))
+        {
+            case Decision<SchedulerEvent>.Rejected rejected:
+                Refuse(sender, new Fault(FaultNumber.JobNameTaken, rejected.Reason, submit.Where,
+                    "Give the changed job another name. The existing job and its models stay unchanged."));
+                break;
+            case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: true }:
+                Effects.Send(sender, new Scheduling.Accepted(plan.Name, WasNew: false));
+                break;
+            case Decision<SchedulerEvent>.Accepted accepted:
+                Record(accepted.Events);
+                // A job that starts from an earlier job's model takes that job's inputs.
+                if (plan is { StartFrom: { } earlier, Model.IsDecided: false })
+                    Record(State.Find(earlier)!.Prepared! with { At = Now, Job = plan.Name });
+                Effects.Info("Job {Job} is accepted", plan.Name);
+                AddLauncher(plan.Name, isNew: known is null).Acknowledge(sender);
+                break;
+        }
+    }
+
+    private void Abort(Scheduling.Abort abort, Peer sender)
+    {
+        if (!TryChange(State.DecideAbort(abort.Job, abort.Reason, Now), abort.Job, "There is nothing to end.", sender))
+            return;
+        Effects.Warn("Job {Job} is being aborted: {Reason}", abort.Job, abort.Reason);
+        _launchers[abort.Job].Interrupt(abort.Reason);
+    }
+
+    private void Pause(Scheduling.Pause pause, Peer sender)
+    {
+        if (!TryChange(State.DecidePause(pause.Job, pause.Reason, Now), pause.Job, "There is nothing to pause.", sender))
+            return;
+        Effects.Warn("Job {Job} is paused until it is resumed: {Reason}", pause.Job, pause.Reason);
+        _launchers[pause.Job].Interrupt(pause.Reason);
+    }
+
+    private void Suspend(Scheduling.Suspend asked, Peer sender)
+    {
+        var members = hub.Hospitals.Members;
+        var hospital = members.FirstOrDefault(member => member.ToString() == asked.Hospital);
+        if (hospital == default)
+        {
+            Refuse(sender, new Fault(FaultNumber.UnknownHospital, $"There is no hospital '{asked.Hospital}'.", "",
+                $"The hospitals are: {string.Join(", ", members)}."));
+            return;
+        }
+        var decision = asked.Reason is null
+            ? State.DecideResume(hospital, Now)
+            : State.DecideSuspend(hospital, asked.Reason, Now);
+        var events = ((Decision<SchedulerEvent>.Accepted)decision).Events;
+        Record(events);
+        Effects.Add(new SetSuspended([.. State.Suspended.Keys]));
+        Effects.Send(sender, new Scheduling.Accepted(asked.Hospital, WasNew: !events.IsEmpty));
+        if (events.IsEmpty)
+            return;
+        if (asked.Reason is null)
+            Effects.Warn("{Hospital} takes part in rounds again", hospital);
+        else
+            Effects.Warn("{Hospital} is suspended until it is resumed: {Reason}", hospital, asked.Reason);
+    }
+
+    // Answers the operator, and returns whether the job has changed.
+    private bool TryChange(Decision<SchedulerEvent> decision, string job, string fix, Peer sender)
+    {
+        if (decision is Decision<SchedulerEvent>.Rejected rejected)
+        {
+            Refuse(sender, new Fault(FaultNumber.JobIsOver, rejected.Reason, job, fix));
+            return false;
+        }
+        var events = ((Decision<SchedulerEvent>.Accepted)decision).Events;
+        Record(events);
+        Effects.Send(sender, new Scheduling.Accepted(job, WasNew: !events.IsEmpty));
+        return !events.IsEmpty;
+    }
+
+    private void Refuse(Peer sender, Fault fault) => Refuse(sender, ExitCode.BadInput, [fault]);
+
+    private void Refuse(Peer sender, ExitCode exitCode, ImmutableArray<Fault> faults)
+    {
+        foreach (var fault in faults)
+            Effects.Warn("Refused: {Fault}", fault);
+        Effects.Send(sender, new Scheduling.Refused(exitCode, faults));
+    }
+
+    private Scheduling.View Describe()
+    {
+        var hospitals = hub.Hospitals.Members.Select(hospital =>
+            hub.Hospitals.Describe(hospital) with { Suspended = State.Suspended.GetValueOrDefault(hospital) });
+        return new Scheduling.View([.. State.Jobs.Select(Describe)], [.. hospitals])
+        {
+            Patience = hub.Hospitals.Patience,
+        };
+    }
+
+    private Scheduling.JobView Describe(ScheduledJob job)
+    {
+        var view = new Scheduling.JobView(job, job.Stage, () => Plans.Find(job)) { Progress = job.Progress };
+        return _launchers.GetValueOrDefault(job.Name)?.Complete(view) ?? view;
+    }
+
+    /// <summary>Asks all hospitals for the heads of the ledgers that they watch. An absent hospital gets the question
+    /// when it returns.</summary>
+    internal void AskForLedgers()
+    {
+        var roster = hub.Identity!.Roster.Hospitals;
+        _owingLedgers.UnionWith(roster);
+        foreach (var hospital in roster)
+            Effects.Tell(hospital, new WitnessProtocol.LedgersAsked(LedgerWitness.Watched(hospital, roster)));
+    }
+
+    private void OnLedgersRemembered(WitnessProtocol.LedgersRemembered answer)
+    {
+        // Each head costs the check of a signature. So the scheduler takes one answer, and limits its length.
+        if (!_owingLedgers.Remove(answer.Hospital))
+            return;
+        NominalPatients[answer.Hospital] = answer.NominalPatients;
+        var heads = answer.Heads.Take(LedgerWitness.MostWatched * LedgerWitness.MostScopes);
+        var news = State.Witness.NewsIn([.. heads], hub.Identity!.Roster);
+        Witness(news);
+        foreach (var launcher in _launchers.Values.ToArray())
+            launcher.OnLedgersRemembered(answer.Hospital, news);
+    }
+
+    /// <summary>Remembers heads whose signatures are checked, for all later jobs.</summary>
+    internal void Witness(ImmutableArray<SignedLedgerHead> heads) => Record(State.DecideWitness(heads, Now));
+
+    internal Peer.Child StartCoordinatorFor(JobLauncher launcher)
+    {
+        var child = NameChild(NameJournal(launcher.Name));
+        _byChild[child] = launcher;
+        Effects.Add(new StartCoordinator(child, launcher.Name));
+        return child;
+    }
+
+    /// <summary>Asks an ended job for its rounds. The launcher gets the answer.</summary>
+    internal Peer.Child ReadRoundsFor(JobLauncher launcher, string ended)
+    {
+        var reader = AskJournal(ended, new JobProtocol.RecordsWanted(), Peer.Self);
+        _byChild[reader] = launcher;
+        return reader;
+    }
+
+    // The coordinator lives only for this question.
+    private Peer.Child AskJournal(string job, JobProtocol.IJobMessage question, Peer asker)
+    {
+        var reader = NameChild("reader");
+        Effects.Add(new StartCoordinator(reader, job));
+        Effects.Forward(reader, question, asker);
+        Effects.Send(reader, new JobProtocol.Dismiss());
+        return reader;
+    }
+
+    private Peer.Child NameChild(string kind) => new($"{kind}-{++_children}");
+
+    internal void End(SchedulerEvent.JobEnded ended)
+    {
+        Record(ended);
+        _launchers.Remove(ended.Job, out var launcher);
+        foreach (var child in _byChild.Where(pair => pair.Value == launcher).ToArray())
+            _byChild.Remove(child.Key);
+        hub.Models.Forget(ended.Job);
+        PruneStarts();
+        LogEnd(ended);
+        if (_launchers.Count == 0)
+            Effects.CancelTimer(new Look());
+        AnswerIfAllEnded();
+    }
+
+    private void LogEnd(SchedulerEvent.JobEnded ended)
+    {
+        var rounds = ended.Progress?.Committed ?? 0;
+        if (ended.Stage == JobStage.Done && rounds > 0)
+            Effects.Info("Job {Job} is done after {Rounds} rounds: {Reason}", ended.Job, rounds, ended.Reason);
+        else if (ended.Stage == JobStage.Done)
+            Effects.Info("Job {Job} is done: {Reason}", ended.Job, ended.Reason);
+        else if (ended.Stage == JobStage.Aborted)
+            Effects.Warn("Job {Job} is aborted: {Reason}", ended.Job, ended.Reason);
+        else
+            Effects.Error("Job {Job} cannot go on: {Reason}", ended.Job, ended.Reason);
+    }
+
+    private void AnswerIfAllEnded()
+    {
+        if (_launchers.Count > 0 || State.LastEnded is not { } last)
+            return;
+        foreach (var asker in _awaitingEnd)
+            Effects.Send(asker, new Scheduling.Ended(last.Stage, last.Reason));
+        _awaitingEnd.Clear();
+    }
+
+    // A job that has failed or was aborted can be submitted again. It then reads its start weights again.
+    private BlobProtocol.ModelsOf ListNeededStarts()
+    {
+        var named = State.Jobs.Where(job => job.Stage != JobStage.Done).Select(job => job.GivenStart);
+        return new BlobProtocol.ModelsOf("starts", [.. named.OfType<Digest>(), .. _uploaded]);
+    }
+
+    private void PruneStarts() => Effects.Send(Peer.Blobs, new BlobProtocol.Prune([ListNeededStarts()]));
+}
