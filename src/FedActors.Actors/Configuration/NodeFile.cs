@@ -162,6 +162,7 @@ public static class NodeFile
             {
                 Trainers = [.. reader.Section("trainers").Keys.Select(name =>
                     TrainerSection.ReadForNode(reader.Section("trainers").Section(name), name))],
+                ProgramsAtOnce = (int)reader.Integer("programs-at-once", 1, 1_000),
                 Management = ReadManagement(reader.Section("management")),
             };
             reader.Done();

@@ -108,6 +108,9 @@ public sealed record HospitalPlan(
     /// <summary>The hospital's own training programs.</summary>
     public ImmutableArray<TrainerProgram> Trainers { get; init; } = [];
 
+    /// <summary>How many jobs may compute with a training program at the same time. At least 1.</summary>
+    public int ProgramsAtOnce { get; init; } = 1;
+
     /// <summary>The management endpoint; null if it is off.</summary>
     public ManagementPlan? Management { get; init; }
 }

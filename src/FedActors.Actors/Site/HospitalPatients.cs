@@ -38,6 +38,7 @@ public sealed class HospitalPatients
             new HospitalPrograms(plan.Hospital!.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
             {
                 ReadAgain = () => NodeFile.Read(plan.File).Hospital?.Trainers ?? [],
+                ProgramsAtOnce = plan.Hospital.ProgramsAtOnce,
             };
         var datasets = plan.Hospital.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });

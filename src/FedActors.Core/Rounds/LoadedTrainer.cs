@@ -55,4 +55,8 @@ public sealed record HospitalPrograms(ImmutableArray<TrainerProgram> All, string
     /// <summary>Returns the programs as the node file describes them now. Throws a <see cref="FaultException"/> if the
     /// file has faults.</summary>
     public Func<ImmutableArray<TrainerProgram>> ReadAgain { get; init; } = () => All;
+
+    /// <summary>How many processes of programs may live at the same time. The caller must not let more jobs compute
+    /// with a program at once.</summary>
+    public int ProgramsAtOnce { get; init; } = 1;
 }
