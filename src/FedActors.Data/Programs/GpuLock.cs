@@ -15,8 +15,6 @@ internal sealed class GpuLock : IDisposable
     private const int SetFlags = 2;                                             // F_SETFD
     private const int CloseOnStart = 1;                                         // FD_CLOEXEC
 
-    private static readonly Lock Starting = new();
-
     private readonly ImmutableArray<(int Card, FileStream File)> _cards;
 
     private GpuLock(ImmutableArray<(int Card, FileStream File)> cards) => _cards = cards;
@@ -52,7 +50,7 @@ internal sealed class GpuLock : IDisposable
     /// <summary>Starts a program that inherits the locks.</summary>
     public T Start<T>(Func<T> start)
     {
-        lock (Starting)
+        lock (ChildProcess.Starting)
         {
             SetFlagsOf(0);
             try
