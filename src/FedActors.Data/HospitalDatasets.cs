@@ -13,6 +13,7 @@ namespace FedActors.Data;
 /// <summary>
 /// The datasets of a hospital's node. A new job takes a snapshot, and keeps it across restarts. Only the hospital's
 /// log says what is wrong with a dataset, because a column or a count would tell the hub about patients.
+/// Thread-safe: jobs open at the same time, and no job waits for the query of another.
 /// </summary>
 internal sealed class HospitalDatasets(
     ImmutableArray<DatasetPlan> datasets, HospitalTrainers trainers, byte[] holdoutKey, SnapshotStore snapshots,
@@ -37,12 +38,31 @@ internal sealed class HospitalDatasets(
         }
     }
 
-    public ValueTask<IJobData> OpenAsync(JobPlan job, CancellationToken stop)
+    public async ValueTask<IJobData> OpenAsync(JobPlan job, CancellationToken stop)
+    {
+        var plan = PlanHash.Of(job);
+        using var turn = await trainers.Jobs.TakeTurnAsync(job, stop);
+        try
+        {
+            var patients = Read(job);
+            var trainer = (JobTrainer)patients.Trainer;
+            var open = await trainers.Jobs.AddAsync(job, trainer, () => snapshots.Release(plan));
+            return patients with { Close = open.CloseAsync };
+        }
+        catch (FaultException)
+        {
+            snapshots.Release(plan);
+            throw;
+        }
+    }
+
+    public ValueTask DisposeAsync() => trainers.DisposeAsync();
+
+    private JobPatients Read(JobPlan job)
     {
         var dataset = Find(job.Dataset);
         var dictionary = HideFaults(dataset, dataset.ReadDictionary);
         var columns = JobColumns.Admit(job, dictionary);
-        trainers.Forget();
         var snapshot = snapshots.Find(PlanHash.Of(job)) ?? HideFaults(dataset, () => Begin(job, dataset, dictionary));
         if (job.Privacy is { Mode: not PrivacyMode.Off, PatientId: not null } && !snapshot.HasPatientIds)
             throw new FaultException(new Fault(FaultNumber.HospitalUnfit,
@@ -54,13 +74,9 @@ internal sealed class HospitalDatasets(
             throw new FaultException(missing with { Where = "job.where" });
         var own = snapshot.Records.Select(filter.Apply, snapshot.Table.Keep(columns));
         var tables = new TabularTrainer(own.Train, own.Test, log, dataset.Source.Query);
-        if (job.Model.Kind == ModelKind.External)
-            trainers.Use(new PatientFolder(own.Train, own.Test, dataset.Source));
-        trainers.Use(tables);
-        return new(new JobPatients(own.Train, own.Test, trainers) { Excluded = own.Excluded, WantsAdvice = true });
+        var trainer = trainers.Open(job, tables, () => new PatientFolder(own.Train, own.Test, dataset.Source));
+        return new JobPatients(own.Train, own.Test, trainer) { Excluded = own.Excluded, WantsAdvice = true };
     }
-
-    public ValueTask DisposeAsync() => trainers.DisposeAsync();
 
     private Snapshot Begin(JobPlan job, DatasetPlan dataset, DataDictionary dictionary)
     {

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
-using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -11,31 +9,41 @@ using FedActors.Data.Programs;
 
 namespace FedActors.Data;
 
-/// <summary>All trainers of a hospital's node. The job says which one trains.</summary>
-/// <param name="tables">For the models that FedActors trains.</param>
-/// <param name="programs">The hospital's own programs, by name.</param>
-/// <param name="settings">Describes the programs, and has the hospital's own log.</param>
-public sealed class HospitalTrainers(
-    TabularTrainer tables, ImmutableSortedDictionary<string, ProgramTrainer> programs, HospitalPrograms settings)
-    : ITrainer, IClipsPatients, ITrainsGroups, ITrainsTables
+/// <summary>The training programs of a hospital's node. Gives each job its own trainer. Thread-safe.</summary>
+public sealed class HospitalTrainers : IAsyncDisposable
 {
-    private static readonly Records Nobody = new(new Table([], 0), [], []);
-    private static readonly PatientFolder NoFiles = new(Nobody, Nobody, new PatientSource("", ""));
+    private readonly HospitalPrograms _settings;
+    private readonly RunningPrograms _running;
+    private readonly ImmutableDictionary<string, MeetingFolder> _meetings;      // by the name of the program
+    private readonly WorkFolderSweep _sweep;
 
-    private TabularTrainer _tables = tables;
-    private ITrainer _current = tables;
+    /// <param name="clock">Decides when old files are deleted.</param>
+    internal HospitalTrainers(HospitalPrograms settings, TimeProvider clock)
+    {
+        _settings = settings;
+        _running = new RunningPrograms(settings);
+        _meetings = settings.All.Where(program => program.Command.IsEmpty).ToImmutableDictionary(
+            program => program.Name, program => new MeetingFolder(program.Meets, clock, settings.Log));
+        _sweep = new WorkFolderSweep(settings, Jobs, [.. _meetings.Values], clock);
+    }
 
     /// <summary>For nodes whose patients are in tables.</summary>
     public static TrainerKind Kind { get; } = new(Load, AnalysisCatalog.Create, ProgramFiles.DigestOf);
 
-    internal bool HasPrograms => !programs.IsEmpty;
+    internal bool HasPrograms => !_settings.All.IsEmpty;
+
+    internal OpenJobs Jobs { get; } = new();
+
+    /// <inheritdoc cref="ProgramTrainer.Gpus"/>
+    internal (int Cards, string Folder) Gpus { get; init; } = (GpuLock.CardsHere(), Path.GetTempPath());
 
     /// <summary>Checks a hospital's datasets, and opens its trainers. See <see cref="TrainerFactory"/>.</summary>
     /// <exception cref="FaultException">A file of a program cannot be read.</exception>
     public static LoadedTrainer Load(
         ImmutableArray<DatasetPlan> datasets, HospitalPrograms programs, byte[] holdoutKey, SnapshotFolder snapshots)
     {
-        var (trainers, ofPrograms) = Open(new TabularTrainer(Nobody, Nobody), programs, NoFiles);
+        var ofPrograms = CheckPrograms(programs);
+        var trainers = new HospitalTrainers(programs, TimeProvider.System);
         var store = new SnapshotStore(snapshots.Path, snapshots.Flush);
         var data = new HospitalDatasets(datasets, trainers, holdoutKey, store, programs.Log);
         var notes = new List<string>();
@@ -43,100 +51,50 @@ public sealed class HospitalTrainers(
         return new LoadedTrainer(data, findings) { Notes = [.. notes, .. ofPrograms], HasStart = trainers.HasStart };
     }
 
-    /// <summary>Frees the patients of the last job, before those of the next one are read.</summary>
-    internal void Forget()
+    /// <inheritdoc />
+    public async ValueTask DisposeAsync()
     {
-        Use(new TabularTrainer(Nobody, Nobody));
-        Use(NoFiles);
+        await _sweep.DisposeAsync();
+        await Jobs.DisposeAsync();
+        foreach (var meeting in _meetings.Values)
+            await meeting.DisposeAsync();
     }
 
-    internal void Use(TabularTrainer ofJob) => _current = _tables = ofJob;
-
-    internal void Use(PatientFolder ofJob)
+    /// <summary>Makes the trainer of one job. Starts no program, and writes no file.</summary>
+    /// <param name="listPatients">Called only if a program trains the job.</param>
+    internal JobTrainer Open(JobPlan job, TabularTrainer tables, Func<PatientFolder> listPatients)
     {
-        foreach (var program in programs.Values)
-            program.Use(ofJob);
+        var program = _settings.All.FirstOrDefault(program => program.Name == job.Model.Trainer);
+        if (job.Model.Kind != ModelKind.External || program is null)
+            return new JobTrainer(tables, null, _settings);
+        var home = Path.Combine(_settings.Folder, program.Name);
+        var meeting = _meetings.GetValueOrDefault(program.Name);
+        var trainer = new ProgramTrainer(
+            program, listPatients(), Path.Combine(home, WorkFolder.Name(job)), _settings.Log)
+        {
+            Gpus = Gpus,
+            Archive = home,
+            SharesFolder = meeting is not null,
+        };
+        var turns = meeting ?? (IProgramTurns)_running;
+        return new JobTrainer(tables, new JobProgram(program.Name, trainer, turns), _settings);
     }
 
-    /// <summary>The node's trainer, and what its log should say.</summary>
-    /// <exception cref="FaultException">A file of a program cannot be read.</exception>
-    public static (HospitalTrainers Trainer, ImmutableArray<string> Notes) Open(
-        TabularTrainer tables, HospitalPrograms programs, PatientFolder patients)
+    // Returns what the node's log should say.
+    private static ImmutableArray<string> CheckPrograms(HospitalPrograms programs)
     {
-        var all = programs.All.ToImmutableSortedDictionary(program => program.Name, program => new ProgramTrainer(
-            program, patients, Path.Combine(programs.Folder, program.Name), programs.Log));
         // A hospital learns of unreadable start weights now, and not from its first job.
         foreach (var program in programs.All)
             _ = ProgramFiles.StartOf(program);
         var descriptions = programs.All.Where(program => !program.Command.IsEmpty)
             .SelectMany(program => Describe(program, programs.Folder));
-        return (new HospitalTrainers(tables, all, programs),
-            [.. descriptions, .. all.Values.SelectMany(one => one.WhatIsNotEnforced())]);
-    }
-
-    /// <inheritdoc />
-    public TabularTrainer Tables => _tables;
-
-    /// <inheritdoc />
-    public int Patients => ((IClipsPatients)_current).Patients;
-
-    /// <inheritdoc />
-    public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
-    {
-        var next = job.Model.Kind != ModelKind.External ? _tables
-            : programs.TryGetValue(job.Model.Trainer, out var program) ? (ITrainer)program
-            : null;
-        if (next is null)
-            return new Readiness(TabularTrainer.NoProgram(job.Model), 0);
-        if (next is ProgramTrainer own && !own.HasAccepted(job)
-            && UseNewestSettings(own, job.Model.Trainer) is { } fault)
-            return new Readiness(fault, 0);
-        // The node takes a network's result for a sum of clipped gradients. So the hub may not choose any program.
-        if (job.Model.Network.Length > 0 && next is ProgramTrainer { TrainsNetworks: false })
-            return new Readiness(new Fault(FaultNumber.HospitalUnfit,
-                $"The job declares a network, but the trainer '{job.Model.Trainer}' is not fedactors-torch.",
-                "job.model.trainer", "Install fedactors-torch as docs/images.md says, or remove the network."), 0);
-        // The program of an earlier job would keep its memory, its GPUs and its copy of the patients.
-        foreach (var other in programs.Values.Where(other => other != next))
-            await other.RestAsync();
-        _current = next;
-        if (job.Privacy.Groups is not null && next is ProgramTrainer trusted)
-        {
-            foreach (var sentence in trusted.WhatIsNotEnforced())
-                settings.Log($"Trainer trusted: the epsilon of '{job.Name}' holds only if the program keeps the groups "
-                    + $"apart. {sentence}");
-        }
-        return await next.PrepareAsync(job, stop);
-    }
-
-    /// <inheritdoc />
-    public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop) =>
-        _current.TrainAsync(task, update, stop);
-
-    /// <inheritdoc />
-    public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
-        _current.PredictAsync(model, stop);
-
-    /// <inheritdoc />
-    public ValueTask ClippedSumAsync(
-        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
-        CancellationToken stop) => ((IClipsPatients)_current).ClippedSumAsync(model, patients, clip, sum, stop);
-
-    /// <inheritdoc />
-    public ValueTask TrainGroupAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop) =>
-        ((ITrainsGroups)_current).TrainGroupAsync(task, group, update, stop);
-
-    /// <inheritdoc />
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var program in programs.Values)
-            await program.DisposeAsync();
-        await _tables.DisposeAsync();
+        return [.. descriptions, .. programs.All.SelectMany(ProgramTrainer.WhatIsNotEnforced)];
     }
 
     private static IEnumerable<string> Describe(TrainerProgram program, string folder)
     {
-        var output = $"Its output goes to {Path.Combine(folder, program.Name, ProgramProcess.LogFile)}.";
+        var output = $"Its output goes to {ProgramProcess.LogFile} in each job's folder below "
+            + $"{Path.Combine(folder, program.Name)}.";
         if (program.Files.IsEmpty)
             yield return $"The training program '{program.Name}' lists no files, so no SHA-256 identifies it. {output}";
         else
@@ -152,41 +110,15 @@ public sealed class HospitalTrainers(
             yield return gap;
     }
 
-    // The hub reads the fault, so only the hospital's log quotes the node file.
-    private Fault? UseNewestSettings(ProgramTrainer trainer, string name)
-    {
-        try
-        {
-            var program = settings.ReadAgain().FirstOrDefault(program => program.Name == name);
-            if (program is null)
-                return Refuse("The node file no longer has this trainer.");
-            if (!trainer.TryUse(program))
-                return Refuse("The trainer's key folder has changed. This change needs a restart of the node.");
-            return null;
-        }
-        catch (FaultException e)
-        {
-            return Refuse(e.Message);
-        }
-
-        Fault Refuse(string reason)
-        {
-            settings.Log($"New jobs cannot use the training program '{name}': {reason}");
-            return new Fault(FaultNumber.TrainerMissing,
-                $"This hospital cannot use its settings for the training program '{name}'.", "node.hospital.trainers",
-                "The hospital's log says why.");
-        }
-    }
-
     private bool HasStart(Digest start)
     {
         try
         {
-            return HasPrograms && settings.ReadAgain().Any(program => StartsFrom(program, start));
+            return HasPrograms && _settings.ReadAgain().Any(program => StartsFrom(program, start));
         }
         catch (FaultException e)
         {
-            settings.Log($"New jobs cannot use the training programs: {e.Message}");
+            _settings.Log($"New jobs cannot use the training programs: {e.Message}");
             return false;
         }
     }
@@ -199,7 +131,7 @@ public sealed class HospitalTrainers(
         }
         catch (FaultException e)
         {
-            settings.Log(e.Message);
+            _settings.Log(e.Message);
             return false;
         }
     }

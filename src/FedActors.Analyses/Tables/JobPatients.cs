@@ -15,6 +15,9 @@ public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) 
     /// <summary>Whether the hospital has a log of its own for advice about its data. A simulation has none.</summary>
     public bool WantsAdvice { get; init; }
 
+    /// <summary>Closes the job at a node. A simulation keeps its trainer until it ends.</summary>
+    public Func<Task> Close { get; init; } = () => Task.CompletedTask;
+
     public Readiness Check(IQuestion question) => ((ITableQuestion)question).Check(this);
 
     public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop) =>
@@ -22,6 +25,8 @@ public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) 
 
     public ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
         ((ITableQuestion)question).SplitByPatientAsync(this, stop);
+
+    public ValueTask CloseAsync() => new(Close());
 
     /// <summary>A simulated hospital has only these rows.</summary>
     public ValueTask<IJobData> OpenAsync(Core.Jobs.JobPlan job, CancellationToken stop) => new(this);

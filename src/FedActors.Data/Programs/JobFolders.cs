@@ -20,8 +20,8 @@ internal sealed class JobFolders : IAsyncDisposable
     // TensorBoard writes to this folder by default, relative to the working directory.
     private const string Runs = "runs";
 
-    private static readonly TimeSpan KeptFor = TimeSpan.FromDays(30);
-    private static readonly TimeSpan SweepInterval = TimeSpan.FromHours(1);
+    public static readonly TimeSpan KeptFor = TimeSpan.FromDays(30);
+    public static readonly TimeSpan SweepInterval = TimeSpan.FromHours(1);
 
     private readonly string _trainer;
     private readonly TimeProvider _clock;
@@ -43,6 +43,15 @@ internal sealed class JobFolders : IAsyncDisposable
     {
         var name = HospitalId.IsPlain(job.Name) ? job.Name : "job";
         return $"{Jobs}/{name}-{PlanHash.Of(job)}";
+    }
+
+    /// <summary>When the last task in a trainer's folder began, in UTC; null if there was none.</summary>
+    public static DateTime? FindLastUse(string trainer)
+    {
+        var jobs = new DirectoryInfo(Path.Combine(trainer, Jobs));
+        if (!jobs.Exists)
+            return null;
+        return jobs.GetFiles($"*{Used}").Max(mark => (DateTime?)mark.LastWriteTimeUtc);
     }
 
     /// <summary>Creates the job's folder if necessary, and keeps it for 30 more days.</summary>

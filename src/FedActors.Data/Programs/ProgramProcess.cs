@@ -106,6 +106,9 @@ internal sealed class ProgramProcess
         File.Move(log, Path.Combine(jobs.FullName, $"previous-{LogFile}"), overwrite: true);
     }
 
+    /// <summary>Whether a node has started a program in this folder, and has not ended it.</summary>
+    public static bool HasRecord(string folder) => File.Exists(Path.Combine(folder, RecordFile));
+
     /// <summary>The program that an earlier node started in this folder, if it still runs.</summary>
     public static ProgramProcess? Find(string folder)
     {

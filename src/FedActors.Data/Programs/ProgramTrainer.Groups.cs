@@ -10,8 +10,6 @@ namespace FedActors.Data.Programs;
 
 public sealed partial class ProgramTrainer : ITrainsGroups
 {
-    private const string Groups = "groups";
-
     // Only set in a trainer for one group: the log that is kept if the group fails.
     private string? KeptLog { get; init; }
 
@@ -51,7 +49,7 @@ public sealed partial class ProgramTrainer : ITrainsGroups
             return;
         }
         await RestAsync();
-        var groups = Directory.CreateDirectory(Path.Combine(_folder, Groups));
+        var groups = Directory.CreateDirectory(Path.Combine(_folder, WorkFolder.Groups));
         foreach (var left in groups.EnumerateDirectories())                     // of a node that crashed
             await AloneIn(left.FullName).ClearAsync(keepsLog: false);
         await using var alone = AloneIn(Path.Combine(groups.FullName, Path.GetRandomFileName()));

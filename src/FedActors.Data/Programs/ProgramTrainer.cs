@@ -4,7 +4,7 @@
 //            works on the task goes on, whether the node crashed or the hub repeats the round.
 //  Faults:   a program that ends early, hangs or returns nonsense is ended with all of its children. The task gets a
 //            second program. If this one fails too, TrainAsync throws. Only the hospital's log tells why.
-//  Patients: the folder holds a copy of them. It is deleted when another job begins, or a day after the last task.
+//  Patients: the folder holds a copy of them. It is deleted when the job closes, or a day after the last task.
 //            A job's lasting folder stays longer: see JobFolders.
 //  Protocol: docs/trainers.md
 
@@ -20,16 +20,14 @@ namespace FedActors.Data.Programs;
 /// <summary>Trains models with a hospital's own program. One call at a time.</summary>
 public sealed partial class ProgramTrainer : ITrainer
 {
-    private const string PatientsNameFile = "patients-of.txt";
-
     // A program that is asked to end may still save its own files.
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
 
     // Until then, a hub that waits for a slow hospital may repeat the round.
-    private static readonly TimeSpan Unused = TimeSpan.FromDays(1);
+    internal static readonly TimeSpan Unused = TimeSpan.FromDays(1);
 
     private TrainerProgram _program;
-    private PatientFolder _all;
+    private readonly PatientFolder _all;
     private readonly Action<string> _log;
     private readonly string _folder;
     private readonly JobFolders _jobs;
@@ -85,22 +83,37 @@ public sealed partial class ProgramTrainer : ITrainer
     public Action<FaultException>? Failed { get; init; }
 
     /// <summary>Ends the program until there is a task again. Deletes its patients, tasks and results.</summary>
-    public async Task RestAsync()
+    public Task RestAsync() => CleanAsync(async () =>
     {
-        await _turn.WaitAsync();
-        try
-        {
+        // Without a line, a shared folder belongs to another job.
+        if (!SharesFolder || _line is not null)
             await ForgetJobAsync();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            _log($"{FolderFault(e)}");
-        }
-        finally
-        {
-            _turn.Release();
-        }
-    }
+    });
+
+    /// <summary>Ends the program until there is a task again. Its patients and its last result stay.</summary>
+    internal Task EndProgramAsync() => CleanAsync(async () =>
+    {
+        End("Another job needs the machine.");
+        await _ending;
+    });
+
+    /// <summary>Empties a shared folder, and stops listening there until there is a task again.</summary>
+    internal Task LeaveFolderAsync() => CleanAsync(async () =>
+    {
+        Interlocked.Exchange(ref _line, null)?.Dispose();
+        await ForgetJobAsync();
+    });
+
+    /// <summary>The full path of the folder where the program works.</summary>
+    internal string Folder => _folder;
+
+    internal bool UsesGpus => _program.Gpus > 0;
+
+    /// <summary>Whether the trainers of other jobs use the folder too. See <see cref="MeetingFolder"/>.</summary>
+    internal bool SharesFolder { get; init; }
+
+    /// <summary>The folder that keeps the approved versions for all jobs; null if there is none.</summary>
+    internal string? Archive { get; init; }
 
     /// <summary>For tests: the GPUs to use instead of this machine's, and the folder of their locks.</summary>
     internal (int Cards, string Folder) Gpus { get; init; } = (GpuLock.CardsHere(), Path.GetTempPath());
@@ -113,12 +126,8 @@ public sealed partial class ProgramTrainer : ITrainer
     {
         if (!Directory.Exists(trainers))
             return;
-        foreach (var folder in Directory.GetDirectories(trainers))
-        {
-            if (ProgramProcess.Find(folder) is { } process)
-                await process.EndAsync(TimeSpan.Zero);
-            await EndAbandonedAsync(Path.Combine(folder, Groups));
-        }
+        foreach (var folder in Directory.GetDirectories(trainers).SelectMany(WorkFolder.List))
+            await WorkFolder.EndProcessesAsync(folder);
     }
 
     /// <inheritdoc />
@@ -161,9 +170,6 @@ public sealed partial class ProgramTrainer : ITrainer
         _accepted = null;
         return true;
     }
-
-    /// <summary>Gives the trainer the patients of the next job.</summary>
-    internal void Use(PatientFolder patients) => _all = _patients = patients;
 
     /// <inheritdoc />
     public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
@@ -221,6 +227,19 @@ public sealed partial class ProgramTrainer : ITrainer
         _line?.Dispose();
     }
 
+    private async Task CleanAsync(Func<Task> clean)
+    {
+        using var turn = await Turn.TakeAsync(_turn, CancellationToken.None);
+        try
+        {
+            await clean();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log($"{FolderFault(e)}");
+        }
+    }
+
     // The last task may be older than the node. The hub gets an hour to offer its round again.
     private TimeSpan TimeLeft() => TimeSpan.FromHours(Math.Clamp(
         (Directory.GetLastWriteTimeUtc(Path.Combine(_folder, ProgramProcess.Tasks)) + Unused - DateTime.UtcNow)
@@ -240,15 +259,15 @@ public sealed partial class ProgramTrainer : ITrainer
     {
         try
         {
-            Directory.CreateDirectory(_folder);
-            if (!OperatingSystem.IsWindows())
-                File.SetUnixFileMode(
-                    _folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            // The program of the last job has the old settings, and its copy may be deleted now.
+            CreatePrivateFolder(Archive ?? _folder);
+            // The program of the last plan has the old settings, and its copy may be deleted now.
             End("The job has no further task.");
             await _ending;
             Digest? wanted = job.Model.Program.Length == 0 ? null : Digest.Parse(job.Model.Program);
-            _version = new ProgramVersions(_folder).Provide(_program, wanted);
+            var versions = new ProgramVersions(_folder);
+            _version = Archive is null
+                ? versions.Provide(_program, wanted)
+                : versions.ProvideFrom(Archive, _program, wanted);
             return null;
         }
         catch (FaultException e)
@@ -259,6 +278,13 @@ public sealed partial class ProgramTrainer : ITrainer
         {
             return FolderFault(e);
         }
+    }
+
+    private static void CreatePrivateFolder(string folder)
+    {
+        Directory.CreateDirectory(folder);
+        if (!OperatingSystem.IsWindows())
+            File.SetUnixFileMode(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
     private Fault? FindMissingTools()
@@ -365,24 +391,9 @@ public sealed partial class ProgramTrainer : ITrainer
         await _ending;
         await _cleaning;
         (_table, _last) = (null, null);
-        // A node that crashed has left the patients and the result of a group.
         if (!IsAttached && _group.IsCompleted)
-        {
-            await EndAbandonedAsync(Path.Combine(_folder, Groups));
-            await Leftovers.DeleteAsync(Path.Combine(_folder, Groups));
-        }
-        // The hospital may have chosen the folder. If no task has used it, its content is not the node's.
-        if (!File.Exists(Path.Combine(_folder, PatientsNameFile)))
-            return;
-        await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Data));
-        await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Tasks));
-        await Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Results));
-        if (!IsAttached)
-        {
-            await Leftovers.DeleteAsync(Path.Combine(_folder, ProgramProcess.Scratch));
-            await Leftovers.RenewAsync(Path.Combine(_folder, ProgramProcess.Lines));
-        }
-        File.Delete(Path.Combine(_folder, PatientsNameFile));
+            await WorkFolder.DeleteGroupsAsync(_folder);
+        await WorkFolder.DeletePatientsAsync(_folder, IsAttached);
     }
 
     // A program that the hospital starts may still work on a task of another job, and then read this job's patients.
@@ -390,7 +401,7 @@ public sealed partial class ProgramTrainer : ITrainer
     // patients.
     private async Task<Digest> WritePatientsAsync()
     {
-        var (file, plan) = (Path.Combine(_folder, PatientsNameFile), $"{PlanHash.Of(_job!)}");
+        var (file, plan) = (Path.Combine(_folder, WorkFolder.PatientsNameFile), $"{PlanHash.Of(_job!)}");
         if (!File.Exists(file) || !File.ReadAllText(file).StartsWith(plan, StringComparison.Ordinal))
         {
             await ForgetJobAsync();

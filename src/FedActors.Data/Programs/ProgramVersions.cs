@@ -23,6 +23,8 @@ internal sealed class ProgramVersions(string trainer)
 {
     private const string NoRestart = "The node needs no restart.";
 
+    private static readonly Lock Archives = new();
+
     private string Copies => Path.Combine(trainer, ProgramProcess.Program);
 
     /// <summary>Finds or makes the copy that a job runs on.</summary>
@@ -47,6 +49,17 @@ internal sealed class ProgramVersions(string trainer)
 
         bool IsKept(string copy) => Digest.TryParse(Path.GetFileName(copy), out var other)
             && (other == hash || program.Approved?.Contains(other) == true);
+    }
+
+    /// <summary>Like <see cref="Provide"/>, for a trainer that takes its copy from a folder that all jobs share. So a
+    /// new job can use each approved version, and no job deletes the files that another job runs.</summary>
+    public ProgramVersion ProvideFrom(string archive, TrainerProgram program, Digest? wanted)
+    {
+        lock (Archives)
+        {
+            var archived = new ProgramVersions(archive).Provide(program, wanted);
+            return Provide(archived.Program, archived.Hash);
+        }
     }
 
     /// <summary>Tells a hospital how to approve a version.</summary>

@@ -375,11 +375,7 @@ public sealed class ProgramTrainerTests
             Model = new ModelPlan(ModelKind.External, []) { Trainer = program.Name, Tensors = ["weight 4"] },
             Privacy = new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 4) { Groups = 2 },
         };
-        var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
-        var (trainer, _) = HospitalTrainers.Open(
-            new TabularTrainer(none, none), new HospitalPrograms([program], _disk.Folder, _log.Add), Patients());
-        await using (trainer)
-            Assert.That((await trainer.PrepareAsync(job, default)).Fault, Is.Null);
+        Assert.That(await PrepareAtNodeAsync(job, [program]), Is.Null);
         Assert.That(_log, Has.Some.StartsWith("Trainer trusted"));
     }
 
@@ -387,11 +383,8 @@ public sealed class ProgramTrainerTests
     public async Task A_hospital_without_the_jobs_trainer_names_it([Values] bool hasOthers)
     {
         var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Trainer = "unknown" } };
-        var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
-        var (trainer, _) = HospitalTrainers.Open(new TabularTrainer(none, none),
-            new HospitalPrograms(hasOthers ? [ProgramOf([Python, "trainer.py"])] : [], _disk.Folder, _log.Add), Patients());
-        await using (trainer)
-            Assert.That((await trainer.PrepareAsync(job, default)).Fault!.What, Does.Contain("has no trainer 'unknown'"));
+        var fault = await PrepareAtNodeAsync(job, hasOthers ? [ProgramOf([Python, "trainer.py"])] : []);
+        Assert.That(fault!.What, Does.Contain("has no trainer 'unknown'"));
     }
 
     [TestCase("trainer.py", false)]
@@ -404,12 +397,8 @@ public sealed class ProgramTrainerTests
             Model = new ModelPlan(ModelKind.External, []) { Trainer = "torch", Network = $"{new NetworkPlan()}" },
             Privacy = new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 4),
         };
-        var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
-        var (trainer, _) = HospitalTrainers.Open(
-            new TabularTrainer(none, none), new HospitalPrograms([program], _disk.Folder, _log.Add), Patients());
-        await using (trainer)
-            Assert.That($"{(await trainer.PrepareAsync(job, default)).Fault}".Contains("is not fedactors-torch"),
-                Is.Not.EqualTo(isTrusted));
+        var fault = await PrepareAtNodeAsync(job, [program]);
+        Assert.That($"{fault}".Contains("is not fedactors-torch"), Is.Not.EqualTo(isTrusted));
     }
 
     [Test]
@@ -428,6 +417,15 @@ public sealed class ProgramTrainerTests
         Assert.That((withNoise.Fault, withNoise.Patients), Is.EqualTo(((Fault?)null, 1)));
         Assert.That(_log, Has.Some.StartsWith("1 of the 2 files"));
         Assert.That((await trainer.PrepareAsync(job, default)).Fault?.What, Does.StartWith("Some files"));
+    }
+
+    private async Task<Fault?> PrepareAtNodeAsync(JobPlan job, ImmutableArray<TrainerProgram> programs)
+    {
+        var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
+        await using var node =
+            new HospitalTrainers(new HospitalPrograms(programs, _disk.Folder, _log.Add), TimeProvider.System);
+        await using var trainer = node.Open(job, new TabularTrainer(none, none), Patients);
+        return (await trainer.PrepareAsync(job, default)).Fault;
     }
 
     private async Task<ProgramTrainer> TrainerOf(string manner, Func<TrainerProgram, TrainerProgram>? change = null)

@@ -54,6 +54,13 @@ def train(line, lines, task):
         while line.recv(4096):  # until the node is gone
             pass
         line, lines = connect(task["task"])
+    if manner == "counts patients":
+        with open(table) as file:
+            result[0] = weights[0] + len(file.readlines()) - 1
+        if task["round"] == 9:
+            say(line, type="progress", task=task["task"], done=1, total=2, cpu=0.1)
+            lines.readline()  # until the node says stop
+            sys.exit(0)
     if manner == "prints garbage":
         sys.stdout.buffer.write(os.urandom(100_000))
         line.sendall(b'{"type": 7}\n[]\n\n\xff\xfe{"type":"result","task":"another"}\n{"type":"hello"')

@@ -1,0 +1,67 @@
+using System.Collections.Concurrent;
+using FedActors.Core.Jobs;
+using FedActors.Data.Programs;
+
+namespace FedActors.Data;
+
+/// <summary>The jobs that are open at a hospital. A job is open at most once, because it has one folder.
+/// Thread-safe.</summary>
+internal sealed class OpenJobs : IAsyncDisposable
+{
+    // Both use the name of the job's work folder as their key.
+    private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = new();
+    private readonly ConcurrentDictionary<string, OpenJob> _open = new();
+    private readonly Lock _gate = new();
+    private bool _isStopped;
+
+    /// <summary>Waits until nobody else opens this job or cleans its folder. Then closes its former view.</summary>
+    public async Task<Turn> TakeTurnAsync(JobPlan job, CancellationToken stop)
+    {
+        var name = WorkFolder.Name(job);
+        var turn = await Turn.TakeAsync(FindTurns(name), stop);
+        // The caller of CloseAsync receives a failure of the former view.
+        if (_open.TryGetValue(name, out var former))
+            await former.CloseAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return turn;
+    }
+
+    /// <summary>Keeps a job closed until the turn ends; null if the job is open, or is being opened.</summary>
+    /// <param name="name">The name of the job's work folder.</param>
+    public Turn? TryKeepClosed(string name)
+    {
+        var turn = Turn.TryTake(FindTurns(name));
+        if (!_open.ContainsKey(name))
+            return turn;
+        turn?.Dispose();
+        return null;
+    }
+
+    /// <summary>Records a job as open. The caller has the job's turn.</summary>
+    /// <param name="closed">Called once, after the job's trainer has ended.</param>
+    /// <exception cref="OperationCanceledException">The node stops.</exception>
+    public async Task<OpenJob> AddAsync(JobPlan job, JobTrainer trainer, Action closed)
+    {
+        var name = WorkFolder.Name(job);
+        var open = new OpenJob(trainer, () =>
+        {
+            closed();
+            _open.TryRemove(name, out _);
+        });
+        lock (_gate)
+        {
+            if (!_isStopped)
+                return _open[name] = open;
+        }
+        await open.StopAsync();
+        throw new OperationCanceledException("The node stops.");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        lock (_gate)
+            _isStopped = true;
+        await Task.WhenAll(_open.Values.Select(job => job.StopAsync()));
+    }
+
+    private SemaphoreSlim FindTurns(string name) => _turns.GetOrAdd(name, _ => new SemaphoreSlim(1));
+}

@@ -1,0 +1,76 @@
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Data.Programs;
+
+/// <summary>One job's program at a node. Each task takes a turn. A check of readiness takes none.</summary>
+internal sealed class JobProgram(string name, ProgramTrainer trainer, IProgramTurns turns)
+    : ITrainer, IClipsPatients, ITrainsGroups
+{
+    private readonly CancellationTokenSource _closing = new();
+    private readonly Lock _gate = new();
+    private Task _work = Task.CompletedTask;
+
+    /// <summary>The program's name in the node file.</summary>
+    public string Name => name;
+
+    public ProgramTrainer Trainer => trainer;
+
+    public int Patients => trainer.Patients;
+
+    public ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop) => trainer.PrepareAsync(job, stop);
+
+    public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    {
+        TrainingResult result = default;
+        await TakeTurnAsync(async either => result = await trainer.TrainAsync(task, update, either), stop);
+        return result;
+    }
+
+    public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    {
+        Predictions predictions = default!;
+        await TakeTurnAsync(async either => predictions = await trainer.PredictAsync(model, either), stop);
+        return predictions;
+    }
+
+    public async ValueTask ClippedSumAsync(
+        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
+        CancellationToken stop) =>
+        await TakeTurnAsync(either => trainer.ClippedSumAsync(model, patients, clip, sum, either).AsTask(), stop);
+
+    public async ValueTask TrainGroupAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop) =>
+        await TakeTurnAsync(either => trainer.TrainGroupAsync(task, group, update, either).AsTask(), stop);
+
+    /// <summary>Ends the program, and deletes its copies of patients.</summary>
+    public async Task CloseAsync()
+    {
+        await DisposeAsync();
+        await turns.LeaveAsync(trainer);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _closing.CancelAsync();
+        Task work;
+        lock (_gate)
+            work = _work;
+        await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await trainer.DisposeAsync();
+    }
+
+    // The thread pool does the work. So the turn ends even if the caller is an actor that stops.
+    private Task TakeTurnAsync(Func<CancellationToken, Task> work, CancellationToken stop)
+    {
+        lock (_gate)
+            return _work = Task.Run(RunAsync, CancellationToken.None);
+
+        async Task RunAsync()
+        {
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
+            either.Token.ThrowIfCancellationRequested();
+            await turns.RunAsync(trainer, () => work(either.Token), either.Token);
+        }
+    }
+}

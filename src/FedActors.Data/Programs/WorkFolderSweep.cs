@@ -1,0 +1,73 @@
+//  The work folders of jobs that are not open
+//      A day after the last task:   delete the patients. They are still there only if the node stopped or crashed.
+//      30 days after the last task: delete the whole folder, with the program's log and the job's lasting folder.
+//  Restart:  the first sweep comes after an hour. So the hub has an hour to offer its round again.
+
+using System.Collections.Immutable;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Data.Programs;
+
+/// <summary>Cleans old work folders once an hour.</summary>
+internal sealed class WorkFolderSweep : IAsyncDisposable
+{
+    private readonly HospitalPrograms _settings;
+    private readonly OpenJobs _jobs;
+    private readonly ImmutableArray<MeetingFolder> _meetings;
+    private readonly TimeProvider _clock;
+    private readonly ITimer _timer;
+    private Task _sweep = Task.CompletedTask;
+
+    public WorkFolderSweep(
+        HospitalPrograms settings, OpenJobs jobs, ImmutableArray<MeetingFolder> meetings, TimeProvider clock)
+    {
+        _settings = settings;
+        _jobs = jobs;
+        _meetings = meetings;
+        _clock = clock;
+        _timer = clock.CreateTimer(_ => Begin(), null, JobFolders.SweepInterval, JobFolders.SweepInterval);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _timer.DisposeAsync();
+        await _sweep;
+    }
+
+    private void Begin()
+    {
+        if (_sweep.IsCompleted)
+            _sweep = SweepAsync(_clock.GetUtcNow().UtcDateTime);
+    }
+
+    private async Task SweepAsync(DateTime now)
+    {
+        try
+        {
+            foreach (var meeting in _meetings)
+                await meeting.DeleteUnusedAsync(now - ProgramTrainer.Unused);
+            var programs = _settings.All.Select(program => Path.Combine(_settings.Folder, program.Name));
+            foreach (var folder in programs.SelectMany(WorkFolder.List))
+                await CleanAsync(folder, now);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _settings.Log($"The folders of old jobs cannot be deleted: {e.Message}");
+        }
+    }
+
+    private async Task CleanAsync(string folder, DateTime now)
+    {
+        using var turn = _jobs.TryKeepClosed(Path.GetFileName(folder));
+        if (turn is null)
+            return;
+        var age = now - WorkFolder.FindLastUse(folder);
+        if (age < ProgramTrainer.Unused)
+            return;
+        await WorkFolder.EndProcessesAsync(folder);
+        await WorkFolder.DeleteGroupsAsync(folder);
+        await WorkFolder.DeletePatientsAsync(folder, isAttached: false);
+        if (age >= JobFolders.KeptFor && !await Leftovers.DeleteAsync(folder))
+            _settings.Log($"The folder of an old job cannot be deleted: {folder}. Delete it yourself.");
+    }
+}

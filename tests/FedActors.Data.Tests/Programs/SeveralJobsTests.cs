@@ -1,0 +1,289 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Data.Programs;
+using Microsoft.Extensions.Time.Testing;
+
+namespace FedActors.Data.Tests.Programs;
+
+/// <summary>Several jobs are open at one hospital. Its program returns the number of patients that it sees.</summary>
+[CancelAfter(60_000)]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category(Needs.Programs)]
+[NonParallelizable]
+public sealed class SeveralJobsTests
+{
+    // The program never finishes this round.
+    private const int EndlessRound = 9;
+
+    private static readonly DataDictionary Dictionary = new(new DeclaredColumn("age", ColumnType.Number));
+    private static readonly JobPlan Small = Plan("small");
+    private static readonly JobPlan Large = Plan("large");
+
+    private readonly PatientFiles _disk = new();
+    private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
+    private TrainerProgram _program = new("chest", [Needs.Python, "trainer.py", "counts patients"], "node.conf")
+    {
+        Folder = Path.Combine(AppContext.BaseDirectory, "Programs"),
+        Files = ["trainer.py"],
+    };
+    private Action _readLarge = () => { };
+
+    [SetUp]
+    public void RequirePrograms()
+    {
+        Needs.RequireProgram(Needs.Python, "python3-numpy");
+        Needs.RequireProgram("/usr/bin/bwrap", "bubblewrap");
+    }
+
+    [TearDown]
+    public void Delete() => _disk.Dispose();
+
+    [TestCase(1, 2)]
+    [TestCase(2, 1)]
+    public async Task Two_jobs_of_one_program_take_turns_and_keep_their_own_patients(
+        int atOnce, int starts, CancellationToken stop)
+    {
+        await using var node = Start(atOnce);
+        var small = await OpenAsync(node, Small, stop);
+        var large = await OpenAsync(node, Large, stop);
+
+        for (var round = 1; round <= 2; round++)
+        {
+            Assert.That(await TrainAsync(small, Small, round, stop), Is.EqualTo(20));
+            Assert.That(await TrainAsync(large, Large, round, stop), Is.EqualTo(50));
+            Assert.That(IsRunning(Small), Is.EqualTo(atOnce == 2));
+        }
+
+        Assert.That(CountStarts(Small), Is.EqualTo(starts));
+    }
+
+    [Test]
+    public async Task Two_jobs_take_turns_with_a_program_that_the_hospital_starts(CancellationToken stop)
+    {
+        var meets = Directory.CreateDirectory(Path.Combine(_disk.Folder, "meets")).FullName;
+        _program = _program with { Command = [], Files = [], Meets = meets };
+        await using var node = Start(atOnce: 2);
+        var small = await OpenAsync(node, Small, stop);
+        var large = await OpenAsync(node, Large, stop);
+
+        for (var round = 1; round <= 2; round++)
+        {
+            Assert.That(await TrainInMeetingAsync(small, Small, round), Is.EqualTo(20));
+            Assert.That(await TrainInMeetingAsync(large, Large, round), Is.EqualTo(50));
+        }
+        await small.CloseAsync();
+        Assert.That(FindCopies(), Has.Length.EqualTo(1), "the large job still has the folder");
+        await large.CloseAsync();
+        Assert.That(FindCopies(), Is.Empty);
+
+        // This program ends when its line closes. So a shell starts it again.
+        async Task<double> TrainInMeetingAsync(IJobData data, JobPlan job, int round)
+        {
+            var loop = $"while true; do {Needs.Python} trainer.py 'counts patients' > /dev/null 2>&1; done";
+            var start = new ProcessStartInfo("sh", ["-c", loop])
+            {
+                WorkingDirectory = _program.Folder,
+                Environment = { ["FEDACTORS_TRAINER"] = meets },
+            };
+            using var program = ChildProcess.Start(start);
+            try
+            {
+                return await TrainAsync(data, job, round, stop);
+            }
+            finally
+            {
+                program.Kill(entireProcessTree: true);
+            }
+        }
+    }
+
+    [Test]
+    public async Task A_job_gets_ready_and_closes_while_the_program_of_another_job_trains(CancellationToken stop)
+    {
+        _program = _program with { Gpus = 1 };
+        await using var node = Start();
+        var large = await OpenAsync(node, Large, stop);
+        var training = await BeginEndlessRoundAsync(large, Large, stop);
+
+        var small = await OpenAsync(node, Small, stop);
+        await small.CloseAsync();
+
+        Assert.That(IsRunning(Large) && !training.IsCompleted);
+    }
+
+    [Test]
+    public async Task The_program_of_a_cancelled_round_frees_its_GPU_for_another_job(CancellationToken stop)
+    {
+        _program = _program with { Gpus = 1 };
+        await using var node = Start(atOnce: 2);
+        var large = await OpenAsync(node, Large, stop);
+        var small = await OpenAsync(node, Small, stop);
+        using var round = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        await BeginEndlessRoundAsync(large, Large, round.Token);
+
+        var waiting = TrainAsync(small, Small, 1, stop);
+        await round.CancelAsync();
+
+        Assert.That(await waiting, Is.EqualTo(20));
+    }
+
+    [Test]
+    public async Task Closing_a_job_ends_its_program_and_deletes_only_its_copy_of_the_patients(CancellationToken stop)
+    {
+        await using var node = Start(atOnce: 2);
+        var small = await OpenAsync(node, Small, stop);
+        await TrainAsync(small, Small, 1, stop);
+        await TrainAsync(await OpenAsync(node, Large, stop), Large, 1, stop);
+
+        await small.CloseAsync();
+
+        Assert.That(FindCopies(), Has.Length.EqualTo(1).And.All.StartWith(FindFolder(Large)));
+        Assert.That(!IsRunning(Small) && IsRunning(Large));
+        Assert.That(Path.Combine(FindFolder(Small), JobFolders.Name(Small)), Does.Exist);
+    }
+
+    [Test]
+    public async Task A_late_close_of_the_former_view_does_not_disturb_the_new_one(CancellationToken stop)
+    {
+        await using var node = Start();
+        var former = await OpenAsync(node, Small, stop);
+        await TrainAsync(former, Small, 1, stop);
+        var next = await OpenAsync(node, Small, stop);
+        await TrainAsync(next, Small, 2, stop);
+
+        await former.CloseAsync();
+
+        Assert.That(IsRunning(Small));
+        Assert.That(await TrainAsync(next, Small, 3, stop), Is.EqualTo(20));
+    }
+
+    [Test]
+    public async Task A_stopped_node_ends_its_programs_and_the_next_one_repeats_no_task(CancellationToken stop)
+    {
+        await using (var node = Start())
+            await TrainAsync(await OpenAsync(node, Small, stop), Small, 1, stop);
+        Assert.That(IsRunning(Small), Is.False);
+
+        await using var next = Start();
+
+        Assert.That(await TrainAsync(await OpenAsync(next, Small, stop), Small, 1, stop), Is.EqualTo(20));
+        Assert.That(CountStarts(Small), Is.EqualTo(1));
+    }
+
+    [TestCase(0.5, 1, true)]
+    [TestCase(2, 0, true)]
+    [TestCase(31, 0, false)]
+    public async Task A_job_that_never_returns_loses_its_patients_after_a_day_and_its_folder_after_30_days(
+        double days, int copies, bool hasFolder, CancellationToken stop)
+    {
+        await using (var node = Start())
+            await TrainAsync(await OpenAsync(node, Small, stop), Small, 1, stop);
+        _clock.Advance(TimeSpan.FromDays(days));
+
+        await using (Start())
+            _clock.Advance(TimeSpan.FromHours(1));
+
+        Assert.That(FindCopies(), Has.Length.EqualTo(copies));
+        Assert.That(Directory.Exists(FindFolder(Small)), Is.EqualTo(hasFolder));
+    }
+
+    [Test]
+    public async Task A_slow_dataset_blocks_no_other_job(CancellationToken stop)
+    {
+        using var reading = new SemaphoreSlim(0);
+        using var mayGoOn = new SemaphoreSlim(0);
+        _readLarge = () =>
+        {
+            reading.Release();
+            mayGoOn.Wait(stop);
+        };
+        await using var node = Start();
+        var slow = Task.Run(() => OpenAsync(node, Large, stop), stop);
+        await reading.WaitAsync(stop);
+
+        var small = await OpenAsync(node, Small, stop);
+        mayGoOn.Release();
+
+        Assert.That(CountRows(small), Is.EqualTo(20));
+        Assert.That(CountRows(await slow), Is.EqualTo(50));
+    }
+
+    [Test]
+    public async Task The_old_snapshot_of_an_open_job_stays_when_another_job_begins(CancellationToken stop)
+    {
+        await using var node = Start();
+        await OpenAsync(node, Small, stop);
+        var rows = Directory.GetFiles(Path.Combine(_disk.Folder, "snapshots"), "*.rows").Single();
+        File.SetLastWriteTimeUtc(rows, DateTime.UnixEpoch);
+
+        await OpenAsync(node, Large, stop);
+
+        Assert.That(rows, Does.Exist);
+    }
+
+    private HospitalDatasets Start(int atOnce = 1)
+    {
+        var programs = new HospitalPrograms([_program], Path.Combine(_disk.Folder, "trainers"), _ => { })
+        {
+            ProgramsAtOnce = atOnce,
+        };
+        var trainers = new HospitalTrainers(programs, _clock) { Gpus = (1, _disk.Folder) };
+        var small = new DatasetPlan("small", _disk.Query("SELECT range AS age FROM range(20)"), () => Dictionary);
+        var large = new DatasetPlan("large", _disk.Query("SELECT range AS age FROM range(50)"), () =>
+        {
+            _readLarge();
+            return Dictionary;
+        });
+        var snapshots = new SnapshotStore(Path.Combine(_disk.Folder, "snapshots"), _ => { });
+        return new HospitalDatasets([small, large], trainers, [1], snapshots, _ => { });
+    }
+
+    private static JobPlan Plan(string dataset) => new(
+        dataset, 1, 5, new ModelPlan(ModelKind.External, []) { Trainer = "chest", Tensors = ["weight 4"] },
+        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
+        new PrivacyPlan(PrivacyMode.Off, Epsilon: 4), new EvaluationPlan(1, Metric.Auto))
+    {
+        Dataset = dataset,
+        Dictionary = Dictionary.Entries,
+    };
+
+    private static async Task<IJobData> OpenAsync(HospitalDatasets node, JobPlan job, CancellationToken stop)
+    {
+        var data = await node.OpenAsync(job, stop);
+        Assert.That((await data.Trainer.PrepareAsync(job, stop)).Fault, Is.Null);
+        return data;
+    }
+
+    private static async Task<double> TrainAsync(
+        IJobData data, JobPlan job, int round, CancellationToken stop, IProgress<TrainingProgress>? progress = null)
+    {
+        var update = new byte[4 * sizeof(double)];
+        var task = new TrainingTask(job, round, new byte[update.Length], 7) { Progress = progress };
+        await data.Trainer.TrainAsync(task, update, stop);
+        return MemoryMarshal.Read<double>(update);
+    }
+
+    private static async Task<Task> BeginEndlessRoundAsync(IJobData data, JobPlan job, CancellationToken stop)
+    {
+        var begun = new TaskCompletionSource();
+        var progress = new Progress<TrainingProgress>(_ => begun.TrySetResult());
+        var training = TrainAsync(data, job, EndlessRound, stop, progress);
+        await begun.Task.WaitAsync(stop);
+        return training;
+    }
+
+    private static int CountRows(IJobData data) => ((JobPatients)data).Train.Count + ((JobPatients)data).Test.Count;
+
+    private string FindFolder(JobPlan job) => Path.Combine(_disk.Folder, "trainers", "chest", WorkFolder.Name(job));
+
+    private string[] FindCopies() => Directory.GetFiles(_disk.Folder, "patients.csv", SearchOption.AllDirectories);
+
+    private bool IsRunning(JobPlan job) => ProgramProcess.Find(FindFolder(job)) is not null;
+
+    private int CountStarts(JobPlan job) =>
+        File.ReadLines(Path.Combine(FindFolder(job), ProgramProcess.LogFile)).Count(line => line == "started");
+}
