@@ -147,6 +147,8 @@ public sealed class NodeFileTests
             "node.hospital.management.port");
         yield return Case(Hospital("", "secure-sums-only = maybe"), FaultNumber.WrongType,
             "node.hospital.secure-sums-only");
+        yield return Case(Hospital("", "programs-at-once = 0"), FaultNumber.ValueOutOfRange,
+            "node.hospital.programs-at-once");
         yield return Case(Hospital("", "secure-sum-only = on"), FaultNumber.UnknownKey,
             "node.hospital.secure-sum-only");
         yield return Case(Hospital(Query), FaultNumber.MissingKey, "node.hospital.datasets.ward.query");

@@ -1,6 +1,7 @@
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -67,7 +68,7 @@ public sealed class DatasetTests : IDisposable
     public async Task A_job_whose_snapshot_has_expired_or_is_damaged_takes_no_other([Values] bool hasExpired)
     {
         var node = Start();
-        await Open(node);
+        await (await Open(node)).CloseAsync();
         var file = Directory.GetFiles(In("state/snapshots"), "*.rows").Single();
         if (hasExpired)
             File.SetLastWriteTimeUtc(file, DateTime.UnixEpoch);
@@ -76,6 +77,19 @@ public sealed class DatasetTests : IDisposable
         await Open(node, "dataset = other");
 
         Assert.That(Refusal(node), Does.StartWith("FA-2074"));
+    }
+
+    [Test]
+    public async Task Two_open_jobs_keep_their_own_rows_and_trainers()
+    {
+        var node = Start();
+
+        var jobs = await Task.WhenAll(Task.Run(() => Open(node)), Task.Run(() => Open(node, "dataset = other")));
+        await jobs[1].CloseAsync();
+
+        Assert.That(jobs.Select(job => Rows(job).Count), Is.EqualTo((int[])[100, 30]));
+        var trainers = jobs.Select(job => ((ITrainsTables)job.Trainer).Tables);
+        Assert.That(trainers, Is.Unique);
     }
 
     [TestCase("31337,F,1,x", "'age' is outside its range of 0 to 110")]
