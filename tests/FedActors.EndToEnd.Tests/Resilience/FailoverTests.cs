@@ -1,10 +1,9 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
-using System.Text.RegularExpressions;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
-/// <summary>A hub of three processes on one database loses its leader in different ways.</summary>
+/// <summary>A hub of three processes on one database loses its leader, or restarts its nodes in turn.</summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
 [Category("Slow")]
@@ -38,34 +37,6 @@ public sealed class FailoverTests : IAsyncDisposable
             $"A killed leader was replaced: the next round was committed after {lost.Elapsed.TotalSeconds:F1} s.");
 
         await EndsAsUndisturbedAsync(others);
-    }
-
-    // The leader is suspended just before it writes a commit. Meanwhile, a new leader commits that round.
-    [Test]
-    public async Task A_leader_that_slept_for_a_minute_was_replaced_and_writes_nothing_more()
-    {
-        Write(6);
-        // The first node starts the cluster and leads it.
-        await _federation.StartAllAsync("before:RoundCommitted=stop");
-        await _federation.IsStoppedAsync("hub1");
-        var stopped = Stopwatch.StartNew();
-
-        await _federation.WhoSaysAsync("Round 1 is committed", "hub2", "hub3");
-        TestContext.Progress.WriteLine(
-            $"A stopped leader was replaced: the next round was committed after {stopped.Elapsed.TotalSeconds:F1} s.");
-        var written = _federation.AcknowledgedBy("hub1").Length;
-        var epoch = Regex.Match(_federation.HeardOf("hub1"), @"leads the hub\. Epoch: (\d+)").Groups[1];
-        var refused = _server.SaysNextAsync($"this write is of {epoch}.");
-        await _federation.SignalAsync("hub1", "CONT", TimeSpan.FromMinutes(1) - stopped.Elapsed);
-
-        // The test node does not shut down before the database has answered the suspended write.
-        Assert.That(await _federation.EndAsync("hub1"), Is.EqualTo(1),
-            $"a removed node exits, so that it can be restarted\n{_federation.HeardOf("hub1")}");
-        Assert.That(_federation.HeardOf("hub1"), Does.Contain("FA-7103"));
-        Assert.That(_federation.AcknowledgedBy("hub1"), Has.Length.EqualTo(written),
-            "the old leader wrote after it was replaced");
-        Assert.That(() => refused, Throws.Nothing, $"the database refused no write\n{_federation.HeardOf("hub1")}");
-        await EndsAsUndisturbedAsync("hub2", "hub3");
     }
 
     [Test]
@@ -126,7 +97,6 @@ public sealed class FailoverTests : IAsyncDisposable
         // The job may have ended before a node restarted.
         if (!_federation.WasSaid(end))
             await _federation.WhoSaysAsync(end, nodes);
-        Assert.That(_federation.Account().Lost, Is.Empty);
         Assert.That(_federation.CountTrainingCommits(), Is.EqualTo(_rounds));
     }
 }

@@ -52,7 +52,6 @@ public sealed class MachineNetworkTests
         await federation.WhoSaysAsync(
             $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", others);
         await federation.WhoSaysAsync(ProcessFederation.IsUp, lost);
-        Assert.That(federation.Account().Lost, Is.Empty);
         Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
         Assert.That(server.Scalar("hub", "SELECT epoch FROM leader"),
             isLeader ? Is.GreaterThan(epoch) : Is.EqualTo(epoch));

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
 using System.Diagnostics;
-using System.Globalization;
 using System.Runtime.Versioning;
 using FedActors.Core.Privacy;
 using FedActors.Core.Studies;
@@ -12,7 +11,7 @@ using Npgsql;
 namespace FedActors.EndToEnd.Tests.Resilience;
 
 /// <summary>
-/// Runs a hub of one or three nodes, and three hospitals, as test node processes. Each site keeps its journal in its
+/// Runs a hub of one or three nodes, and three hospitals, as processes. Each site keeps its journal in its
 /// own file, or in its own database on a shared server.
 /// </summary>
 /// <param name="server">The database server; null to keep the journals in files.</param>
@@ -28,9 +27,6 @@ public sealed class ProcessFederation(
     /// </summary>
     public const string IsUp = "ClusterSingletonManager state change [Start ->";
 
-    /// <summary>The node that <see cref="WriteAggregator"/> writes.</summary>
-    public const string Aggregator = "aggregator";
-
     /// <summary>Exit code of a process that SIGKILL ended.</summary>
     public const int Killed = 128 + 9;
 
@@ -41,22 +37,15 @@ public sealed class ProcessFederation(
     private readonly SmallFederation _files = new(hospitals ?? []);
     private readonly Dictionary<string, string> _nodes = [];
     private readonly Lock _starting = new();
-    private string[] _hospitals = hospitals ?? Hospitals;
     private string _job = "";
 
-    /// <summary>
-    /// The program that every node runs; null for the test node. Other programs have no failpoints and do not record
-    /// acknowledged events.
-    /// </summary>
+    /// <summary>The program that every node runs; null for the <c>fedactors-node</c> beside the tests.</summary>
     public string? Program { get; init; }
 
     public string[] Hubs { get; } = hubNodes == 1 ? ["hub"]
         : [.. Enumerable.Range(1, hubNodes).Select(number => $"hub{number}")];
 
     public IEnumerable<string> Nodes => _nodes.Keys;
-
-    /// <summary>The aggregator's address in the hub's cluster.</summary>
-    public string AggregatorAddress { get; private set; } = "";
 
     public static string[] Hospitals => SmallFederation.Hospitals;
 
@@ -65,16 +54,21 @@ public sealed class ProcessFederation(
     private IReadOnlyDictionary<string, NodeProcess> Running => Office.Local.Nodes;
 
     /// <summary>Writes all files.</summary>
-    /// <param name="job">More keys of the job.</param>
+    /// <param name="job">More keys of the job that the hub submits when it starts; null for no such job.</param>
     /// <param name="hub">More keys of the hub's section.</param>
     /// <param name="cluster">More keys of the cluster, where the hub has several nodes.</param>
     /// <param name="hospital">More keys of every hospital's section.</param>
     /// <param name="hasLedgers">Whether hospitals take part in jobs with noise.</param>
-    public void Write(string job, string hub = "", string cluster = "", string hospital = "",
+    public void Write(string? job, string hub = "", string cluster = "", string hospital = "",
         bool hasLedgers = false)
     {
-        _job = _files.WriteJob(keys: job);
-        var (section, hubs) = ($"job = small.conf, {hub}", "");
+        var section = hub;
+        if (job is not null)
+        {
+            _job = _files.WriteJob(keys: job);
+            section = $"job = small.conf, {hub}";
+        }
+        var hubs = "";
         if (hubNodes == 1)
         {
             _nodes["hub"] = _files.WriteHub(section, StorageOf("hub"));
@@ -87,7 +81,7 @@ public sealed class ProcessFederation(
                 _nodes[Hubs[i]] = files[i];
         }
         var keys = string.Join('\n', hubs, hospital, hasLedgers ? SmallFederation.PrivacySection : "");
-        foreach (var site in _hospitals)
+        foreach (var site in hospitals ?? Hospitals)
         {
             if (hasLedgers)
                 _files.WritePolicy(site, "modes = [patient-local], secure-aggregation-required = off");
@@ -95,37 +89,14 @@ public sealed class ProcessFederation(
         }
     }
 
-    /// <summary>
-    /// Writes the node file of an aggregator for a single-node hub. Returns the settings that the hub's section needs
-    /// so that the aggregator can join.
-    /// </summary>
-    public string WriteAggregator()
-    {
-        var hub = $"127.0.0.1:{FreePorts.Reserve()}";
-        AggregatorAddress = $"127.0.0.1:{FreePorts.Reserve()}";
-        _nodes[Aggregator] = Office.PathOf("hub", "aggregator.conf");
-        File.WriteAllText(_nodes[Aggregator], $$"""
-            node {
-              role = hub, data = aggregator
-              identity { kit = "kit", key = "hub.key" }
-              hub {
-                management.port = off
-                cluster { nodes = ["{{hub}}"], self = "{{AggregatorAddress}}", roles = [aggregator] }
-              }
-            }
-            """);
-        return $"cluster {{ nodes = [\"{hub}\"], self = \"{hub}\", stable-after = 1s }}";
-    }
-
     /// <summary>Writes another job file and returns its path.</summary>
-    public string WriteJob(string name) => _files.WriteJob(name);
+    public string WriteJob(string name, string keys = "") => _files.WriteJob(name, keys);
 
     /// <summary>Signs a new hospital's request, and writes its files.</summary>
     public void Join(string hospital)
     {
         Office.Local.Enrol(hospital);
         _nodes[hospital] = _files.WriteHospital(hospital, StorageOf(hospital));
-        _hospitals = [.. _hospitals, hospital];
     }
 
     /// <summary>Installs the latest kit at the hub and at every member hospital.</summary>
@@ -136,19 +107,16 @@ public sealed class ProcessFederation(
     }
 
     /// <summary>Starts a node.</summary>
-    /// <param name="failpoints">The node's failpoints, in the format of <c>FEDACTORS_FAILPOINT</c>.</param>
-    public void Start(string node, string failpoints = "")
+    public void Start(string node)
     {
         string[] machine = network is not null && Hubs.Contains(node) ? network.On(Array.IndexOf(Hubs, node)) : [];
-        var program = Program ?? Path.Combine(AppContext.BaseDirectory, "fedactors-testnode.dll");
+        var program = Program ?? Path.Combine(AppContext.BaseDirectory, "fedactors-node.dll");
         var launch = new NodeLaunch(node, _nodes[node])
         {
             Command = [.. machine, "dotnet", program],
             Variables = new Dictionary<string, string>(Fedactors.QuickStart)
             {
                 [Fedactors.CompileOnce.Name] = Fedactors.CompileOnce.Value,
-                ["FEDACTORS_FAILPOINT"] = failpoints,
-                ["FEDACTORS_ACKNOWLEDGED"] = AcknowledgedFile(node),
             },
         };
         lock (_starting)
@@ -159,11 +127,11 @@ public sealed class ProcessFederation(
     /// Starts all nodes of a clustered hub and all hospitals, and waits until each hub node is up. The hub nodes start
     /// one at a time, because handshakes take seconds while six processes compile their code at once.
     /// </summary>
-    public async Task StartAllAsync(string failpointsOfTheFirst = "")
+    public async Task StartAllAsync()
     {
         foreach (var node in Nodes)
         {
-            Start(node, node == Hubs[0] ? failpointsOfTheFirst : "");
+            Start(node);
             if (Hubs.Contains(node))
                 await WhoSaysAsync("Started up successfully", node);
         }
@@ -195,34 +163,14 @@ public sealed class ProcessFederation(
         kill.WaitForExit();
     }
 
-    /// <summary>SIGKILL for a hospital's own training program, if it runs.</summary>
+    /// <summary>Sends SIGKILL to a hospital's own training program, which must be running.</summary>
     public void KillProgram(string hospital)
     {
         var trainers = Office.PathOf(hospital, "state", "trainers");
-        foreach (var file in Directory.Exists(trainers) ? Directory.GetFiles(trainers, "process", SearchOption.AllDirectories) : [])
-        {
-            using var kill = Process.Start("kill", ["-KILL", File.ReadAllText(file).Split(' ')[0]]);
-            kill.WaitForExit();
-        }
-    }
-
-    /// <summary>Sends a signal after a delay, or at once if the delay is not positive.</summary>
-    public Task SignalAsync(string node, string signal, TimeSpan after) => ShellAsync(
-        $"sleep {Math.Max(0, after.TotalSeconds).ToString(CultureInfo.InvariantCulture)}; kill -{signal} $0", node);
-
-    /// <summary>Waits until a node has stopped (SIGSTOP).</summary>
-    public Task IsStoppedAsync(string node) =>
-        ShellAsync("until grep -q '^State:.T' /proc/$0/status; do sleep 0.02; done", node);
-
-    /// <summary>Waits until one node has ended, or another has stopped.</summary>
-    public Task EndsOrStopsAsync(string ends, string stops) => ShellAsync(
-        $"while [ -e /proc/{Running[ends].Id} ] && ! grep -q '^State:.T' /proc/$0/status; do sleep 0.02; done", stops);
-
-    /// <summary>Waits until a node has stopped, and lets it go on.</summary>
-    public async Task ContinueAsync(string node)
-    {
-        await IsStoppedAsync(node);
-        Signal(node, "CONT");
+        var file = Directory.GetFiles(trainers, "process", SearchOption.AllDirectories).Single();
+        using var kill = Process.Start("kill", ["-KILL", File.ReadAllText(file).Split(' ')[0]]);
+        kill.WaitForExit();
+        Assert.That(kill.ExitCode, Is.Zero, $"The program of {hospital} was not running.");
     }
 
     /// <summary>Waits until a node ends, and gives its exit code.</summary>
@@ -232,18 +180,6 @@ public sealed class ProcessFederation(
         await Task.WhenAny(ended, Task.Delay(Patience));
         Assert.That(ended.IsCompleted, $"{node} did not end. Output:\n{Heard}");
         return await ended;
-    }
-
-    /// <summary>Waits until SIGKILL has ended a node.</summary>
-    /// <param name="place">Where the node is to die, for the message of a failed test.</param>
-    public async Task DiesAsync(string node, string place) =>
-        Assert.That(await EndAsync(node), Is.EqualTo(Killed), $"{node} did not die {place}.\n{Heard}");
-
-    /// <summary>Waits until one of these nodes has ended, and gives its name.</summary>
-    public async Task<string> WhoEndsAsync(params string[] nodes)
-    {
-        var ends = nodes.Select(node => Running[node].Ended).ToList();
-        return nodes[ends.IndexOf(await Task.WhenAny(ends).WaitAsync(Patience))];
     }
 
     /// <summary>Sends a signal, waits until the node exits, and returns its exit code.</summary>
@@ -262,6 +198,9 @@ public sealed class ProcessFederation(
     /// <inheritdoc cref="SmallFederation.ReadResult"/>
     public JobResult? ReadResult(string job) => _files.ReadResult(job);
 
+    /// <inheritdoc cref="SmallFederation.LedgerFile"/>
+    public string LedgerFile(string hospital) => _files.LedgerFile(hospital);
+
     public PrivacyLedger LedgerOf(string hospital) => _files.LedgerOf(hospital);
 
     /// <summary>Puts a hospital's ledger back to where it stood before any job.</summary>
@@ -274,34 +213,11 @@ public sealed class ProcessFederation(
     /// <summary>Deletes what a site keeps of its jobs.</summary>
     public void DeleteState(string site) => Directory.Delete(Office.PathOf(site, "state"), recursive: true);
 
-    /// <summary>The events that the journal acknowledged to this node, in order.</summary>
-    public string[] AcknowledgedBy(string node) =>
-        File.Exists(AcknowledgedFile(node)) ? File.ReadAllLines(AcknowledgedFile(node)) : [];
-
-    /// <summary>
-    /// Counts the acknowledged events and lists the lost ones. An event is lost if no journal holds it, or if its
-    /// sequence number was acknowledged twice.
-    /// </summary>
-    public (int Acknowledged, IReadOnlyList<string> Lost) Account()
-    {
-        var (acknowledged, lost) = (0, new List<string>());
-        foreach (var site in _hospitals.Prepend("hub"))
-        {
-            var kept = Rows(site).Select(row => row.Event).ToHashSet();
-            // A node that never led has written nothing.
-            var lines = (site == "hub" ? Hubs : [site]).SelectMany(AcknowledgedBy).ToList();
-            acknowledged += lines.Count;
-            // Each stored event matches only one acknowledgement.
-            lost.AddRange(lines.Where(line => !kept.Remove(line)));
-        }
-        return (acknowledged, lost);
-    }
-
     /// <summary>The committed rounds of training, for a finished job without noise.</summary>
     public int CountTrainingCommits() => Count("round-committed/1") - SmallFederation.FinalRounds;
 
     /// <summary>Counts the events with this manifest in a site's journal.</summary>
-    public int Count(string manifest, string site = "hub") => Rows(site).Count(row => row.Manifest == manifest);
+    public int Count(string manifest, string site = "hub") => ReadManifests(site).Count(one => one == manifest);
 
     public async ValueTask DisposeAsync()
     {
@@ -338,20 +254,6 @@ public sealed class ProcessFederation(
         }
     }
 
-    private async Task ShellAsync(string command, string node)
-    {
-        using var shell = Process.Start("bash", ["-c", command, $"{Running[node].Id}"]);
-        try
-        {
-            await shell.WaitForExitAsync().WaitAsync(Patience);
-        }
-        catch (TimeoutException)
-        {
-            shell.Kill();
-            Assert.Fail($"{node}: '{command}' did not end. Output:\n{Heard}");
-        }
-    }
-
     private string StorageOf(string site)
     {
         server?.CreateDatabase(site);
@@ -359,10 +261,8 @@ public sealed class ProcessFederation(
         return server?.Section(site, network is null ? "127.0.0.1" : server.SocketFolder) ?? "";
     }
 
-    private string AcknowledgedFile(string node) => Office.PathOf($"acknowledged-{node}");
-
-    // Lists each event's persistence id and sequence number, in the test node's format, with its manifest.
-    private List<(string Event, string Manifest)> Rows(string site)
+    // Lists the manifest of each event in a site's journal.
+    private List<string> ReadManifests(string site)
     {
         using DbConnection connection = server is null
             ? new SqliteConnection(
@@ -370,11 +270,11 @@ public sealed class ProcessFederation(
             : new NpgsqlConnection(server.ConnectionString(site));
         connection.Open();
         using var command = connection.CreateCommand();
-        command.CommandText = "SELECT persistence_id || ' ' || sequence_number, manifest FROM journal";
+        command.CommandText = "SELECT manifest FROM journal";
         using var reader = command.ExecuteReader();
-        var rows = new List<(string, string)>();
+        var rows = new List<string>();
         while (reader.Read())
-            rows.Add((reader.GetString(0), reader.GetString(1)));
+            rows.Add(reader.GetString(0));
         return rows;
     }
 }

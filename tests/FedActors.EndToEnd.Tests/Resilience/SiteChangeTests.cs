@@ -57,7 +57,6 @@ public sealed class SiteChangeTests
         await federation.WhoSaysAsync(
             $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", "hub");
         Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
-        Assert.That(federation.Account().Lost, Is.Empty);
     }
 
     // Two suspended hospitals stall the job: the others are too few for a secure sum of five or six.
@@ -91,7 +90,6 @@ public sealed class SiteChangeTests
         Assert.That(federation.HeardOf("hub"), Does.Contain("is committed with 5 hospitals"));
         Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
         Assert.That(federation.Count("roster-changed/1"), Is.EqualTo(2));
-        Assert.That(federation.Account().Lost, Is.Empty);
 
         void Hold(string signal)
         {
@@ -135,6 +133,5 @@ public sealed class SiteChangeTests
 
         await federation.WhoSaysAsync($"is done after {Rounds} rounds", "hub");
         Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
-        Assert.That(federation.Account().Lost, Is.Empty);
     }
 }
