@@ -130,30 +130,29 @@ public sealed class SimulateTests
     public void A_run_that_is_killed_in_any_round_resumes_to_the_model_of_an_undisturbed_run(
         string strategy, params int[] rounds)
     {
-        // The job has many spare rounds, because it keeps running until this busy process has read its output. If a run
-        // first reports a later round than the chosen one, it is killed in that round.
-        string[] command = ["simulate", Job, "--no-comparison", "--set", strategy, "--rounds", "300", "--out"];
-        var kills = 0;
+        // The job never ends, so every kill hits a running job. A run may commit more rounds before the kill arrives.
+        string[] command = ["simulate", Job, "--no-comparison", "--set", strategy, "--rounds", "100000", "--out"];
         foreach (var round in rounds)
+            KillAfter(round, "killed");
+        var compared = Models("killed").Count + 10;
+
+        KillAfter(compared, "killed");
+        KillAfter(compared, "undisturbed");
+
+        Assert.That(Models("killed")[..compared], Is.EqualTo(Models("undisturbed")[..compared]));
+
+        void KillAfter(int round, string folder)
         {
-            using var run = Fedactors.Start([.. command, Out("killed")]);
+            using var run = Fedactors.Start([.. command, Out(folder)]);
             run.Said += line =>
             {
                 if (line.Split(' ', '/') is ["round", var number, ..] && int.Parse(number) >= round)
                     run.Kill();
             };
-            if (run.Wait().ExitCode == 137)
-                kills++;
-            Assert.That(Models("killed"), Has.Count.GreaterThanOrEqualTo(round), "committed rounds can be read");
+            var (exit, _, error) = run.Wait();
+            Assert.That(exit, Is.EqualTo(137), error);
+            Assert.That(Models(folder), Has.Count.GreaterThanOrEqualTo(round), "committed rounds can be read");
         }
-        Assert.That(Fedactors.Run([.. command, Out("undisturbed")]).ExitCode, Is.Zero);
-        var (exit, _, error) = Fedactors.Run([.. command, Out("killed")]);
-
-        Assert.That(exit, Is.Zero, error);
-        Assert.That(kills, Is.EqualTo(rounds.Length), "the process ended before it could be killed");
-        Assert.That(Summary("killed").GetProperty("modelSha256").GetString(),
-            Is.EqualTo(Summary("undisturbed").GetProperty("modelSha256").GetString()));
-        Assert.That(Models("killed"), Is.EqualTo(Models("undisturbed")));
     }
 
     [Test]
@@ -181,7 +180,7 @@ public sealed class SimulateTests
                 $"job.model.activation={network}"];
         string[] command =
             ["simulate", Job, "--rounds", "6", "--set", "job.training.batch-size=16", .. model, "--out"];
-        Assert.That(Fedactors.Run([.. command, Out("widest")]).ExitCode, Is.Zero);
+        Assert.That(Fedactors.RunHere([.. command, Out("widest")]).ExitCode, Is.Zero);
         // Disable only instruction sets that this processor has. Disabling others would repeat the same run.
         List<string> without = Avx512F.IsSupported ? ["AVX512", "AVX2"] : ["AVX2"];
         foreach (var vectors in without)
@@ -390,8 +389,10 @@ public sealed class SimulateTests
         var (after, _, said) = Fedactors.Run(command);
         Assert.That(after, Is.Zero, said);
         Assert.That(said, Does.Not.Contain("round 2/40"));
-        Assert.That(Fedactors.Run([.. command[..^1], Out("undisturbed")]).ExitCode, Is.Zero);
+        Assert.That(Fedactors.RunHere([.. command[..^1], Out("undisturbed")]).ExitCode, Is.Zero);
         Assert.That(Models(), Is.EqualTo(Models("undisturbed")));
+        Assert.That(Summary().GetProperty("modelSha256").GetString(),
+            Is.EqualTo(Summary("undisturbed").GetProperty("modelSha256").GetString()));
     }
 
     private string Out(string name = "out") => Path.Combine(_folder, name);
