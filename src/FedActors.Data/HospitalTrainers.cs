@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;

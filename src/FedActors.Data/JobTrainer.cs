@@ -1,6 +1,7 @@
 using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Data.Programs;

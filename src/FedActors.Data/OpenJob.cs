@@ -1,3 +1,5 @@
+using FedActors.Core.Hospital;
+
 namespace FedActors.Data;
 
 /// <summary>One view of a job. It ends only once, so a late call cannot disturb the job's next view.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using FedActors.Core.Hospital;
 using FedActors.Core.Jobs;
 using FedActors.Data.Programs;
 

@@ -20,7 +20,7 @@ namespace FedActors.Actors.Site;
 /// The privacy ledger of one patient population, on disk. All methods are thread-safe. Each call may wait for the disk.
 /// So an actor that calls these methods needs its own dispatcher, as TrainingWorker has.
 /// </summary>
-public sealed class PrivacyLedgerFile : IStoredLedger, IDisposable
+public sealed class PrivacyLedgerFile : IStoredLedger
 {
     private readonly Lock _gate = new();
     private readonly Stream _stream;
@@ -32,11 +32,6 @@ public sealed class PrivacyLedgerFile : IStoredLedger, IDisposable
     // The path is null for a stream that no other process can reach.
     private PrivacyLedgerFile(Stream stream, Action flush, PrivacyLedger ledger, string? path) =>
         (_stream, _flush, _ledger, _path) = (stream, flush, ledger, path);
-
-    /// <summary>
-    /// Hooks before a charge is written and after it is on the disk. A test build of a node injects failures there.
-    /// </summary>
-    internal static (Action Before, Action After) AroundCharge { get; set; } = (() => { }, () => { });
 
     /// <summary>The ledger as it is on the disk.</summary>
     public PrivacyLedger Ledger
@@ -253,11 +248,8 @@ public sealed class PrivacyLedgerFile : IStoredLedger, IDisposable
             if (!IsUnchanged(_ledger.Head))
                 return RefuseAll(new PrivacyRefusal.LedgerReplaced());
             var end = _stream.Length;
-            var isCharge = accepted.Records.Any(record => record.Event is LedgerEvent.Charged);
             try
             {
-                if (isCharge)
-                    AroundCharge.Before();
                 _stream.Position = end;
                 _stream.Write([.. accepted.Records.SelectMany(LedgerCodec.Frame)]);
             }
@@ -268,8 +260,6 @@ public sealed class PrivacyLedgerFile : IStoredLedger, IDisposable
             try
             {
                 _flush();
-                if (isCharge)
-                    AroundCharge.After();
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

@@ -12,7 +12,7 @@ namespace FedActors.Actors.Storage;
 /// a file, that library needs a tenth of the processor time of a short simulation. Events that arrive together reach
 /// the disk together.
 /// </summary>
-public class FileJournal : AsyncWriteJournal
+public sealed class FileJournal : AsyncWriteJournal
 {
     private const string Table = """
         CREATE TABLE IF NOT EXISTS journal (

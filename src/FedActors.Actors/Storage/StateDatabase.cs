@@ -36,11 +36,6 @@ public sealed class StateDatabase
     /// <summary>A database in memory, for benchmarks and tests that resume nothing.</summary>
     public static StateDatabase InMemory { get; } = OfFile(Memory);
 
-    /// <summary>
-    /// The classes of the journals. A test build of a node replaces them to observe and disturb writes.
-    /// </summary>
-    internal static (Type File, Type Server) Journals { get; set; } = (typeof(FileJournal), typeof(SqlWriteJournal));
-
     public string ConnectionString { get; }
 
     /// <summary>Whether each write of the journal waits for the disk. Otherwise, a power failure can undo the last
@@ -164,7 +159,7 @@ public sealed class StateDatabase
                 .WithFallback(ConfigurationFactory.ParseString(Patient));
         var quoted = System.Text.Json.JsonSerializer.Serialize(ConnectionString);
         var isFile = _provider == FileProvider;
-        var journal = isFile ? Journals.File : Journals.Server;
+        var journal = isFile ? typeof(FileJournal) : typeof(SqlWriteJournal);
         var config = ConfigurationFactory.ParseString($$"""
             akka.persistence {
               journal {
