@@ -3,7 +3,6 @@ using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
@@ -46,7 +45,7 @@ internal sealed class HospitalDatasets(
         try
         {
             var patients = Read(job);
-            var trainer = (JobTrainer)patients.Trainer;
+            var trainer = (ChosenTrainer)patients.Trainer;
             var open = await trainers.Jobs.AddAsync(job, trainer, () => snapshots.Release(plan));
             return patients with { Close = open.CloseAsync };
         }

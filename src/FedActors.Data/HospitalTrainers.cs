@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -63,11 +62,11 @@ public sealed class HospitalTrainers : IAsyncDisposable
 
     /// <summary>Makes the trainer of one job. Starts no program, and writes no file.</summary>
     /// <param name="listPatients">Called only if a program trains the job.</param>
-    internal JobTrainer Open(JobPlan job, TabularTrainer tables, Func<PatientFolder> listPatients)
+    internal ChosenTrainer Open(JobPlan job, TabularTrainer tables, Func<PatientFolder> listPatients)
     {
         var program = _settings.All.FirstOrDefault(program => program.Name == job.Model.Trainer);
         if (job.Model.Kind != ModelKind.External || program is null)
-            return new JobTrainer(tables, null, _settings);
+            return new ChosenTrainer(tables, null, _settings);
         var home = Path.Combine(_settings.Folder, program.Name);
         var meeting = _meetings.GetValueOrDefault(program.Name);
         var trainer = new ProgramTrainer(
@@ -78,7 +77,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
             SharesFolder = meeting is not null,
         };
         var turns = meeting ?? (IProgramTurns)_running;
-        return new JobTrainer(tables, new JobProgram(program.Name, trainer, turns), _settings);
+        return new ChosenTrainer(tables, new JobProgram(program.Name, trainer, turns), _settings);
     }
 
     // Returns what the node's log should say.

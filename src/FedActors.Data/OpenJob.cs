@@ -1,10 +1,9 @@
-using FedActors.Core.Hospital;
 
 namespace FedActors.Data;
 
 /// <summary>One view of a job. It ends only once, so a late call cannot disturb the job's next view.</summary>
 /// <param name="ended">Called after the trainer has ended.</param>
-internal sealed class OpenJob(JobTrainer trainer, Action ended)
+internal sealed class OpenJob(ChosenTrainer trainer, Action ended)
 {
     private readonly Lock _gate = new();
     private Task? _ending;

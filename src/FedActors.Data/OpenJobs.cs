@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using FedActors.Core.Hospital;
 using FedActors.Core.Jobs;
 using FedActors.Data.Programs;
 
@@ -40,7 +39,7 @@ internal sealed class OpenJobs : IAsyncDisposable
     /// <summary>Records a job as open. The caller has the job's turn.</summary>
     /// <param name="closed">Called once, after the job's trainer has ended.</param>
     /// <exception cref="OperationCanceledException">The node stops.</exception>
-    public async Task<OpenJob> AddAsync(JobPlan job, JobTrainer trainer, Action closed)
+    public async Task<OpenJob> AddAsync(JobPlan job, ChosenTrainer trainer, Action closed)
     {
         var name = WorkFolder.Name(job);
         var open = new OpenJob(trainer, () =>

@@ -54,6 +54,7 @@ public sealed class HospitalAgentTests : ActorTest
         var slow = new SlowTrainer(site.FindTrainer(), isSlowToPrepare: true);
         var agent = Start(site with { Data = new TrainerData(slow) });
         var next = Plan with { Name = "next" };
+        _models.Open(next.Name).Add(Model);
         agent.Tell(Offer, TestActor);
         agent.Tell(Offer with { Id = new RoundId(next.Name, 1, 1), Plan = next, PlanHash = PlanHash.Of(next) }, TestActor);
 
@@ -68,7 +69,7 @@ public sealed class HospitalAgentTests : ActorTest
         var agent = Start();
         agent.Tell(Offer, TestActor);
         ExpectMsg<RoundProtocol.UpdateChunk>();
-        var worker = Sys.ActorSelection(agent.Path / "trainer");
+        var worker = Sys.ActorSelection(agent.Path / "trainer-1");
         worker.Tell(new JobTrainer.Train(Offer with { PlanHash = default }, Round: null!, default), agent);
         await worker.ResolveOne(TimeSpan.FromMinutes(1));
 
@@ -104,8 +105,8 @@ public sealed class HospitalAgentTests : ActorTest
         var agent = Start();
         agent.Tell(Offer, TestActor);
         var right = ExpectMsg<RoundProtocol.UpdateChunk>().Bytes;
-        _models.Add(GlobalModel.Of([1]));
-        _models.Add(GlobalModel.FromBytes(Model.ToBytes().AsSpan(), Model.Length, ElementType.Float32));
+        _models.Open("small").Add(GlobalModel.Of([1]));
+        _models.Open("small").Add(GlobalModel.FromBytes(Model.ToBytes().AsSpan(), Model.Length, ElementType.Float32));
 
         agent.Tell(Offer with { Id = Offer.Id with { Attempt = 2 } }, TestActor);
 
@@ -167,7 +168,7 @@ public sealed class HospitalAgentTests : ActorTest
 
         agent.Tell(new RoundProtocol.RoundClosed(Offer.Id, null), TestActor);
         var next = GlobalModel.Of([.. Enumerable.Repeat(0.01, Features + 1)]);
-        _models.Add(next);
+        _models.Open("small").Add(next);
         agent.Tell(Offer with { Id = Offer.Id with { Round = 2 }, Model = next.Hash }, TestActor);
         ExpectMsg<RoundProtocol.UpdateChunk>();
 
@@ -210,7 +211,7 @@ public sealed class HospitalAgentTests : ActorTest
                 // A job starts from zeros, and with a state of zeros.
                 double[] state = plan.Training.Algorithm == Algorithm.Scaffold ? [.. parameters] : [];
                 var model = GlobalModel.Of([.. parameters], [.. state]);
-                _models.Add(model);
+                _models.Open(plan.Name).Add(model);
                 var offer = new RoundProtocol.RoundOffered(
                     new RoundId(plan.Name, 1, 1), plan, PlanHash.Of(plan), model.Hash, Offer.Cohort);
                 string[] answers = [.. agents.Select(agent =>
@@ -271,7 +272,7 @@ public sealed class HospitalAgentTests : ActorTest
                 SecureRandomSource.Instance, TimeProvider.System),
         });
         var model = GlobalModel.Of([0, 0, 0, 0, 0]);
-        _models.Add(model);
+        _models.Open("small").Add(model);
         agent.Tell(Offer with { Plan = plan, PlanHash = PlanHash.Of(plan), Model = model.Hash }, TestActor);
         ExpectMsg<RoundProtocol.UpdateChunk>();
 
@@ -343,7 +344,7 @@ public sealed class HospitalAgentTests : ActorTest
 
     private IActorRef Start(HospitalSite? site = null)
     {
-        _models.Add(Model);
+        _models.Open("small").Add(Model);
         return Sys.ActorOf(HospitalAgent.Props(site ?? Sites[0].WithTrainer(), _models));
     }
 

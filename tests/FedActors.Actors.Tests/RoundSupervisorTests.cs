@@ -352,7 +352,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
         foreach (var hospital in _hospitals.Values.Where(probe => probe.HasMessages))
             hospital.FishForMessage(message => message is RoundProtocol.RoundOffered);
         Received(supervisor).Wait(TimeSpan.FromSeconds(10));
-        Received(Sys.ActorSelection(supervisor.Path / "aggregator").ResolveOne(TimeSpan.FromSeconds(10)).Result)
+        Received(Sys.ActorSelection(supervisor.Path / "aggregator-1").ResolveOne(TimeSpan.FromSeconds(10)).Result)
             .Wait(TimeSpan.FromSeconds(10));
     }
 }

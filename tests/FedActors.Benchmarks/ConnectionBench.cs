@@ -41,8 +41,8 @@ internal static class ConnectionBench
         using var client = federation.ClientOf("h0000");
         files.Open(models);
         var model = GlobalModel.Of(new double[bytes / 8]);
-        models.Add(model);
-        files.Offer(new HospitalId("h0000"), model.Hash);
+        models.Open("bench").Add(model);
+        files.Offer("bench", new HospitalId("h0000"), model.Hash);
         var update = new byte[bytes];
         Array.Fill(update, (byte)1);
         var hashing = await Measure(() => Task.FromResult(Digest.Of(update)));
@@ -65,7 +65,8 @@ internal static class ConnectionBench
                 };
                 var done = new TaskCompletionSource();
                 var aggregator = system.ActorOf(Props.Create<Aggregator>(files, request, done));
-                await client.SendAsync(model.Hash, 0, bytes, (offset, _) => Task.FromResult(ByteString.Own(
+                var name = HospitalFiles.NameUpload(request);
+                await client.SendAsync(name, 0, bytes, (offset, _) => Task.FromResult(ByteString.Own(
                     update.AsMemory((int)offset, (int)Math.Min(ChunkSize, bytes - offset)))), default);
                 await done.Task;
                 system.Stop(aggregator);

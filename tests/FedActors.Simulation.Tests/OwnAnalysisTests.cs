@@ -105,7 +105,7 @@ public sealed class OwnAnalysisTests : ActorTest
     private object Offer(State state, HospitalId[] cohort)
     {
         var cache = new ModelCaches();
-        cache.Add(state.Findings);
+        cache.Open(Job.Name).Add(state.Findings);
         var security = ThrowawayConsortium.Of([.. Five]).SecurityOf(Five[0], new MemorySpool());
         var site = new HospitalSite(Five[0], WithAges([20, 90]), security) { Analyses = job => new OlderThanMean(job) };
         var id = new RoundId(Job.Name, state.Sums + 1, 1);

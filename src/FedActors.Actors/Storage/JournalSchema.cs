@@ -59,7 +59,7 @@ internal static class JournalSchema
             "Name", "Text", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "Start", "Prepared", "Result",
             "GivenStart", "Number", "Progress"),
         Part<JobProgress>("Committed", "Since", "PerRound"),
-        Part<MaskingEvent.LastMasked>("Training", "Round", "Attempt"),
+        Part<LastMasked>("Training", "Round", "Attempt"),
         Part<Metrics>(
             "Auroc", "MacroAuroc", "AurocError", "Accuracy", "LogLoss", "Sensitivity", "Specificity",
             "CalibrationError", "Rmse", "RmseError", "RSquared", "RSquaredError", "CIndex", "PartialLogLoss",

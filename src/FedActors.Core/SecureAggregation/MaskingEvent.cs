@@ -68,9 +68,6 @@ public abstract record MaskingEvent(Digest Session)
     /// <summary>The job has ended or pauses. The hub asks for none of its stored messages again.</summary>
     public sealed record SessionsClosed(string Job) : MaskingEvent(default(Digest));
 
-    /// <summary>The last attempt of a plan that this hospital masked for.</summary>
-    public sealed record LastMasked(Digest Training, long Round, int Attempt);
-
     /// <summary>The whole state. A recovery begins with the newest snapshot instead of the first event.</summary>
     /// <param name="Parameters">The hashes of all models that this hospital has computed.</param>
     public sealed record Snapshot(
@@ -79,3 +76,6 @@ public abstract record MaskingEvent(Digest Session)
         ImmutableArray<MaskedReady> Masked, ImmutableArray<SurvivorSetSigned> Signed,
         ImmutableArray<SharesReleased> Released) : MaskingEvent(default(Digest));
 }
+
+/// <summary>The last attempt of a plan that a hospital masked for.</summary>
+public sealed record LastMasked(Digest Training, long Round, int Attempt);

@@ -67,7 +67,7 @@ public sealed record MaskingLedger
     /// <summary>The event that restores this ledger.</summary>
     public MaskingEvent.Snapshot ToSnapshot()
     {
-        var attempts = Last.Select(pair => new MaskingEvent.LastMasked(pair.Key, pair.Value.Round, pair.Value.Attempt));
+        var attempts = Last.Select(pair => new LastMasked(pair.Key, pair.Value.Round, pair.Value.Attempt));
         return new MaskingEvent.Snapshot(
             Witness.ListAll(), Models.ListNewest(), Models.ListParameters(), LastSurvivors, [.. attempts],
             [.. Open.Values.Select(entry => entry.Masked)],

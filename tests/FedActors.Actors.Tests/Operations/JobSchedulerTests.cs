@@ -43,28 +43,34 @@ public sealed class JobSchedulerTests : ActorTest
     }
 
     [Test]
-    public async Task A_job_that_is_paused_while_others_are_asked_for_their_ledgers_does_not_begin()
+    public void A_paused_job_keeps_no_other_job_waiting()
     {
-        var read = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var isAsked = Journal.HoldReading("coordinator-former", read.Task);
-        Accepted(new Scheduling.Suspend("berlin", "so that no job begins"));
-        Submit("former");
-        Accepted(new Scheduling.Abort("former", "a trial"));
-        Submit("noisy", "privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
-        Accepted(new Scheduling.Suspend("berlin", null));
-        await isAsked.WaitAsync(TimeSpan.FromSeconds(30));
-
-        Accepted(new Scheduling.Pause("noisy", "maintenance"));
-        read.SetResult();
-
-        // Each of these three replies shows that an actor has handled its earlier messages.
-        Ask<JobProtocol.JobRecords>(new Scheduling.Ask("former", new JobProtocol.RecordsWanted()));
-        Assert.That(Ask<Scheduling.View>(new Scheduling.ViewWanted()).Jobs[1].Stage, Is.EqualTo(JobStage.Paused));
-        Ask<JobProtocol.JobRecords>(new Scheduling.Ask("noisy", new JobProtocol.RecordsWanted()));
-        Assert.That(_blobs.HasMessages, Is.False, "The job's first model must not be stored.");
-
-        Accepted(new Scheduling.Resume("noisy"));
+        Submit("first");
         _blobs.ExpectMsg<BlobProtocol.Put>();
+        Accepted(new Scheduling.Pause("first", "maintenance"));
+
+        Submit("second");
+
+        _blobs.ExpectMsg<BlobProtocol.Put>();
+        Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Paused, JobStage.Running }));
+    }
+
+    [Test]
+    public async Task An_ended_job_keeps_no_actor_and_still_answers_questions()
+    {
+        Submit("small");
+        var start = _blobs.ExpectMsg<BlobProtocol.Put>();
+        var coordinator = _blobs.LastSender;
+        await WatchAsync(coordinator);
+        _blobs.Reply(new BlobProtocol.Missing(start.Name));
+        await ExpectTerminatedAsync(coordinator);
+
+        Assert.That(Ask<JobProtocol.JobRecords>(new Scheduling.Ask("small", new JobProtocol.RecordsWanted())).Committed,
+            Is.Empty);
+
+        var reader = LastSender;
+        await WatchAsync(reader);
+        await ExpectTerminatedAsync(reader);
     }
 
     [Test]

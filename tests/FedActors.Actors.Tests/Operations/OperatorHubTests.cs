@@ -43,7 +43,7 @@ public sealed class OperatorHubTests : ActorTest
     private (OperatorHub Hub, IActorRef Scheduler) Hub(JobStage stage, string reason)
     {
         var job = new ScheduledJob("small", "", DateTimeOffset.UnixEpoch, JobStage.Waiting, reason, false);
-        var view = new Scheduling.View([new Scheduling.JobView(job, stage, Plans.Small())], []);
+        var view = new Scheduling.View([new Scheduling.JobView(job, stage, () => Plans.Small())], []);
         var scheduler = Sys.ActorOf(Props.Create<Scheduler>(view));
         return (new OperatorHub(scheduler, () => [], TimeProvider.System), scheduler);
     }

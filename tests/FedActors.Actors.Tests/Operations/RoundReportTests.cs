@@ -23,7 +23,7 @@ public sealed class RoundReportTests
         var (first, second) = (Job("first", JobStage.Waiting), Job("second", JobStage.Waiting));
         var view = View([first, second], attached: true);
         Assert.That(RoundReport.Waiting(view, first, Full), Is.EqualTo($"Job first waits: {Full.What} {Full.Fix}"));
-        Assert.That(RoundReport.Waiting(view, second, null), Does.Contain("behind job first"));
+        Assert.That(RoundReport.Waiting(view, second, null), Does.StartWith("Job second begins soon"));
         Assert.That(RoundReport.Waiting(View([first], attached: false), first, null),
             Does.Contain("Away: berlin, paris"));
         var away = View([first], attached: false);
@@ -37,11 +37,11 @@ public sealed class RoundReportTests
         view = View([paused, second], attached: true);
         Assert.That(RoundReport.Waiting(view, paused, Full),
             Does.Contain("'job resume first'").And.Contain("maintenance"));
-        Assert.That(RoundReport.Waiting(view, second, null), Does.Contain("'job resume first'"));
+        Assert.That(RoundReport.Waiting(view, second, null), Does.StartWith("Job second begins soon"));
     }
 
     [Test]
-    public void A_job_that_has_just_begun_does_not_wait_behind_itself() => Assert.That(
+    public void A_job_that_has_just_begun_is_not_said_to_wait() => Assert.That(
         RoundReport.Waiting(View([Job("first", JobStage.Running)], attached: true), Job("first", JobStage.Waiting), null),
         Is.EqualTo("Job first is between two rounds."));
 
@@ -128,7 +128,7 @@ public sealed class RoundReportTests
 
     private static Scheduling.JobView Job(string name, JobStage stage, string reason = "") => new(
         new ScheduledJob(name, "", Now, stage == JobStage.Running ? JobStage.Waiting : stage, reason, false), stage,
-        Plans.Small(rounds: 60, minimum: 2));
+        () => Plans.Small(rounds: 60, minimum: 2));
 
     private static Scheduling.View View(ImmutableArray<Scheduling.JobView> jobs, bool attached, string? suspended = null) =>
         new(jobs, [new(Berlin, attached, Now, null), new(Paris, attached, Now, suspended)]);

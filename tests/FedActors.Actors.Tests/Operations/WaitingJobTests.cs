@@ -87,17 +87,13 @@ public sealed class WaitingJobTests : VirtualTimeTest
     }
 
     [Test]
-    public async Task A_job_whose_hospital_stays_away_lets_the_next_one_begin()
+    public async Task A_job_whose_hospital_is_away_keeps_no_other_job_waiting()
     {
         Tell("first", "secure-aggregation.enabled = off, cohort.require = [rome]");
         Assert.That(ExpectMsg<Scheduling.Accepted>().Notice, Does.Contain("among them rome").And.Contain("rome (away)"));
         Tell("second", "secure-aggregation.enabled = off");
         ExpectMsg<Scheduling.Accepted>();
-        await LookAsync();
-        Assert.That(Jobs().Select(job => job.Stage), Is.All.EqualTo(JobStage.Waiting), "rome may come back");
 
-        Advance(Patience);
-        Hear();
         await BeginsAsync("second");
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
     }

@@ -119,7 +119,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
             {
                 asked.Tell(wanted);
                 Sender.Tell(new Scheduling.View(
-                    [new Scheduling.JobView(job, stage, null)],
+                    [new Scheduling.JobView(job, stage, () => null)],
                         [new Scheduling.HospitalView(new HospitalId("berlin"), false, null, null)]));
             });
             var result = new JobResult("small", JobPlan.Train, ["berlin", "paris"]).ToBytes();

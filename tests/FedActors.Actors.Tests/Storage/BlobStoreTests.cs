@@ -30,7 +30,7 @@ public sealed class BlobStoreTests : ActorTest
         var store = Sys.ActorOf(BlobStore.Props(database));
         store.Tell(new BlobProtocol.Put(NameOf(1), [1]), TestActor);
         await ExpectMsgAsync<BlobProtocol.Stored>();
-        store.Tell(new BlobProtocol.Remove(NameOf(1)));
+        store.Tell(new BlobProtocol.Remove("sums", NameOf(1)));
 
         await store.GracefulStop(TimeSpan.FromMinutes(1));
 

@@ -1,9 +1,14 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
+using Akka.Persistence;
 using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations;
+using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
+using FedActors.Actors.Transport;
 using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
+using FedActors.Core.Identity;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Storage;
@@ -15,42 +20,72 @@ public sealed class ChangedJournalTests
     [Test]
     public async Task An_event_that_was_changed_in_the_database_is_refused_by_its_number_and_nothing_is_lost()
     {
-        var folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
-        try
-        {
-            var database = StateDatabase.Open(Path.Combine(folder, "state.db"));
-            Assert.That(await ReasonsAsync(database, "one", "two", "three"), Is.EqualTo("one, two, three"));
+        using var temporary = new TemporaryDatabase();
+        var database = temporary.Value;
+        Assert.That(await ReasonsAsync(database, "one", "two", "three"), Is.EqualTo("one, two, three"));
 
-            Execute(database, "UPDATE journal SET message = CAST(replace(message, 'two', 'six') AS BLOB)");
-            Assert.That(await ReasonsAsync(database),
-                Does.StartWith("FA-3004: the journal of keeper cannot be read from event 2 on: "));
+        Execute(database, "UPDATE journal SET message = CAST(replace(message, 'two', 'six') AS BLOB)");
+        Assert.That(await ReasonsAsync(database),
+            Does.StartWith("FA-3004: the journal of scheduler cannot be read from event 2 on: "));
 
-            Execute(database, "UPDATE journal SET message = CAST(replace(message, 'six', 'two') AS BLOB)");
-            Assert.That(await ReasonsAsync(database), Is.EqualTo("one, two, three"));
-        }
-        finally
-        {
-            SqliteConnection.ClearAllPools();
-            Directory.Delete(folder, recursive: true);
-        }
+        Execute(database, "UPDATE journal SET message = CAST(replace(message, 'six', 'two') AS BLOB)");
+        Assert.That(await ReasonsAsync(database), Is.EqualTo("one, two, three"));
     }
 
-    // Starts an actor system on this journal. Returns the recovered state, or the error if recovery fails.
+    [Test]
+    public async Task A_hub_recovers_from_its_snapshot_and_reads_no_earlier_event()
+    {
+        using var database = await WriteManyEventsAsync();
+
+        Execute(database.Value, "UPDATE journal SET message = x'00' WHERE sequence_number < 200");
+
+        Assert.That(await ReasonsAsync(database.Value), Is.EqualTo(string.Join(", ", Many)));
+    }
+
+    [TestCase("UPDATE snapshots SET bytes = CAST(replace(bytes, 'r17', 'r71') AS BLOB)", 300)]
+    [TestCase("DELETE FROM journal WHERE sequence_number > 100", 100)]
+    public async Task A_snapshot_that_does_not_fit_the_journal_is_left_aside(string damage, int events)
+    {
+        using var database = await WriteManyEventsAsync();
+
+        Execute(database.Value, damage);
+
+        Assert.That(await ReasonsAsync(database.Value), Is.EqualTo(string.Join(", ", Many[..events])));
+    }
+
+    private static string[] Many => [.. Enumerable.Range(0, 300).Select(number => $"r{number}")];
+
+    private static async Task<TemporaryDatabase> WriteManyEventsAsync()
+    {
+        var database = new TemporaryDatabase();
+        await ReasonsAsync(database.Value, Many);
+        return database;
+    }
+
+    // Starts a scheduler on this journal, and suspends one hospital for each reason. Returns the reasons of all
+    // suspended hospitals, or the error if the recovery fails.
     private static async Task<string> ReasonsAsync(StateDatabase database, params string[] more)
     {
-        var system = ActorSystem.Create("keeper", database.PersistenceConfig().WithFallback(Reference.Config));
+        var system = ActorSystem.Create("hub", database.PersistenceConfig().WithFallback(Reference.Config));
         try
         {
-            var inbox = Inbox.Create(system);
-            system.EventStream.Subscribe(inbox.Receiver, typeof(Error));
-            var keeper = system.ActorOf(Props.Create<Keeper>());
-            foreach (var reason in more)
-                inbox.Send(keeper, reason);
-            inbox.Send(keeper, Keeper.Tell.Instance);
-            // Skip the errors that Akka Streams logs about the same failure.
-            var answer = inbox.ReceiveWhere(said => said is string || $"{(said as Error)?.Message}".StartsWith("FA-",
-                StringComparison.Ordinal), Patience);
-            return answer is Error error ? $"{error.Message}" : $"{answer}";
+            system.EventStream.SetLogLevel(LogLevel.ErrorLevel);
+            var failure = Inbox.Create(system);
+            system.EventStream.Subscribe(failure.Receiver, typeof(Error));
+            ImmutableArray<HospitalId> members = [.. Many.Select((_, number) => new HospitalId($"h{number:000}"))];
+            var hospitals = new RemoteHospitals(() => members, Patience, TimeProvider.System);
+            var hub = new HubServices(hospitals, Nobody.Instance, new(), TimeProvider.System, Nobody.Instance, null);
+            var scheduler = system.ActorOf(JobScheduler.Props(hub, hospitals, null));
+            foreach (var (number, reason) in more.Index())
+                await scheduler.Ask<Scheduling.Accepted>(new Scheduling.Suspend($"{members[number]}", reason), Patience);
+            // The store answers in order. So this answer shows that the scheduler's snapshot is saved.
+            await Persistence.Instance.Apply(system).SnapshotStoreFor(DatabaseSnapshots.PluginId)
+                .Ask(new LoadSnapshot("scheduler", SnapshotSelectionCriteria.Latest, long.MaxValue), Patience);
+            failure.Send(scheduler, new Scheduling.ViewWanted());
+            var answer = failure.ReceiveWhere(said => said is Scheduling.View or Error, Patience);
+            return answer is Scheduling.View view
+                ? string.Join(", ", view.Hospitals.Select(hospital => hospital.Suspended).OfType<string>())
+                : $"{((Error)answer).Message}";
         }
         finally
         {
@@ -58,26 +93,17 @@ public sealed class ChangedJournalTests
         }
     }
 
-    private sealed class Keeper : JournalingActor<SchedulerEvent>
+    private sealed class TemporaryDatabase : IDisposable
     {
-        public sealed record Tell
+        private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
+
+        public StateDatabase Value => field ??= StateDatabase.Open(Path.Combine(_folder, "state.db"), isFlushed: false);
+
+        public void Dispose()
         {
-            public static Tell Instance { get; } = new();
+            SqliteConnection.ClearAllPools();
+            Directory.Delete(_folder, recursive: true);
         }
-
-        private readonly List<string> _reasons = [];
-
-        public Keeper()
-        {
-            Command<string>(reason => Record([new SchedulerEvent.JobPaused(default, "job", reason)], () => { }));
-            Command<Tell>(_ => Sender.Tell(string.Join(", ", _reasons)));
-        }
-
-        public override string PersistenceId => "keeper";
-
-        protected override void Apply(SchedulerEvent @event) => _reasons.Add(((SchedulerEvent.JobPaused)@event).Reason);
-
-        protected override void OnWriteRefused(string reason) { }
     }
 
     private static void Execute(StateDatabase database, string sql)

@@ -146,6 +146,19 @@ public sealed class JournalSerializerTests : ActorTest
         (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
         (new SchedulerEvent.StartChosen(At, "job", One), "start-chosen/1"),
         (new SchedulerEvent.JobPrepared(At, "job", "{\"column\":\"age\"}\n{\"column\":\"ill\"}", 2, 1000), "job-prepared/1"),
+        (new SchedulerEvent.LedgersWitnessed(At, [Head]), "ledgers-seen/1"),
+        (new SchedulerEvent.Snapshot(At,
+        [
+            new ScheduledJob("job", "text", At, JobStage.Failed, "why", IsToEnd: false)
+            {
+                Number = FaultNumber.TooFewHospitals,
+                Progress = new JobProgress(3, At, TimeSpan.FromSeconds(2)),
+                GivenStart = One,
+            },
+        ], [new(At, A, "why")], [Head], "job"), "scheduler-snapshot/1"),
+        (new MaskingEvent.SessionsClosed("job"), "sessions-closed/1"),
+        (new MaskingEvent.Snapshot([Head], [new(One, 3, Two, One, IsComputed: true)], [One], [A, B], [new(One, 2, 1)],
+            Masked: [], Signed: [], Released: []), "hospital-snapshot/1"),
     ];
 
     private JournalSerializer Serializer => new((ExtendedActorSystem)Sys);

@@ -205,7 +205,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         var store = Sys.ActorOf(BlobStore.Props(PostgresDatabase.Open(Plan)));
         var (one, two) = (Bytes(1), Bytes(2));
         Put(store, one);
-        store.Tell(new BlobProtocol.Remove(Digest.Of(one.AsSpan())), TestActor);
+        store.Tell(new BlobProtocol.Remove("sums", Digest.Of(one.AsSpan())), TestActor);
         Put(store, two);
         store.Tell(new BlobProtocol.Get(Digest.Of(two.AsSpan())), TestActor);
         Assert.That(ExpectMsg<BlobProtocol.Found>().Bytes, Is.EqualTo(two));

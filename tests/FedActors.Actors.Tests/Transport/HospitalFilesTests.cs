@@ -24,10 +24,10 @@ public sealed class HospitalFilesTests
         _files.Open(_cache);
         foreach (var model in Models)
         {
-            _cache.Add(model);
+            _cache.Open("small").Add(model);
             Assert.That(Has(Berlin, model), Is.False, "before it is offered");
-            _files.Offer(Berlin, model.Hash);
-            _files.Offer(Berlin, model.Hash);
+            _files.Offer("small", Berlin, model.Hash);
+            _files.Offer("small", Berlin, model.Hash);
             Assert.That(Has(Berlin, model), Is.True);
         }
 
@@ -40,10 +40,10 @@ public sealed class HospitalFilesTests
     {
         var state = new State(Findings.None, Models[0]).KeepWeights() with { Weights = Models[1] };
         _files.Open(_cache);
-        _cache.Add(state);
+        _cache.Open("small").Add(state);
 
-        _files.Offer(Berlin, state.Weights.Hash, state.Findings.Hash);
-        _files.Offer(Paris, state.Weights.Hash);
+        _files.Offer("small", Berlin, state.Weights.Hash, state.Findings.Hash);
+        _files.Offer("small", Paris, state.Weights.Hash);
 
         Assert.That((Has(Berlin, Models[0]), Has(Paris, Models[0])), Is.EqualTo((true, false)));
     }
@@ -53,20 +53,21 @@ public sealed class HospitalFilesTests
     {
         var sum = new RoundProtocol.SumPublished(new RoundId("small", 1, 1), [1, 2, 3, 4]);
         var name = _files.Publish(Berlin, sum).Fetched!.Value;
+        _files.Publish(Paris, sum);
 
         _files.NoteSent(Berlin, name, 3);
         _files.NoteSent(Berlin, name, 2);
         _files.NoteSent(Paris, name, 1);
         _files.NoteSent(Paris, Models[0].Hash, 8);
 
-        Assert.That(_files.SumBytesSent, Is.EqualTo(4));
+        Assert.That(_files.CountSumBytesSent("small"), Is.EqualTo(4));
     }
 
     [Test]
     public void A_node_that_does_not_lead_hands_out_nothing()
     {
-        _cache.Add(Models[0]);
-        _files.Offer(Berlin, Models[0].Hash);
+        _cache.Open("small").Add(Models[0]);
+        _files.Offer("small", Berlin, Models[0].Hash);
         Assert.That(Has(Berlin, Models[0]), Is.False);
         _files.Open(_cache);
         Assert.That(Has(Berlin, Models[0]), Is.True);
@@ -99,6 +100,41 @@ public sealed class HospitalFilesTests
 
         ImmutableArray<byte>? Get(HospitalId hospital, RoundProtocol.SumPublished sum) =>
             _files.Find(hospital, Digest.Of(sum.Residues.AsSpan()));
+    }
+
+    [Test]
+    public void The_files_of_one_job_replace_none_of_another_job()
+    {
+        _files.Open(_cache);
+        _cache.Open("slow").Add(Models[0]);
+        _files.Offer("slow", Berlin, Models[0].Hash);
+        var sum = _files.Publish(Berlin, new(new RoundId("slow", 1, 1), [1])).Fetched!.Value;
+
+        foreach (var model in Models[1..])
+        {
+            _cache.Open("quick").Add(model);
+            _files.Offer("quick", Berlin, model.Hash);
+        }
+        _files.Publish(Berlin, new(new RoundId("quick", 1, 1), [2]));
+        _files.CloseJob("quick");
+
+        Assert.That(Models.Select(model => Has(Berlin, model)), Is.EqualTo((bool[])[true, false, false]));
+        Assert.That(_files.Find(Berlin, sum), Is.Not.Null);
+    }
+
+    [Test]
+    public async Task Two_jobs_that_request_the_same_plain_update_each_get_it()
+    {
+        RoundProtocol.UploadRequested Request(string job) =>
+            new(new RoundId(job, 1, 1), 0, 1) { Total = 1, File = Digest.Of([7]) };
+        _files.Request(Berlin, Request("one"), Akka.Actor.ActorRefs.Nobody);
+        _files.Request(Berlin, Request("two"), Akka.Actor.ActorRefs.Nobody);
+
+        foreach (var job in (string[])["one", "two"])
+        {
+            var name = HospitalFiles.NameUpload(Request(job));
+            Assert.That(await _files.TakeAsync(Berlin, name, 0, new MemoryStream([7]), default), Is.Null);
+        }
     }
 
     private bool Has(HospitalId hospital, GlobalModel model) => _files.Find(hospital, model.Hash) is not null;

@@ -151,8 +151,8 @@ public sealed class HospitalPortTests : ActorTest
     public async Task A_revoked_hospital_gets_no_more_of_a_model_that_is_on_its_way_and_no_other_answer()
     {
         var model = GlobalModel.Of(new double[4_000_000]);
-        _models.Add(model);
-        _files.Offer(new HospitalId("berlin"), model.Hash);
+        _models.Open("small").Add(model);
+        _files.Offer("small", new HospitalId("berlin"), model.Hash);
         await using SslStream reading = await Connect("berlin"), waiting = await Connect("berlin");
         await AssertServed(waiting);
         await reading.WriteAsync(Encoding.ASCII.GetBytes($"GET /v1/files/{model.Hash} HTTP/1.1\r\nHost: hub\r\n\r\n"));

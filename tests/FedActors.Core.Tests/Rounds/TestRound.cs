@@ -49,6 +49,12 @@ internal static class TestRound
 
     private sealed class EmptyLedger : IStoredLedger
     {
+        public PrivacyLedger Ledger => throw new NotSupportedException();
+
+        public PrivacyRefusal? Refusal => null;
+
+        public void Dispose() { }
+
         public LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now) =>
             PrivacyLedger.From(PrivacyLedger.Open("patients", default, limit, now)).Charge(request, limit, now);
 

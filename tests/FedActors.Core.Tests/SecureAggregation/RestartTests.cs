@@ -212,7 +212,7 @@ public class RestartTests
         Assert.That(HospitalMasking.Recover(First, _consortium.Keys[First], _consortium.Roster, Consortium.Policy,
             MaskingLedger.Empty, _play.Hub.Session), Is.Null);
         using var reborn = Restarted(MaskingLedger.Empty);
-        Assert.That(reborn.Receive((Survivors)_play.Hub.MessagesFor(First)[0]),
+        Assert.That(reborn.Receive((Survivors)_play.Hub.MessagesFor(First)[0], reborn.Ledger.LastSurvivors),
             Is.InstanceOf<MaskingDecision.Rejected>());
     }
 

@@ -210,16 +210,18 @@ public class SeededFaultsTests
         public override string ToString() => Name;
     }
 
-    // Loads the broken Core, and Tabular, which uses it. Other dependencies, such as NUnit, are shared with this
+    // Loads the broken Core, and its users. Other dependencies, such as NUnit, are shared with this
     // process.
     private sealed class BrokenCore(byte[] image, int fault) : AssemblyLoadContext("broken", isCollectible: true)
     {
+        private static readonly Assembly Actors = Assembly.Load("FedActors.Actors");
+
         private Assembly? _core;
 
         protected override Assembly? Load(AssemblyName name)
         {
             // These assemblies must call the broken Core too.
-            foreach (var user in (Assembly[])[typeof(TabularTrainer).Assembly, typeof(LocalRound).Assembly])
+            foreach (var user in (Assembly[])[typeof(TabularTrainer).Assembly, typeof(LocalRound).Assembly, Actors])
             {
                 if (name.Name == user.GetName().Name)
                     return LoadFromAssemblyPath(user.Location);

@@ -1,4 +1,4 @@
-namespace FedActors.Data;
+namespace FedActors.Data.Programs;
 
 /// <summary>Holds a semaphore until it is disposed.</summary>
 internal sealed class Turn : IDisposable

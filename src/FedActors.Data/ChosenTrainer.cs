@@ -1,7 +1,6 @@
 using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
@@ -12,7 +11,7 @@ namespace FedActors.Data;
 /// <param name="tables">For the models that FedActors trains.</param>
 /// <param name="program">Null if the job names no program of this hospital.</param>
 /// <param name="settings">Describes the programs, and has the hospital's own log.</param>
-internal sealed class JobTrainer(TabularTrainer tables, JobProgram? program, HospitalPrograms settings)
+internal sealed class ChosenTrainer(TabularTrainer tables, JobProgram? program, HospitalPrograms settings)
     : ITrainer, IClipsPatients, ITrainsGroups, ITrainsTables
 {
     private ITrainer? _prepared;

@@ -5,8 +5,9 @@
 
 using System.Collections.Immutable;
 using FedActors.Core.Rounds;
+using FedActors.Data.Programs;
 
-namespace FedActors.Data.Programs;
+namespace FedActors.Data;
 
 /// <summary>Cleans old work folders once an hour.</summary>
 internal sealed class WorkFolderSweep : IAsyncDisposable

@@ -2,19 +2,20 @@ using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 
-namespace FedActors.Core.Tests.Rounds;
+namespace FedActors.Core.Tests.Hub;
 
 public sealed class SchedulerStateTests
 {
     private static readonly DateTimeOffset Now = new(2026, 11, 24, 12, 0, 0, TimeSpan.Zero);
 
     [Test]
-    public void Jobs_take_their_turns_in_the_order_in_which_they_came()
+    public void Jobs_keep_the_order_in_which_they_came_and_end_in_any_order()
     {
-        var scheduler = With(Submit("a"), Submit("b"));
+        var scheduler = With(Submit("a"), Submit("b"), End("b", JobStage.Done, ""));
 
-        Assert.That(scheduler.Current!.Name, Is.EqualTo("a"));
-        Assert.That(Then(scheduler, state => state.DecideEnd("a", JobStage.Done, "", Now)).Current!.Name, Is.EqualTo("b"));
+        Assert.That(scheduler.Jobs.Select(job => (job.Name, job.Stage)),
+            Is.EqualTo(new[] { ("a", JobStage.Waiting), ("b", JobStage.Done) }));
+        Assert.That(scheduler.LastEnded!.Name, Is.EqualTo("b"));
     }
 
     [TestCase(JobStage.Done, false, 0)]
@@ -25,12 +26,12 @@ public sealed class SchedulerStateTests
     public void Resubmitting_resumes_a_failed_or_aborted_job_but_a_hub_start_resumes_no_aborted_job(
         JobStage stage, bool isAtStart, int events)
     {
-        var scheduler = With(Submit("a"), state => state.DecideEnd("a", stage, "why", Now));
+        var scheduler = With(Submit("a"), End("a", stage, "why"));
 
         var decision = scheduler.DecideSubmit("a", "text of a", isAtStart, Now);
 
         Assert.That(Events(decision), Has.Length.EqualTo(events));
-        Assert.That(Then(scheduler, _ => decision).Current?.Name, Is.EqualTo(events == 1 ? "a" : null));
+        Assert.That(Then(scheduler, _ => decision).Find("a")!.Stage, Is.EqualTo(events == 1 ? JobStage.Waiting : stage));
     }
 
     [Test]
@@ -56,22 +57,21 @@ public sealed class SchedulerStateTests
     {
         var scheduler = With(Submit("a"), state => state.DecideAbort("a", "why", Now));
 
-        Assert.That(scheduler.Current, Is.EqualTo(new ScheduledJob("a", "text of a", Now, JobStage.Waiting, "why", true)));
+        Assert.That(scheduler.Find("a"), Is.EqualTo(new ScheduledJob("a", "text of a", Now, JobStage.Waiting, "why", true)));
         Assert.That(Events(scheduler.DecideAbort("a", "why", Now)), Is.Empty);
     }
 
     [TestCase("b")]
     [TestCase("a")]
     public void An_unknown_or_finished_job_cannot_be_aborted(string job) => Assert.That(
-        With(Submit("a"), state => state.DecideEnd("a", JobStage.Done, "", Now)).DecideAbort(job, "why", Now),
+        With(Submit("a"), End("a", JobStage.Done, "")).DecideAbort(job, "why", Now),
         Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
 
     [Test]
     public void A_job_ends_once()
     {
-        var scheduler = With(Submit("a"), state => state.DecideEnd("a", JobStage.Aborted, "", Now));
+        var scheduler = With(Submit("a"), End("a", JobStage.Aborted, ""));
 
-        Assert.That(Events(scheduler.DecideEnd("a", JobStage.Done, "", Now)), Is.Empty);
         Assert.That(Events(scheduler.DecideAbort("a", "again", Now)), Is.Empty);
     }
 
@@ -80,11 +80,11 @@ public sealed class SchedulerStateTests
     {
         var scheduler = With(Submit("a"), Submit("b"), state => state.DecidePause("a", "why", Now));
 
-        Assert.That(scheduler.Current, Is.EqualTo(new ScheduledJob("a", "text of a", Now, JobStage.Waiting, "why", false, true)));
+        Assert.That(scheduler.Find("a"), Is.EqualTo(new ScheduledJob("a", "text of a", Now, JobStage.Waiting, "why", false, true)));
         Assert.That(Events(scheduler.DecidePause("a", "why", Now)), Is.Empty);
         Assert.That(Events(scheduler.DecideSubmit("a", "text of a", true, Now)), Is.Empty,
             "The job stays paused after a restart.");
-        Assert.That(Then(scheduler, state => state.DecideResume("a", Now)), Has.Property("Current")
+        Assert.That(Then(scheduler, state => state.DecideResume("a", Now)).Find("a"), Is
             .EqualTo(new ScheduledJob("a", "text of a", Now, JobStage.Waiting, "", false)));
         Assert.That(Events(scheduler.DecideResume("b", Now)), Is.Empty);
     }
@@ -95,13 +95,13 @@ public sealed class SchedulerStateTests
         var scheduler = With(Submit("a"), state => state.DecidePause("a", "why", Now),
             state => state.DecideAbort("a", "enough", Now));
 
-        Assert.That(scheduler.Current!.IsToEnd, Is.True);
+        Assert.That(scheduler.Find("a")!.IsToEnd, Is.True);
         Assert.That(scheduler.DecidePause("a", "why", Now), Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
-        var over = Then(scheduler, state => state.DecideEnd("a", JobStage.Aborted, "enough", Now));
+        var over = Then(scheduler, End("a", JobStage.Aborted, "enough"));
         Assert.That(over.DecidePause("a", "why", Now), Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
         Assert.That(over.DecideResume("a", Now), Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
         Assert.That(over.DecideResume("b", Now), Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
-        Assert.That(Then(over, state => state.DecideSubmit("a", "text of a", false, Now)).Current!.IsPaused, Is.False);
+        Assert.That(Then(over, state => state.DecideSubmit("a", "text of a", false, Now)).Find("a")!.IsPaused, Is.False);
     }
 
     [Test]
@@ -131,6 +131,9 @@ public sealed class SchedulerStateTests
 
     private static Func<SchedulerState,
         Decision<SchedulerEvent>> Submit(string job) => state => state.DecideSubmit(job, $"text of {job}", false, Now);
+
+    private static Func<SchedulerState, Decision<SchedulerEvent>> End(string job, JobStage stage, string reason) =>
+        _ => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobEnded(Now, job, stage, reason));
 
     private static SchedulerState With(params Func<SchedulerState, Decision<SchedulerEvent>>[] steps) =>
         steps.Aggregate(SchedulerState.Empty, Then);

@@ -1,0 +1,141 @@
+using FedActors.Core.Hospital;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Machines;
+using FedActors.Core.Numerics;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+
+namespace FedActors.Core.Tests.Simulator;
+
+/// <summary>A hospital's node. Its journal, spool and ledger survive a kill.</summary>
+internal sealed class HospitalNode : Node
+{
+    private readonly HospitalSite _site;
+
+    public HospitalNode(FaultSimulator world, HospitalId id, SiteKey key, SharedAgreements agreements) : base(world)
+    {
+        Id = id;
+        Journal = new Journal(world.Invariants);
+        var scenario = world.Scenario;
+        Ledger = new SimulatedLedger(world, $"{id}");
+        var random = new SeededSource(world.Time.DrawSeed());
+        var masking = new MaskingPolicy(WithoutNoise: scenario.WithoutNoise);
+        var security = new SiteSecurity(
+            key, world.Identity.Roster, masking, random, new SimulatedSpool(world), RequiresSecureSums: false, agreements);
+        _site = new HospitalSite(id, Data: new MadeUpData(id), security)
+        {
+            Analyses = Scenario.Analyse,
+            Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time) { HidesTime = false },
+        };
+    }
+
+    public HospitalId Id { get; }
+
+    public Journal Journal { get; }
+
+    public SimulatedLedger Ledger { get; }
+
+    public ModelCaches Models { get; private set; } = new();
+
+    /// <summary>Null while the node runs.</summary>
+    public TimeSpan? DownSince { get; private set; }
+
+    /// <summary>The newest leader that this hospital has heard. It ignores older ones.</summary>
+    public int Epoch { get; set; }
+
+    /// <summary>The number of programs that train now.</summary>
+    public int RunningPrograms => Root?.Children.OfType<Trainer>().Count(trainer => trainer.RunsProgram) ?? 0;
+
+    public int OpenJobs => Root!.Children.OfType<Trainer>().Count();
+
+    public override string ToString() => $"{Id}";
+
+    public override void Start()
+    {
+        Models = new ModelCaches();
+        DownSince = null;
+        base.Start();
+        World.Network.RepeatQuestions(this);
+    }
+
+    public override void CarryOut(SimulatedActor actor, Effect effect)
+    {
+        switch (effect)
+        {
+            case HospitalMachine.StartTrainer start:
+                actor.Adopt(start.Child, new Trainer(this, start.Child.Name, actor));
+                break;
+            case HospitalMachine.StartMasker start:
+                actor.Adopt(start.Child, new Masker(this, actor));
+                break;
+            case HospitalMachine.UploadMasked upload:
+                foreach (var chunk in HospitalMachine.ReadMasked(upload, _site))
+                    World.Send(actor, actor.Find(upload.To)!, chunk, actor);
+                break;
+            case HospitalMachine.DeleteMasked delete:
+                _site.Security!.Spool.Remove(delete.Session);
+                break;
+            case not HospitalMachine.DeleteClearMark:
+                throw new InvalidOperationException($"The simulated hospital cannot carry out {effect}.");
+        }
+    }
+
+    protected override SimulatedActor CreateRoot() =>
+        new(this, "agent", parent: null, () => new HospitalMachine(_site, Models), Journal);
+
+    protected override void Restart()
+    {
+        DownSince = World.Time.Elapsed;
+        World.Time.After(World.Time.UpTo(World.Time.Choose(1, 1, 15)), Start);
+    }
+
+    private HospitalPolicy ChoosePolicy(Scenario scenario) => new(
+        $"{Id}", scenario.WithoutNoise, [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed], scenario.Budget,
+        PerJob: scenario.Budget, new CompositionRule(null, 0), MadeUpData.PatientsEach, MinimumCohort: 1,
+        MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1,
+        MaximumRounds: Id == scenario.Hospitals[0] ? Scenario.MostRounds : 1000, MinimumSurvivors: 3,
+        AssumedColluders: 1, SecureAggregationRequired: false, AllowedJobs: null);
+
+    // The ledger is charged when the work begins. The answer comes later, if the node still lives.
+    private sealed class Trainer(HospitalNode hospital, string name, SimulatedActor agent) : Mailbox(hospital, name, agent)
+    {
+        private readonly JobTrainer _trainer = new(hospital._site, _ => { });
+        private JobTrainer.Train? _task;
+
+        public bool RunsProgram => _task?.Offer is { AsksOnly: false, Plan.Model.Kind: ModelKind.External };
+
+        protected override void Receive(object message, Mailbox? sender)
+        {
+            if (message is JobTrainer.Close)
+                Stop();
+            if (message is not JobTrainer.Train task)
+            {
+                Finish();
+                return;
+            }
+            _task = task;
+            var charges = hospital.Ledger.Charges;
+            var result = _trainer.RunAsync(task).AsTask().Result;
+            if (result is JobTrainer.Trained trained)
+                hospital.World.Invariants.CheckUpdate(hospital, task, trained.Update, hospital.Ledger.Charges - charges);
+            var longest = result is JobTrainer.Trained ? hospital.World.Scenario.LongestWork(task.Offer.Plan) : 0.1;
+            Later(TimeSpan.FromSeconds(longest / 2) + Time.UpTo(longest / 2), () =>
+            {
+                _task = null;
+                Parent!.Post(result, this);
+                Finish();
+            });
+        }
+    }
+
+    private sealed class Masker(HospitalNode hospital, SimulatedActor agent) : Mailbox(hospital, "masker", agent)
+    {
+        protected override void Receive(object message, Mailbox? sender) => Later(Time.UpTo(0.03), () =>
+        {
+            Parent!.Post(((MaskingTask)message).Run(), this);
+            Finish();
+        });
+    }
+}

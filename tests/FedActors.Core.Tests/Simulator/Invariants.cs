@@ -1,0 +1,282 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Hub;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+
+namespace FedActors.Core.Tests.Simulator;
+
+/// <summary>
+/// What must hold at every moment, whatever the faults. The checks see only disks, messages and the hospitals' clear
+/// updates. They ask no machine.
+/// <list type="bullet">
+/// <item>Invariant 2: a committed round equals the integer sum over exactly the hospitals that it names. Each round is
+/// committed once.</item>
+/// <item>Invariant 3: a ledger is charged before anything leaves, never decreases, and stays within its limit.</item>
+/// <item>Invariant 7: nothing acknowledged is lost. A model is saved before anything is computed from it.</item>
+/// </list>
+/// </summary>
+internal sealed class Invariants(FaultSimulator world)
+{
+    private readonly Dictionary<(RoundId Id, HospitalId Hospital), List<Update>> _updates = [];
+    private readonly Dictionary<string, List<RoundRecord>> _committed = [];
+    private readonly Dictionary<Digest, RoundId> _sessions = [];
+    private readonly Dictionary<string, Digest> _results = [];
+    private readonly Dictionary<HospitalId, PrivacyBudget> _spent = [];
+    private readonly Dictionary<HospitalId, ImmutableArray<HospitalId>> _lastSigned = [];
+    private readonly Dictionary<(Digest Session, HospitalId Hospital), Digest> _masked = [];
+
+    /// <summary>How each job has ended. A job that was submitted again is missing until it ends again.</summary>
+    public Dictionary<string, SchedulerEvent.JobEnded> Ends { get; } = [];
+
+    public List<FederationEvent.AttemptFailed> Failures { get; } = [];
+
+    public static void Require([DoesNotReturnIf(false)] bool holds, string violation)
+    {
+        if (!holds)
+            throw new InvalidOperationException(violation);
+    }
+
+    /// <summary>The checks after each move.</summary>
+    public void CheckState()
+    {
+        foreach (var hospital in world.Hospitals.Values)
+        {
+            var (spent, before) = (hospital.Ledger.Ledger.Spent, _spent.GetValueOrDefault(hospital.Id));
+            Require(spent.Epsilon >= before.Epsilon && spent.Delta >= before.Delta, "Invariant 3: a ledger decreased.");
+            Require(spent.Epsilon <= world.Scenario.Budget.Epsilon, "Invariant 3: a ledger is above its limit.");
+            Require(hospital.Ledger.Ledger.Contradiction is null, "A ledger that was never restored is blocked.");
+            Require(hospital.RunningPrograms <= 1, "Two programs train at the same time.");
+            _spent[hospital.Id] = spent;
+        }
+        foreach (var rounds in _committed.Values)
+        {
+            Require(IsStored(rounds[^1].Model) && IsStored(rounds[^1].Findings),
+                "Invariant 7: the database lacks the state of a job's last committed round.");
+        }
+        Require(_results.Values.All(IsStored), "Invariant 7: the database lacks the result of a job that is done.");
+    }
+
+    /// <summary>A trainer has made an update.</summary>
+    /// <param name="charges">How many charges the ledger has stored for it.</param>
+    public void CheckUpdate(HospitalNode hospital, JobTrainer.Train task, byte[] update, int charges)
+    {
+        var (id, plan) = (task.Offer.Id, task.Offer.Plan);
+        var price = plan.Privacy.Mode == PrivacyMode.Off ? 0 : 1;
+        Require(charges == price, $"Invariant 3: {hospital} made an update for {id} with {charges} charges.");
+        Require(plan.Name != Scenario.Refused, $"{hospital} paid for a job that a required hospital refuses.");
+        if (id.Round > 1)
+        {
+            var before = _committed.GetValueOrDefault(id.Job)?.ElementAtOrDefault(id.Round - 2);
+            Require(before?.Model == task.Round.State.Weights.Hash,
+                $"Invariant 7: {hospital} trains {id} on a model that is not committed.");
+        }
+        _updates.TryAdd((id, hospital.Id), []);
+        _updates[(id, hospital.Id)].Add(new Update(task.Round, [.. update]));
+    }
+
+    /// <summary>An event is about to reach the disk.</summary>
+    public void CheckEvent(object @event, Journal journal, Node node)
+    {
+        switch (@event)
+        {
+            case FederationEvent.RoundCommitted committed:
+                CheckCommit(committed.Record);
+                CheckDropouts(committed.Record.Dropped);
+                break;
+            case FederationEvent.AttemptFailed failed:
+                Failures.Add(failed);
+                Require(failed.Number is not (FaultNumber.SecaggLedgerBehind or FaultNumber.JobFailed
+                    or FaultNumber.BlobDamaged), $"{failed.Id} failed for a false reason: {failed.Reason}");
+                CheckDropouts(failed.Dropped);
+                break;
+            case SchedulerEvent.JobSubmitted submitted:
+                Ends.Remove(submitted.Job);
+                break;
+            case SchedulerEvent.JobEnded ended:
+                CheckEnd(ended, journal);
+                break;
+            case MaskingEvent.SurvivorsCleared:
+                _lastSigned.Remove(((HospitalNode)node).Id);
+                break;
+            case MaskingEvent.SurvivorSetSigned signed:
+                CheckSurvivors(signed, (HospitalNode)node);
+                break;
+        }
+    }
+
+    /// <summary>The hub has told an operator that a command has changed something.</summary>
+    public void CheckAcknowledged(object command)
+    {
+        var isWritten = world.Database.Open("scheduler").Events.Any(@event => (command, @event) switch
+        {
+            (Scheduling.Submit submit, SchedulerEvent.JobSubmitted e) => e.Job == submit.Text,
+            (Scheduling.Abort abort, SchedulerEvent.AbortAsked e) => e.Job == abort.Job,
+            (Scheduling.Pause pause, SchedulerEvent.JobPaused e) => e.Job == pause.Job,
+            (Scheduling.Resume resume, SchedulerEvent.JobResumed e) => e.Job == resume.Job,
+            (Scheduling.Suspend { Reason: null } asked, SchedulerEvent.HospitalResumed e) =>
+                $"{e.Hospital}" == asked.Hospital,
+            (Scheduling.Suspend asked, SchedulerEvent.HospitalSuspended e) => $"{e.Hospital}" == asked.Hospital,
+            _ => false,
+        });
+        Require(isWritten, $"Invariant 7: {command} was acknowledged, but is not in the journal.");
+    }
+
+    /// <summary>A message is about to leave the hub.</summary>
+    public void CheckHubMessage(IWireMessage message, Mailbox sender)
+    {
+        if (message is RoundProtocol.RoundOffered offer)
+        {
+            Require(FindEvents<RoundEvent.Opened>(offer.Id).Any(), $"Invariant 7: {offer.Id} is offered, not opened.");
+            // A former leader may offer a round that the next one has finished since.
+            Require(IsStored(offer.Model) || !sender.Node.MayWrite || IsOver(offer.Id),
+                $"Invariant 7: the model of {offer.Id} is offered, but not saved.");
+        }
+        if (message is RoundOpen { Spec: var spec })
+            _sessions[spec.SessionId()] = FindAttempt(spec);
+        if (message is Survivors survivors)
+        {
+            var written = FindEvents<RoundEvent.SurvivorSetFixed>(_sessions[survivors.Session]).ToList();
+            Require(written is [var only] && only.Survivors.SequenceEqual(survivors.Hospitals),
+                "Invariant 7: the hub announces a survivor set that is not the one in its journal.");
+        }
+    }
+
+    /// <summary>A message is about to leave a hospital.</summary>
+    public void CheckHospitalMessage(IWireMessage message, HospitalNode hospital)
+    {
+        var events = hospital.Journal.Events;
+        var isWritten = message switch
+        {
+            Masked sent => events.OfType<MaskingEvent.MaskedReady>().Any(e => e.Message.Statement() == sent.Statement()),
+            Consistency sent => events.OfType<MaskingEvent.SurvivorSetSigned>().Any(e => e.Session == sent.Session),
+            UnmaskResponse sent => events.OfType<MaskingEvent.SharesReleased>().Any(e => e.Session == sent.Session),
+            RoundProtocol.SumApplied applied => events.OfType<MaskingEvent.ModelKnown>().Any(e =>
+                e.Round == applied.Id.Round + 1 && _updates[(applied.Id, hospital.Id)][0].Training == e.Training),
+            _ => true,
+        };
+        Require(isWritten, $"Invariant 7: {hospital} sends {message.GetType().Name}, but its journal lacks the event.");
+        if (message is not Masked masked)
+            return;
+        _masked.TryAdd((masked.Session, hospital.Id), masked.Vector);
+        Require(_masked[(masked.Session, hospital.Id)] == masked.Vector, $"{hospital} masks twice in one session.");
+    }
+
+    private RoundId FindAttempt(RoundSpec spec)
+    {
+        var job = _updates.First(pair => pair.Value[0].Training == spec.Training).Key.Id.Job;
+        return new RoundId(job, (int)spec.Round, spec.Attempt);
+    }
+
+    private IEnumerable<T> FindEvents<T>(RoundId id) =>
+        world.Database.Open(SupervisorMachine.NameJournal(id)).Events.OfType<T>();
+
+    private bool IsOver(RoundId id) => _committed.GetValueOrDefault(id.Job)?.Count >= id.Round;
+
+    private bool IsStored(Digest blob) => blob == default || world.Database.Find(blob) is not null;
+
+    private void CheckCommit(RoundRecord record)
+    {
+        _committed.TryAdd(record.Id.Job, []);
+        var rounds = _committed[record.Id.Job];
+        Require(record.Id.Round == rounds.Count + 1, $"Invariant 2: {record.Id} is committed after {rounds.Count} rounds.");
+        rounds.Add(record);
+        var made = record.Included.Select(hospital => _updates.GetValueOrDefault((record.Id, hospital), [])).ToList();
+        var sum = ListSums(made).FirstOrDefault(sum => Digest.Of(sum.Bytes) == record.Sum);
+        Require(sum is not null, $"Invariant 2: {record.Id} is not the sum over {string.Join(", ", record.Included)}.");
+        var next = sum.Round.Run.Fold(sum.Round, sum.Round.Code.Decode(sum.Bytes, record.Included.Length)!);
+        Require(next.Weights.Hash == record.Model && next.Findings.Hash == record.Findings,
+            $"Invariant 2: the state of {record.Id} does not follow from its sum.");
+        var named = record.Included.Concat(record.Dropped.Select(dropout => dropout.Hospital)).Order();
+        Require(named.SequenceEqual(sum.Round.Cohort), $"Invariant 2: {record.Id} does not name each hospital once.");
+    }
+
+    // A hospital that has restarted may have made several updates for one attempt, each with its own noise.
+    private static List<Update> ListSums(List<List<Update>> made) =>
+        made.Skip(1).Aggregate(made[0], (sums, next) => [.. from sum in sums from update in next select sum.Add(update)]);
+
+    // Nobody lies in a simulation, and no ledger or database is restored from a copy.
+    private static void CheckDropouts(ImmutableArray<Core.Rounds.Dropout> dropped)
+    {
+        foreach (var dropout in dropped)
+        {
+            var isAccused = dropout.Reason is DropReason.Malformed or DropReason.Failed or DropReason.Ahead
+                || dropout.Number == FaultNumber.LedgerRollback
+                || dropout.Detail.Contains(nameof(AbortCode.LedgerBehind), StringComparison.Ordinal);
+            Require(!isAccused, $"An honest hospital is accused: {dropout}");
+        }
+    }
+
+    private void CheckSurvivors(MaskingEvent.SurvivorSetSigned signed, HospitalNode hospital)
+    {
+        var masked = hospital.Journal.Events.OfType<MaskingEvent.MaskedReady>().Single(e => e.Session == signed.Session);
+        if (masked.Spec.Noise.Kind != NoiseKind.None || world.Scenario.WithoutNoise != WithoutNoise.SameHospitals)
+            return;
+        _lastSigned.TryAdd(hospital.Id, signed.Hospitals);
+        Require(_lastSigned[hospital.Id].SequenceEqual(signed.Hospitals),
+            $"{hospital} signs two different sets without noise. Their difference reveals a hospital's update.");
+    }
+
+    private void CheckEnd(SchedulerEvent.JobEnded ended, Journal journal)
+    {
+        Ends.Add(ended.Job, ended);
+        var plan = world.Scenario.Jobs.Single(job => job.Name == ended.Job);
+        var isTrue = ended.Stage switch
+        {
+            JobStage.Done => _committed.GetValueOrDefault(ended.Job)?.Count == Scenario.Analyse(plan).Limits.MostRounds,
+            JobStage.Aborted => journal.Events.LastOrDefault(@event =>
+                (@event as SchedulerEvent.AbortAsked)?.Job == ended.Job
+                || (@event as SchedulerEvent.JobSubmitted)?.Job == ended.Job) is SchedulerEvent.AbortAsked,
+            _ => IsTrueReason(ended, plan),
+        };
+        Require(isTrue, $"Job {ended.Job} is {ended.Stage} for a false reason: {ended.Reason}");
+        if (ended.Stage == JobStage.Done)
+            _results[ended.Job] = ended.Result!.Value;
+    }
+
+    private bool IsTrueReason(SchedulerEvent.JobEnded ended, JobPlan plan)
+    {
+        var ledgers = world.Hospitals.Values.Select(hospital => hospital.Ledger.Ledger);
+        return ended.Number switch
+        {
+            FaultNumber.RoundsAbovePolicy => plan.Name == Scenario.Refused,
+            FaultNumber.BudgetExhausted =>
+                ledgers.Any(ledger => ledger.Spent.Epsilon + plan.Privacy.Epsilon > world.Scenario.Budget.Epsilon),
+            FaultNumber.GrantExhausted =>
+                ledgers.Any(ledger => ledger.Grants.Any(grant => grant.Job == plan.Name && grant.Left == 0)),
+            FaultNumber.NoModelToStartFrom => !_committed.ContainsKey(plan.StartFrom!),
+            FaultNumber.TooFewHospitals or FaultNumber.HospitalRequired or FaultNumber.SecaggTooFew
+                or FaultNumber.SecaggNotEnoughSignatures or FaultNumber.SecaggLedgerConflict
+                or FaultNumber.SecaggModelChainBroken or FaultNumber.LedgerUnavailable => world.HasHadFaults,
+            _ => false,
+        };
+    }
+
+    /// <summary>A clear update, or a sum of such updates.</summary>
+    private sealed record Update(RoundTask Round, byte[] Bytes)
+    {
+        public Digest Training => RoundCode.TrainingOf(PlanHash.Of(Round.Run.Job));
+
+        public Update Add(Update other)
+        {
+            var (sum, size) = (new byte[Bytes.Length], Round.Code.RingBits / 8);
+            for (var at = 0; at < sum.Length; at += size)
+            {
+                var word = BitConverter.GetBytes(unchecked(ReadWord(at, size) + other.ReadWord(at, size)));
+                word.AsSpan(0, size).CopyTo(sum.AsSpan(at));
+            }
+            return this with { Bytes = sum };
+        }
+
+        private ulong ReadWord(int at, int size) => size == sizeof(uint)
+            ? BinaryPrimitives.ReadUInt32LittleEndian(Bytes.AsSpan(at))
+            : BinaryPrimitives.ReadUInt64LittleEndian(Bytes.AsSpan(at));
+    }
+}
