@@ -1,4 +1,4 @@
-// dotnet tool restore && dotnet cake [--target=Default] [--configuration=Release] [--data=DIR]
+// dotnet tool restore && dotnet cake [--target=Default] [--configuration=Release] [--data=DIR] [--minutes=N] [--seed=N]
 
 var target = Argument("target", "Default");
 var configuration = Argument("configuration", "Release");
@@ -48,6 +48,20 @@ Task("ExtendedTests").IsDependentOn("Build").DeferOnError()
         if (StartProcess("/usr/bin/python3", "-m unittest discover -s python/tests") != 0)
             throw new CakeException("The tests of the Python module failed.");
     });
+
+// Runs the fault simulator with new seeds for --minutes=N. With --seed=N, it repeats one run and prints every move.
+Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Core.Tests", new DotNetTestSettings
+{
+    Configuration = configuration,
+    NoBuild = true,
+    Filter = "Name=New_seeds_break_no_invariant",
+    Loggers = { "console;verbosity=detailed" },
+    EnvironmentVariables =
+    {
+        ["FEDACTORS_FAULTS_MINUTES"] = Argument("minutes", "1"),
+        ["FEDACTORS_FAULTS_SEED"] = Argument("seed", ""),
+    },
+}));
 
 // Writes the job settings into hocon/reference.conf, from their descriptions in src/FedActors.Core/Jobs.
 Task("Reference").Does(() => DotNetTest("tests/FedActors.Actors.Tests", new DotNetTestSettings

@@ -19,7 +19,7 @@ internal static class CoreRecords
         Message<RoundOffered>("round-offered/1",
             "Id", "Plan", "PlanHash", "Model", "Cohort", "LastIncluded", "Ledgers", "Roster", "Findings", "AsksOnly"),
         Message<Ready>("ready/1", "Id", "Hospital"),
-        Message<Queued>("queued/1", "Id", "Hospital", "HasStarted"),
+        Message<Queued>("queued/1", "Id", "Hospital"),
         Message<JobClosed>("job-closed/1", "Id"),
         Message<UpdateReady>("update-ready/1", "Id", "Hospital"),
         Message<Declined>("declined/1", "Id", "Hospital", "Reason", "Detail", "Number"),

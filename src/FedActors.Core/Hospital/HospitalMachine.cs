@@ -103,6 +103,14 @@ public sealed class HospitalMachine : StateMachine
                 Programs.Release(result.Offer);
                 _jobs.GetValueOrDefault(result.Offer.Id.Job)?.OnTrained(result);
                 break;
+            case ProgramQueue.ReminderDue due:
+                Programs.Remind(due.Job);
+                break;
+            case MaskingTask.NotStored notStored:
+                Abandon(notStored.Reason);
+                notStored.Discard();
+                Effects.Stop(Peer.Self);
+                break;
             case MaskingTask.Outcome outcome:
                 OnMaskerDone(outcome);
                 break;
@@ -177,10 +185,6 @@ public sealed class HospitalMachine : StateMachine
             LogUnexpected(failed.Place);
         if (_jobs.GetValueOrDefault(outcome.Task.Job)?.TryTake(outcome) != true)
             outcome.Discard();
-        if (outcome is not MaskingTask.NotStored notStored)
-            return;
-        Abandon(notStored.Reason);
-        Effects.Stop(Peer.Self);
     }
 
     // What was not written was never sent. Leave all rounds, or the hub waits for those messages.

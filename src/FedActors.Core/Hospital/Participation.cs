@@ -284,7 +284,7 @@ internal sealed class Participation : IDisposable
         }
         _request = _request! with { Sender = sender };
         if (_state.Phase == ParticipationPhase.Training)
-            _hospital.Programs.Repeat(Name, sender);
+            _hospital.Programs.Remind(Name, sender);
         else if (HasOtherMembers(offer, _request.Site))
             DeclineOtherMembers(offer, sender);
         else

@@ -8,6 +8,11 @@ namespace FedActors.Core.Hospital;
 /// other jobs wait in the order of their offers, and the hub moves their deadlines.</summary>
 internal sealed class ProgramQueue(HospitalId hospital, int atOnce, ReactionBuilder effects)
 {
+    /// <summary>The timer's message: tell the hub that the job still waits.</summary>
+    public sealed record ReminderDue(string Job);
+
+    private const int RemindersPerDeadline = 3;
+
     private readonly List<RoundProtocol.RoundOffered> _running = [];
     private readonly List<Turn> _waiting = [];
 
@@ -24,21 +29,26 @@ internal sealed class ProgramQueue(HospitalId hospital, int atOnce, ReactionBuil
         _waiting.Add(turn);
         effects.Info("{Hospital} trains {RoundId} after {Other}, because node.hospital.programs-at-once is {Limit}",
             hospital, task.Offer.Id, _running[0].Id, atOnce);
-        effects.Send(hub, new RoundProtocol.Queued(task.Offer.Id, hospital, HasStarted: false));
+        effects.Repeat(new ReminderDue(turn.Job), task.Offer.Plan.Cohort.Deadline / RemindersPerDeadline);
+        Remind(turn.Job);
     }
 
-    /// <summary>The hub has offered the round again. If the round still waits, the new sender hears of it.</summary>
-    public void Repeat(string job, Peer hub)
+    /// <summary>If the job's round waits, tells the hub.</summary>
+    /// <param name="hub">Who has offered the round again; null for the last sender.</param>
+    public void Remind(string job, Peer? hub = null)
     {
-        var index = _waiting.FindIndex(turn => turn.Task.Offer.Id.Job == job);
-        if (index < 0)
+        if (_waiting.Find(turn => turn.Job == job) is not { } waiting)
             return;
-        _waiting[index] = _waiting[index] with { Hub = hub };
-        effects.Send(hub, new RoundProtocol.Queued(_waiting[index].Task.Offer.Id, hospital, HasStarted: false));
+        waiting.Hub = hub ?? waiting.Hub;
+        effects.Send(waiting.Hub, new RoundProtocol.Queued(waiting.Task.Offer.Id, hospital));
     }
 
-    /// <summary>The job's round is over. If its program runs, the turn ends only with the trainer's answer.</summary>
-    public void Cancel(string job) => _waiting.RemoveAll(turn => turn.Task.Offer.Id.Job == job);
+    /// <summary>The job no longer waits. If its program runs, the turn ends only with the trainer's answer.</summary>
+    public void Cancel(string job)
+    {
+        if (_waiting.RemoveAll(turn => turn.Job == job) > 0)
+            effects.CancelTimer(new ReminderDue(job));
+    }
 
     /// <summary>A trainer has answered this offer.</summary>
     public void Release(RoundProtocol.RoundOffered offer)
@@ -49,9 +59,9 @@ internal sealed class ProgramQueue(HospitalId hospital, int atOnce, ReactionBuil
         _running.RemoveAt(index);
         if (_waiting is not [var next, ..])
             return;
-        _waiting.RemoveAt(0);
+        Remind(next.Job);
+        Cancel(next.Job);
         Start(next);
-        effects.Send(next.Hub, new RoundProtocol.Queued(next.Task.Offer.Id, hospital, HasStarted: true));
     }
 
     private void Start(Turn turn)
@@ -60,5 +70,10 @@ internal sealed class ProgramQueue(HospitalId hospital, int atOnce, ReactionBuil
         effects.Send(turn.Trainer, turn.Task);
     }
 
-    private sealed record Turn(JobTrainer.Train Task, Peer Trainer, Peer Hub);
+    private sealed record Turn(JobTrainer.Train Task, Peer Trainer, Peer Hub)
+    {
+        public Peer Hub { get; set; } = Hub;
+
+        public string Job => Task.Offer.Id.Job;
+    }
 }

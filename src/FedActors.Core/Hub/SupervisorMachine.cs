@@ -145,8 +145,8 @@ public sealed class SupervisorMachine : StateMachine
             case RoundProtocol.Declined declined when _state.CanDrop(declined.Hospital):
                 Drop(declined.Hospital, declined.Reason, declined.Detail, declined.Number);
                 break;
-            case RoundProtocol.Queued queued when IsTraining(queued.Hospital):
-                _deadline.Receive(queued, Now);
+            case RoundProtocol.Queued queued when IsTraining(queued.Hospital) && _state.CanDrop(queued.Hospital):
+                _deadline.Postpone(Now);
                 break;
             case RoundProtocol.UpdateReady ready when IsTraining(ready.Hospital):
                 _trained = _trained.Add(ready.Hospital);
@@ -354,16 +354,11 @@ public sealed class SupervisorMachine : StateMachine
     {
         if (_ready is not null)
             EndUnready();
-        else if (_deadline.TryExtend(IsAwaited, Now))
-            return;
         else if (IsSecure)
             EndTraining();
         else
             Effects.Send(_aggregator.Peer, new SupervisionProtocol.EndCollecting(_id));
     }
-
-    private bool IsAwaited(HospitalId hospital) =>
-        _state.CanDrop(hospital) && !_trained.Contains(hospital) && !_hub.Hospitals.IsGone(hospital);
 
     // A hospital that returns before the attempt ends still counts.
     private void LookForGone()

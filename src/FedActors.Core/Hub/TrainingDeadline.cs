@@ -1,4 +1,3 @@
-using FedActors.Core.Identity;
 using FedActors.Core.Machines;
 using FedActors.Core.Rounds;
 
@@ -14,8 +13,6 @@ internal sealed class TrainingDeadline(TimeSpan length, ReactionBuilder effects)
     /// <summary>The timer's message.</summary>
     public sealed record Passed;
 
-    private readonly HashSet<HospitalId> _queued = [];
-    private readonly HashSet<HospitalId> _started = [];
     private DateTimeOffset? _first;
 
     /// <summary>When the time ends; null before <see cref="Set"/>.</summary>
@@ -31,29 +28,12 @@ internal sealed class TrainingDeadline(TimeSpan length, ReactionBuilder effects)
     /// <summary>Gives the hospitals their whole time, from now on.</summary>
     public void Restart(DateTimeOffset now) => Set(now + length, now);
 
+    /// <summary>A hospital is <see cref="RoundProtocol.Queued"/>, so its time has not begun.</summary>
+    public void Postpone(DateTimeOffset now)
+    {
+        if (now - _first < RoundProtocol.LongestQueue)
+            Restart(now);
+    }
+
     public void Cancel() => effects.CancelTimer(new Passed());
-
-    public void Receive(RoundProtocol.Queued queued, DateTimeOffset now)
-    {
-        if (_started.Contains(queued.Hospital))
-            return;
-        if (!queued.HasStarted)
-        {
-            _queued.Add(queued.Hospital);
-            return;
-        }
-        _queued.Remove(queued.Hospital);
-        _started.Add(queued.Hospital);
-        Restart(now);
-    }
-
-    /// <summary>Moves a deadline that has passed, if a hospital still waits for its turn.</summary>
-    /// <param name="isAwaited">Whether the attempt still expects this hospital's update.</param>
-    public bool TryExtend(Func<HospitalId, bool> isAwaited, DateTimeOffset now)
-    {
-        if (!_queued.Any(isAwaited) || now - _first > RoundProtocol.LongestQueue)
-            return false;
-        Restart(now);
-        return true;
-    }
 }

@@ -83,8 +83,9 @@ public static class RoundProtocol
     public sealed record Ready(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
 
     /// <summary>Hospital → supervisor. The job's program waits until the program of another job has ended its round.
-    /// The hospital sends this message again when the program starts.</summary>
-    public sealed record Queued(RoundId Id, HospitalId Hospital, bool HasStarted) : IRoundMessage, IFromHospital;
+    /// The round's deadline begins anew. The hospital repeats this message three times in each deadline, and once more
+    /// when the program starts. So the round does not wait for a hospital that has lost its queue.</summary>
+    public sealed record Queued(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
 
     /// <summary>Hospital → supervisor, with secure sums. Its update is ready to be masked.</summary>
     public sealed record UpdateReady(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;

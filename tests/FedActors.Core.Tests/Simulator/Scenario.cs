@@ -81,8 +81,11 @@ internal sealed record Scenario(ImmutableArray<HospitalId> Hospitals, ImmutableA
         return plan.With(new Preparation([.. inputs], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));
     }
 
-    public static JobPlan Exact(string name) =>
-        Train(name, secure: true).ForSum(2) with { Analysis = "describe", Model = new ModelPlan(ModelKind.None, []) };
+    public static JobPlan Exact(string name) => Train(name, secure: true).ForSum(2) with
+    {
+        Analysis = "describe",
+        Model = new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing },
+    };
 
     public static JobPlan Noisy(string name, bool secure, int rounds = 3)
     {
