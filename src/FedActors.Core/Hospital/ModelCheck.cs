@@ -78,7 +78,7 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
     /// <param name="request">The last one that the hospital trained for; null after a restart.</param>
     public void Follow(RoundProtocol.SumPublished published, SessionResult sum, Request? request, Peer aggregator)
     {
-        if (sum.Round != published.Id.Round)
+        if (sum.Round != published.Id.Round || sum.Attempt != published.Id.Attempt)
             return;
         if (published.Id == request?.Offer.Id && sum.Training == request.Claim.Training)
         {

@@ -11,7 +11,7 @@ namespace FedActors.Core.Hospital;
 
 /// <summary>An open sum, as the signed result of its session names it.</summary>
 /// <param name="Parties">The number of vectors in the sum.</param>
-internal sealed record SessionResult(Digest Training, long Round, Digest Hash, int Parties);
+internal sealed record SessionResult(Digest Training, long Round, int Attempt, Digest Hash, int Parties);
 
 /// <summary>Leads one job's update through its secure session. <see cref="HospitalMasking"/> decides about each
 /// message. This class chooses the session, and journals each answer before it leaves.</summary>
@@ -90,7 +90,8 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
                 Unmask(masking, request);
                 break;
             case Result result when masking.Receive(result) is MaskingDecision.Accepted:
-                LastSum = new SessionResult(masking.Spec!.Training, masking.Spec.Round, result.Sum, result.Hospitals.Length);
+                var spec = masking.Spec!;
+                LastSum = new SessionResult(spec.Training, spec.Round, spec.Attempt, result.Sum, result.Hospitals.Length);
                 break;
             case Abort abort:
                 masking.Receive(abort);

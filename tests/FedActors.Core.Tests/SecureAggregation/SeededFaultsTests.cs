@@ -72,6 +72,7 @@ public class SeededFaultsTests
 
         Assert.That(result.FailCount, Is.GreaterThanOrEqualTo(1),
             $"{fault.Red} stays green: {result.PassCount} passed, {result.SkipCount} skipped");
+        TestContext.Out.WriteLine(Messages(result).Trim().Split('\n')[0]);
     }
 
     // Analyses and TestKit need the internals of the broken Core, as in Core's project file.

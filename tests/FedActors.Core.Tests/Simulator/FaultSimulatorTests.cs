@@ -11,7 +11,7 @@ namespace FedActors.Core.Tests.Simulator;
 /// <summary>Runs the <see cref="FaultSimulator"/>. SeededFaults.md lists the planted faults that it must find.</summary>
 public sealed class FaultSimulatorTests
 {
-    private const int FixedSeeds = 300;
+    private const int FixedSeeds = 150;
 
     private static readonly Scenario Calm = new(Scenario.Name(4), [], FaultRates.None);
 

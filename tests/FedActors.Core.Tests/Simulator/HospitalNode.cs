@@ -118,13 +118,17 @@ internal sealed class HospitalNode : Node
             _task = task;
             var charges = hospital.Ledger.Charges;
             var result = _trainer.RunAsync(task).AsTask().Result;
+            charges = hospital.Ledger.Charges - charges;
+            Invariants.Require(charges == 0 || !task.Offer.AsksOnly, $"{hospital} paid for a question.");
             if (result is JobTrainer.Trained trained)
-                hospital.World.Invariants.CheckUpdate(hospital, task, trained.Update, hospital.Ledger.Charges - charges);
+                hospital.World.Invariants.CheckUpdate(hospital, task, trained.Update, charges);
             var longest = result is JobTrainer.Trained ? hospital.World.Scenario.LongestWork(task.Offer.Plan) : 0.1;
             Later(TimeSpan.FromSeconds(longest / 2) + Time.UpTo(longest / 2), () =>
             {
                 _task = null;
-                Parent!.Post(result, this);
+                // A trainer may notice too late that its round is over.
+                var isCancelled = task.Stop.IsCancellationRequested && Time.Chance(0.5);
+                Parent!.Post(isCancelled ? new JobTrainer.Cancelled(task.Offer) : result, this);
                 Finish();
             });
         }
