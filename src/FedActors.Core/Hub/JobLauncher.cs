@@ -75,6 +75,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private bool HasNoise => Plan.Privacy.Mode != PrivacyMode.Off;
 
+    private bool HasToChooseStart => Plan.StartFrom is not null && Job.Start is null;
+
     private bool AsksForSurvivors => Plan.SecureAggregation.Enabled && !HasNoise;
 
     /// <summary>Adds what only the memory knows.</summary>
@@ -107,8 +109,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         }
         if (Job.IsPaused || _awaited.Count > 0 || !EndUnlessFit())
             return null;
-        if (Plan.StartFrom is { } earlier && scheduler.State.Find(earlier) is { Stage: JobStage.Waiting })
-            Wait($"It starts from the model of job {earlier}, which has not ended yet.");
+        if (HasToChooseStart && scheduler.State.Find(Plan.StartFrom!) is { Stage: JobStage.Waiting })
+            Wait($"It starts from the model of job {Plan.StartFrom}, which has not ended yet.");
         else if (Invite() is Invitation.Blocked obstacle)
             WaitFor(obstacle);
         else if (isHubFull)
@@ -191,13 +193,17 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         {
             case BlobProtocol.Found found when found.Name == _start:
                 var weights = GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(found.Bytes)!, found.Name);
-                Start(weights.As(Plan.Model.Layout).WithoutState());
+                StartOrKeep(weights.As(Plan.Model.Layout).WithoutState());
+                break;
+            case BlobProtocol.Stored stored when stored.Name == _start && HasToChooseStart:
+                scheduler.Record(new SchedulerEvent.StartChosen(Now, name, stored.Name));
+                Load();
                 break;
             case BlobProtocol.Missing missing when missing.Name == _start:
                 Fail(FaultNumber.BlobDamaged, "the model to start from is missing or damaged.");
                 break;
             case BlobProtocol.Failed failed when failed.Name == _start:
-                TryAgain($"The model to start from could not be read: {failed.Reason}");
+                TryAgain($"The model to start from could not be read or kept: {failed.Reason}");
                 break;
         }
     }
@@ -483,10 +489,10 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         _phase = Phase.Loading;
         _start = null;
-        if (Plan.StartFrom is { } earlier)
-            _reader = scheduler.ReadRoundsFor(this, earlier);
-        else if (Plan.Start is { } given)
-            LoadWeights(given);
+        if (HasToChooseStart)
+            _reader = scheduler.ReadRoundsFor(this, Plan.StartFrom!);
+        else if ((Job.Start ?? Plan.Start) is { } start)
+            LoadWeights(start);
         else
             Start(GlobalModel.None);
     }
@@ -508,10 +514,20 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         Effects.Send(Peer.Blobs, new BlobProtocol.Get(weights));
     }
 
+    // The earlier job can be submitted again, and then replaces its model. So this job keeps its own copy.
+    private void StartOrKeep(GlobalModel weights)
+    {
+        if (!HasToChooseStart)
+        {
+            Start(weights);
+            return;
+        }
+        _start = weights.Hash;
+        scheduler.KeepStart(new Scheduling.KeepStart(weights.Hash, weights.ToBytes()), Peer.Self);
+    }
+
     private void Start(GlobalModel initial)
     {
-        if (Plan.StartFrom is not null && Job.Start is null)
-            scheduler.Record(new SchedulerEvent.StartChosen(Now, name, initial.Hash));
         var plan = Plan with { Start = Job.Start ?? Plan.Start };
         _phase = Phase.Running;
         Effects.Send(Coordinator, new JobProtocol.StartJob(plan, PlanHash.Of(plan), Hospitals.Members, initial)

@@ -83,7 +83,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
                 foreach (var launcher in _launchers.Values.ToArray())
                     launcher.OnSurvivorsRemembered(answer);
                 break;
-            case BlobProtocol.Found or BlobProtocol.Missing or BlobProtocol.Failed:
+            case BlobProtocol.Found or BlobProtocol.Stored or BlobProtocol.Missing or BlobProtocol.Failed:
                 foreach (var launcher in _launchers.Values.ToArray())
                     launcher.OnBlob(input);
                 break;
@@ -113,9 +113,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
                 Submit(submit, sender);
                 break;
             case Scheduling.KeepStart keep:
-                _uploaded.Add(keep.Name);
-                var put = new BlobProtocol.Put(keep.Name, keep.Weights) { Models = ListNeededStarts() };
-                Effects.Forward(Peer.Blobs, put, sender);
+                KeepStart(keep, sender);
                 break;
             case Scheduling.Abort abort:
                 Abort(abort, sender);
@@ -372,6 +370,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
         foreach (var child in _byChild.Where(pair => pair.Value == launcher).ToArray())
             _byChild.Remove(child.Key);
         hub.Models.Forget(ended.Job);
+        _uploaded.Remove(State.Find(ended.Job)!.Start.GetValueOrDefault());
         PruneStarts();
         LogEnd(ended);
         if (_launchers.Count == 0)
@@ -401,10 +400,17 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
         _awaitingEnd.Clear();
     }
 
+    internal void KeepStart(Scheduling.KeepStart keep, Peer asker)
+    {
+        _uploaded.Add(keep.Name);
+        var put = new BlobProtocol.Put(keep.Name, keep.Weights) { Models = ListNeededStarts() };
+        Effects.Forward(Peer.Blobs, put, asker);
+    }
+
     // A job that has failed or was aborted can be submitted again. It then reads its start weights again.
     private BlobProtocol.ModelsOf ListNeededStarts()
     {
-        var named = State.Jobs.Where(job => job.Stage != JobStage.Done).Select(job => job.GivenStart);
+        var named = State.Jobs.Where(job => job.Stage != JobStage.Done).Select(job => job.Start ?? job.GivenStart);
         return new BlobProtocol.ModelsOf("starts", [.. named.OfType<Digest>(), .. _uploaded]);
     }
 

@@ -222,6 +222,9 @@ public sealed class SupervisorMachine : StateMachine
         Effects.Repeat(new Look(), LookInterval);
         if (IsSecure && _hub.Identity is { Roster: var roster } && !HospitalSet.IsSubset(_state.Cohort, roster.Hospitals))
             EndForNewMembers();
+        // The thresholds of a sum that needs all its hospitals follow from their number.
+        else if (Plan.Cohort.Require.SequenceEqual(order.Cohort) && !_state.Cohort.SequenceEqual(order.Cohort))
+            Abort(FaultNumber.MembersChanged, "The hub restarted, and now invites other hospitals. The round begins again.");
         else
             Continue();
     }

@@ -76,7 +76,7 @@ public sealed class FaultSimulatorTests
         Assert.That(run.Invariants.Ends[Scenario.Refused].Number, Is.EqualTo(FaultNumber.RoundsAbovePolicy));
         Assert.That(run.Hospitals.Values.Select(hospital => hospital.Ledger.Ledger.Spent.Epsilon), Is.All.Zero);
         Assert.That(run.Invariants.Failures, Has.Count.EqualTo(1));
-        Assert.That(run.HubWarnings, Has.One.Contains("FA-6015").And.Count.EqualTo(1));
+        Assert.That(run.HubWarnings.Single(), Does.Contain("FA-6015"));
     }
 
     [Test]
