@@ -1,6 +1,9 @@
 using Akka.Actor;
+using Akka.Event;
 using FedActors.Actors.Storage;
 using FedActors.Core.Hospital;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
 using FedActors.Core.Machines;
 using FedActors.Core.Rounds;
 
@@ -13,6 +16,7 @@ namespace FedActors.Actors;
 public sealed class HospitalAgent : JournalingActor
 {
     private readonly HospitalSite _site;
+    private Digest? _declined;                                                  // the plan in the data officer's file
 
     /// <param name="journalPlugin">The journal for the agent's events; empty for the configured one. Only that one has
     /// snapshots.</param>
@@ -56,12 +60,31 @@ public sealed class HospitalAgent : JournalingActor
             case HospitalMachine.DeleteMasked delete:
                 _site.Security?.Spool.Remove(delete.Session);
                 break;
+            case HospitalMachine.KeepForApproval keep:
+                WriteDeclined(keep.Offer);
+                break;
             case HospitalMachine.DeleteClearMark:
                 File.Delete(_site.ClearMark!);
                 break;
             default:
                 base.CarryOut(effect);
                 break;
+        }
+    }
+
+    private void WriteDeclined(RoundProtocol.RoundOffered offer)
+    {
+        if (_site.DeclinedPlan is not { } file || _declined == offer.PlanHash && File.Exists(file))
+            return;
+        try
+        {
+            File.WriteAllLines(file, PlanFields.Lines(offer.Plan).Prepend($"plan hash {offer.PlanHash}"));
+            _declined = offer.PlanHash;
+            Log.Info("The data officer can read the plan of job {Job} in {File}", offer.Id.Job, file);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            Log.Warning("The declined plan cannot be written: {Reason}", e.Message);
         }
     }
 }

@@ -89,7 +89,8 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
                 away.Code, PersistenceId, reason.Message);
         else
             Log.Error("{Number}: the journal of {Id} cannot be read from event {Event} on: {Reason}",
-                FaultNumber.JournalFailed.Code(), PersistenceId, FindFailedEvent(LastSequenceNr, message), reason.Message);
+                FaultNumber.JournalFailed.Code(), PersistenceId, FindFailedEvent(LastSequenceNr, message),
+                reason.Message);
     }
 
     /// <summary>The sequence number of the event at which a recovery failed. Akka has already counted an event that

@@ -17,20 +17,16 @@ public sealed class TrainingWorker : ReceiveActor
     private static readonly TimeSpan ProgressEvery = TimeSpan.FromSeconds(30);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly HospitalSite _site;
     private readonly JobTrainer _trainer;
-    private Digest? _declined;                                                  // the plan in the data officer's file
 
     public TrainingWorker(HospitalSite site)
     {
-        _site = site;
         _trainer = new JobTrainer(site, line => MachineHost.Write(_log, line))
         {
             IsVerbose = _log.IsInfoEnabled,
             Watch = id => _log.IsInfoEnabled ? new ProgressLog(_log, site.Hospital, id) : null,
         };
         Receive<JobTrainer.Train>(task => Answer(_trainer.RunAsync(task)));
-        Receive<JobTrainer.KeepForApproval>(task => WriteDeclined(task.Offer));
         Receive<JobTrainer.Close>(_ => Context.Stop(Self));
     }
 
@@ -72,22 +68,6 @@ public sealed class TrainingWorker : ReceiveActor
             Sender.Tell(work.Result);
         else
             RunTask(async () => Sender.Tell(await work));
-    }
-
-    private void WriteDeclined(RoundProtocol.RoundOffered offer)
-    {
-        if (_site.DeclinedPlan is not { } file || _declined == offer.PlanHash && File.Exists(file))
-            return;
-        try
-        {
-            File.WriteAllLines(file, PlanFields.Lines(offer.Plan).Prepend($"plan hash {offer.PlanHash}"));
-            _declined = offer.PlanHash;
-            _log.Info("The data officer can read the plan of job {Job} in {File}", offer.Id.Job, file);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            _log.Warning("The declined plan cannot be written: {Reason}", e.Message);
-        }
     }
 
     /// <summary>Tells the hospital's own log how far a long training is.</summary>

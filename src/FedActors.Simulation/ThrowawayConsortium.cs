@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
 using FedActors.Core.Hospital;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Configuration;
@@ -100,5 +101,6 @@ public sealed class DatabaseSnapshots(Config config) : SnapshotStore
     }
 
     // A method of its own, so that a node with a file never loads the library.
+    [SuppressMessage("Performance", "CA1859", Justification = "The type of the result would load the library.")]
     private DbConnection CreateServer() => new Npgsql.NpgsqlConnection(_connectionString);
 }

@@ -8,7 +8,6 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Provisioning;
-using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using Microsoft.AspNetCore.Builder;

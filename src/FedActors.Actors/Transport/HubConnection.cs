@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
-using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;

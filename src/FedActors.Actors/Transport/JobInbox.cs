@@ -106,7 +106,8 @@ internal sealed class JobInbox : ReceiveActor
                     BeginUpload(request, HospitalFiles.NameUpload(request), total, next.Conversation);
                     break;
                 // Connections repeat messages. The job may have continued since.
-                case RoundProtocol.JobClosed closed when _waiting.Count == 1 && _newestOffer?.IsBefore(closed.Id) != false:
+                case RoundProtocol.JobClosed closed
+                    when _waiting.Count == 1 && _newestOffer?.IsBefore(closed.Id) != false:
                     _agent.Tell(closed, RelayOf(next.Conversation));
                     _inbox.Tell(new Drained(_job, _letters));
                     break;

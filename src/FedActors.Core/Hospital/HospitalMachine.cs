@@ -10,7 +10,7 @@ namespace FedActors.Core.Hospital;
 
 /// <summary>
 /// One hospital. Each job has its own <see cref="Participation"/>. This machine owns what the jobs share: the journal
-/// with all signed survivor sets, the privacy budget that is kept for jobs about to begin, and the turns of programs.
+/// with all signed survivor sets, the privacy budget that is kept for jobs about to begin, and the trainers.
 /// Secrets are in memory only. After a restart, the hospital repeats what it stored, or drops out of the attempt.
 /// </summary>
 public sealed class HospitalMachine : StateMachine
@@ -35,6 +35,10 @@ public sealed class HospitalMachine : StateMachine
     /// <summary>Deletes a masked vector from the spool.</summary>
     public sealed record DeleteMasked(Digest Session) : Effect;
 
+    /// <summary>Writes a declined plan into a file. The hub completes some plans, so the data officer cannot get their
+    /// hashes from a job file.</summary>
+    public sealed record KeepForApproval(RoundProtocol.RoundOffered Offer) : Effect;
+
     /// <summary>The journal has the officer's order. Delete the file that gave it.</summary>
     public sealed record DeleteClearMark : Effect;
 
@@ -49,13 +53,12 @@ public sealed class HospitalMachine : StateMachine
     private readonly HospitalSite _site;
     private readonly OrderedDictionary<string, Participation> _jobs = [];
     private Peer.Child? _masker;
-    private long _trainers;
 
     public HospitalMachine(HospitalSite site, ModelCaches models)
     {
         _site = site;
         Models = models;
-        Programs = new ProgramQueue(site.Hospital, site.ProgramsAtOnce, Effects);
+        Trainers = new Trainers(site.Hospital, site.ProgramsAtOnce, Effects);
     }
 
     /// <summary>The site with the current list of members.</summary>
@@ -65,7 +68,7 @@ public sealed class HospitalMachine : StateMachine
 
     internal ModelCaches Models { get; }
 
-    internal ProgramQueue Programs { get; }
+    internal Trainers Trainers { get; }
 
     /// <summary>The state of the journal. Every session checks its survivor set against this one copy.</summary>
     internal MaskingLedger Ledger { get; private set; } = MaskingLedger.Empty;
@@ -100,11 +103,14 @@ public sealed class HospitalMachine : StateMachine
                 OnSessionMessage(message, sender);
                 break;
             case JobTrainer.Result result:
-                Programs.Release(result.Offer);
                 _jobs.GetValueOrDefault(result.Offer.Id.Job)?.OnTrained(result);
+                Trainers.OnAnswered(result);
                 break;
-            case ProgramQueue.ReminderDue due:
-                Programs.Remind(due.Job);
+            case Trainers.ReminderDue due:
+                Trainers.Remind(due.Job);
+                break;
+            case Signal.ChildStopped:
+                Trainers.OnStopped(sender);
                 break;
             case MaskingTask.NotStored notStored:
                 Abandon(notStored.Reason);
@@ -244,7 +250,7 @@ public sealed class HospitalMachine : StateMachine
         // The trainer reports what the ledger itself refuses.
         if (ledger.Charge(request, limit, Now) is LedgerDecision.Refused)
             return false;
-        foreach (var other in others)
+        foreach (var other in others.Where(other => !ledger.HasCharged(other)).ToArray())
             ledger = (ledger.Charge(other, limit, Now) as LedgerDecision.Accepted)?.Next ?? ledger;
         return ledger.Charge(request, limit, Now) is LedgerDecision.Refused;
     }
@@ -265,13 +271,6 @@ public sealed class HospitalMachine : StateMachine
         Effects.Add(new DeleteMasked(session));
     }
 
-    internal Peer.Child StartNewTrainer()
-    {
-        var trainer = new Peer.Child($"trainer-{++_trainers}");
-        Effects.Add(new StartTrainer(trainer));
-        return trainer;
-    }
-
     internal void Compute(MaskingTask task)
     {
         if (_masker is null)
@@ -280,5 +279,6 @@ public sealed class HospitalMachine : StateMachine
     }
 
     internal void LogUnexpected(string place) => Effects.Error(
-        "{Number}: an unexpected error stopped a step at {Hospital}: {Reason}", FaultNumber.Unexpected.Code(), Id, place);
+        "{Number}: an unexpected error stopped a step at {Hospital}: {Reason}",
+        FaultNumber.Unexpected.Code(), Id, place);
 }

@@ -23,10 +23,6 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     /// <param name="Stop">Cancelled once nobody needs the update any more.</param>
     public sealed record Train(RoundProtocol.RoundOffered Offer, RoundTask Round, CancellationToken Stop);
 
-    /// <summary>Machine → trainer. Write the declined plan into a file. The hub completes some plans, so the data
-    /// officer cannot get their hashes from a job file. Not answered.</summary>
-    public sealed record KeepForApproval(RoundProtocol.RoundOffered Offer);
-
     /// <summary>Machine → trainer. Free the job's patients and stop. Not answered.</summary>
     public sealed record Close;
 
@@ -247,8 +243,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     private void LogCharge(RoundProtocol.RoundOffered offer, PrivacyLedger ledger)
     {
         var (limit, grant) = (site.Privacy!.Policy.Lifetime, ledger.Grants.Last(grant => grant.Job == offer.Id.Job));
-        Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. {Left} of {Releases} rounds of this job are "
-            + "left. All jobs together have spent epsilon {Spent} of {Limit}",
+        Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. {Left} of {Releases} rounds of this "
+            + "job are left. All jobs together have spent epsilon {Spent} of {Limit}",
             site.Hospital, offer.Id, grant.Left, grant.Terms.Releases, NumberText.Above(ledger.Spent.Epsilon, 4),
             NumberText.Of(limit.Epsilon, 4));
         if (offer.Plan.Privacy.Declared)

@@ -108,7 +108,8 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
         _startCheck = null;
         if (verdict is not { IsRight: true })
             Decline(request, "The first model is not the one that the plan names.");
-        else if (request.Offer.Plan.Start is { } named && !verdict.IsAllowed && !Chain.Supports(ModelClaim.OfStart(named)))
+        else if (request.Offer.Plan.Start is { } named && !verdict.IsAllowed
+            && !Chain.Supports(ModelClaim.OfStart(named)))
             AskOthers(request, ModelClaim.OfStart(named));
         else
             Trust(request);
@@ -120,7 +121,8 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
         var (training, round) = (task.Fold.Before.Training, task.Id.Round + 1);
         if (next is { } known)
         {
-            hospital.Record(new MaskingEvent.ModelKnown(training, round, known.State, known.Parameters, IsComputed: true));
+            hospital.Record(
+                new MaskingEvent.ModelKnown(training, round, known.State, known.Parameters, IsComputed: true));
             Cache.Trust(new ModelClaim(training, round, known.State));
         }
         hospital.Effects.Send(_aggregator, new RoundProtocol.SumApplied(task.Id, hospital.Id));
@@ -136,7 +138,8 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
     {
         var claim = request.Claim;
         _pending = null;
-        hospital.Record(new MaskingEvent.ModelKnown(claim.Training, claim.Round, claim.Model, default, IsComputed: false));
+        hospital.Record(
+            new MaskingEvent.ModelKnown(claim.Training, claim.Round, claim.Model, default, IsComputed: false));
         Cache.Trust(claim);
         job.Accept(request);
     }

@@ -32,7 +32,6 @@ internal sealed class Participation : IDisposable
     private Request? _request;                                                  // the last one that was trained for
     private Request? _question;                                                 // the trainer checks it now
     private RoundProtocol.Declined? _declined;
-    private Peer.Child? _trainer;
     private CancellationTokenSource _training = new();
     private byte[] _plain = [];                                                 // the encoded update of a plain sum
     private Digest _plainHash;
@@ -62,13 +61,12 @@ internal sealed class Participation : IDisposable
             var silence = _hospital.Now - LastHeard - LongestSilence;
             if (_state.Phase is ParticipationPhase.Idle or ParticipationPhase.Declined)
                 return silence > TimeSpan.Zero;
-            return silence - RoundProtocol.LongestQueue > _request!.Offer.Plan.Cohort.Deadline;
+            // The hub may begin the deadline anew until it has passed once, and for the longest queue after that.
+            return (silence - RoundProtocol.LongestQueue) / 2 > _request!.Offer.Plan.Cohort.Deadline;
         }
     }
 
     private ReactionBuilder Effects => _hospital.Effects;
-
-    private Peer.Child Trainer => _trainer ??= _hospital.StartNewTrainer();
 
     /// <summary>Whether the messages of a secure session belong to this job.</summary>
     /// <param name="spec">The session's round, if the message names it.</param>
@@ -136,7 +134,7 @@ internal sealed class Participation : IDisposable
         if (request.Offer.AsksOnly)
         {
             _question = request;
-            Effects.Send(Trainer, new JobTrainer.Train(request.Offer, request.Round, CancellationToken.None));
+            _hospital.Trainers.Add(new JobTrainer.Train(request.Offer, request.Round, default), request.Sender);
             return;
         }
         if (request.IsSecure)
@@ -144,11 +142,7 @@ internal sealed class Participation : IDisposable
         _state = _state.Begin(request.Offer.Id);
         _request = request;
         _declined = null;
-        var task = new JobTrainer.Train(request.Offer, request.Round, _training.Token);
-        if (request.Offer.Plan.Model.Kind == ModelKind.External)
-            _hospital.Programs.Add(task, Trainer, request.Sender);
-        else
-            Effects.Send(Trainer, task);
+        _hospital.Trainers.Add(new JobTrainer.Train(request.Offer, request.Round, _training.Token), request.Sender);
     }
 
     public void OnTrained(JobTrainer.Result result)
@@ -203,7 +197,7 @@ internal sealed class Participation : IDisposable
     {
         EndAttempt();
         _secure.ForgetAll();
-        Effects.Send(_trainer ?? Peer.Nobody, new JobTrainer.Close());
+        _hospital.Trainers.Close(Name);
         while (_deferred.TryDequeue(out var next))
         {
             // These belong to the job's next start, or somebody waits for their answer.
@@ -241,7 +235,7 @@ internal sealed class Participation : IDisposable
                 break;
             case OfferAnswer.Decline decline:
                 if (decline.Number == FaultNumber.JobNotAllowed)
-                    Effects.Send(Trainer, new JobTrainer.KeepForApproval(offer));
+                    Effects.Add(new HospitalMachine.KeepForApproval(offer));
                 Decline(offer, sender, decline);
                 break;
             case OfferAnswer.Known:
@@ -249,7 +243,8 @@ internal sealed class Participation : IDisposable
                 break;
             case OfferAnswer.Behind behind:
                 Effects.Warn("{Hospital} leaves {RoundId} out: {Reason}", _hospital.Id, offer.Id, behind.Reason);
-                Effects.Send(sender, new RoundProtocol.Declined(offer.Id, _hospital.Id, DropReason.Ahead, behind.Reason));
+                var ahead = new RoundProtocol.Declined(offer.Id, _hospital.Id, DropReason.Ahead, behind.Reason);
+                Effects.Send(sender, ahead);
                 break;
             case OfferAnswer.NotInvited other:
                 Effects.Warn("{Hospital} does not answer an offer: {Reason}", _hospital.Id, other.Reason);
@@ -284,7 +279,7 @@ internal sealed class Participation : IDisposable
         }
         _request = _request! with { Sender = sender };
         if (_state.Phase == ParticipationPhase.Training)
-            _hospital.Programs.Remind(Name, sender);
+            _hospital.Trainers.Remind(Name, sender);
         else if (HasOtherMembers(offer, _request.Site))
             DeclineOtherMembers(offer, sender);
         else
@@ -435,9 +430,9 @@ internal sealed class Participation : IDisposable
     // Ends the attempt: its checks, training, update and session. The hospital joins no session until it trains again.
     private void EndAttempt()
     {
+        _hospital.Trainers.Cancel(Name);
         if (_state.Phase == ParticipationPhase.Training)
         {
-            _hospital.Programs.Cancel(Name);
             _training.Cancel();
             _training = new CancellationTokenSource();
         }

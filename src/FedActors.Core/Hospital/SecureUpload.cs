@@ -91,7 +91,7 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
                 break;
             case Result result when masking.Receive(result) is MaskingDecision.Accepted:
                 var spec = masking.Spec!;
-                LastSum = new SessionResult(spec.Training, spec.Round, spec.Attempt, result.Sum, result.Hospitals.Length);
+                LastSum = new(spec.Training, spec.Round, spec.Attempt, result.Sum, result.Hospitals.Length);
                 break;
             case Abort abort:
                 masking.Receive(abort);
@@ -188,8 +188,8 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
         }
         _masking?.Dispose();
         _masking = masking ?? new HospitalMasking(
-            hospital.Id, security.Key, security.Roster, security.Policy, security.Random, _ledgerAtOffer,
-            security.Agreements);
+            hospital.Id, security.Key, security.Roster, security.Policy, security.Random,
+            hospital.Ledger.WithWitnessOf(_ledgerAtOffer), security.Agreements);
         Session = message.Session;
         return true;
     }
@@ -221,7 +221,8 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
         var head = _request.HasNoise ? hospital.SignLedgerHead() : null;
         if (masking.Phase == MaskingPhase.Idle)
             _advertisedHead = head?.Head;
-        var view = new LocalView(round.State.Hash, PlanHash.Of(round.Step.Plan), isAfterLastSum ? LastSum!.Hash : null, head);
+        Digest? previousSum = isAfterLastSum ? LastSum!.Hash : null;
+        var view = new LocalView(round.State.Hash, PlanHash.Of(round.Step.Plan), previousSum, head);
         Send(masking.Receive(open, view));
     }
 

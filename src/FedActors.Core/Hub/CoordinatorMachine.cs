@@ -305,7 +305,8 @@ public sealed class CoordinatorMachine : StateMachine
         OpenNext();
     }
 
-    private RoundRecord DescribeRound(RoundTask round, SupervisionProtocol.RoundEnded ended, State next, Metrics? metrics)
+    private RoundRecord DescribeRound(
+        RoundTask round, SupervisionProtocol.RoundEnded ended, State next, Metrics? metrics)
     {
         var bytesDown = (long)next.Weights.Bytes * (ended.Survivors.Length + ended.Dropped.Length);
         return new RoundRecord(
@@ -335,11 +336,8 @@ public sealed class CoordinatorMachine : StateMachine
             failed = failed with { Number = FaultNumber.MembersChanged };
         RecordFailure(failed);
         var end = JobEnd.After(plan, _state.Roster.Length, failed, _state.AttemptsSince(_job!.SubmittedAt));
-        Effects.Send(_submitter, new JobProtocol.AttemptReported(failed.Id, failed.Number, failed.Reason, failed.Dropped)
-        {
-            Ledgers = failed.Ledgers,
-            EndsJob = end is not null,
-        });
+        var report = new JobProtocol.AttemptReported(failed.Id, failed.Number, failed.Reason, failed.Dropped);
+        Effects.Send(_submitter, report with { Ledgers = failed.Ledgers, EndsJob = end is not null });
         if (_job.AbortReason is { } reason)
             Fail(FaultNumber.JobAborted, reason);
         else if (end is not null)

@@ -47,7 +47,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private Fit? _fit;
     private bool? _isExact;
     private ImmutableArray<HospitalId>? _required = isNew ? [] : null;          // null: only the coordinator knows
-    private Delay? _delay;
+    private string? _delay;                                                     // why the job waits
+    private DateTimeOffset? _blockedSince;                                      // for lack of hospitals
     private DateTimeOffset _restUntil;
     private TimeSpan _pause = FirstPause;
     private JobProgress? _progress;
@@ -84,7 +85,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         var job = view.Job;
         if (job.Reason.Length == 0)
-            job = job with { Reason = IsActive ? _leftOut : _delay?.Reason ?? "" };
+            job = job with { Reason = IsActive ? _leftOut : _delay ?? "" };
         var stage = IsActive ? JobStage.Running : job.Stage;
         return view with { Job = job, Stage = job.IsPaused ? JobStage.Paused : stage, Progress = _progress };
     }
@@ -109,9 +110,11 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         }
         if (Job.IsPaused || _awaited.Count > 0 || !EndUnlessFit())
             return null;
+        var obstacle = Invite() as Invitation.Blocked;
+        _blockedSince = obstacle is null ? null : _blockedSince ?? Now;
         if (HasToChooseStart && scheduler.State.Find(Plan.StartFrom!) is { Stage: JobStage.Waiting })
             Wait($"It starts from the model of job {Plan.StartFrom}, which has not ended yet.");
-        else if (Invite() is Invitation.Blocked obstacle)
+        else if (obstacle is not null)
             WaitFor(obstacle);
         else if (isHubFull)
             Wait($"{SchedulerMachine.MostRunning} jobs are running. This job begins when one of them ends or pauses.");
@@ -139,6 +142,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     /// <summary>An operator has aborted or paused the job. Only the coordinator can close an open round.</summary>
     public void Interrupt(string reason)
     {
+        _blockedSince = null;
         if (_phase == Phase.Running)
         {
             Effects.Send(Coordinator, new JobProtocol.AbortJob(name, reason));
@@ -371,7 +375,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private void WaitFor(Invitation.Blocked obstacle)
     {
         Wait(obstacle.Reason);
-        if (IsExact && Now - _delay!.Since > Plan.Cohort.Patience)
+        if (IsExact && Now - _blockedSince > Plan.Cohort.Patience)
             Fail(new Fault(obstacle.Number, obstacle.Reason, "job.cohort.patience", JobEnd.Again));
         else if (obstacle.Number == FaultNumber.SameHospitalsOnly && Now - _askedAt > AskAgainAfter)
             AskForSurvivors();
@@ -382,7 +386,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         if (_delay is null)
             Effects.Info("Job {Job} waits: {Reason}", name, reason);
-        _delay = new Delay(_delay?.Since ?? Now, reason);
+        _delay = reason;
         _phase = Phase.Idle;
     }
 
@@ -390,7 +394,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         Effects.Warn("Job {Job} pauses for {Pause}: {Reason}", name, _pause, reason);
         Rest();
-        _delay = new Delay(_delay?.Since ?? Now, reason);
+        _delay = reason;
         _phase = Phase.Idle;
     }
 
@@ -566,7 +570,4 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     /// <summary>These members can carry out this plan.</summary>
     private sealed record Fit(JobPlan Plan, ImmutableArray<HospitalId> Members);
-
-    /// <summary>Since when the job has waited, and why it waits now.</summary>
-    private sealed record Delay(DateTimeOffset Since, string Reason);
 }

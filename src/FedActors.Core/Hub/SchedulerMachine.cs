@@ -239,7 +239,8 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
 
     private void Pause(Scheduling.Pause pause, Peer sender)
     {
-        if (!TryChange(State.DecidePause(pause.Job, pause.Reason, Now), pause.Job, "There is nothing to pause.", sender))
+        var decision = State.DecidePause(pause.Job, pause.Reason, Now);
+        if (!TryChange(decision, pause.Job, "There is nothing to pause.", sender))
             return;
         Effects.Warn("Job {Job} is paused until it is resumed: {Reason}", pause.Job, pause.Reason);
         _launchers[pause.Job].Interrupt(pause.Reason);

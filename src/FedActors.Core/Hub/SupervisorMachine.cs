@@ -33,6 +33,7 @@ public sealed class SupervisorMachine : StateMachine
     private readonly ModelProofs _proofs;
     private readonly AttemptAggregator _aggregator;
     private readonly HashSet<HospitalId> _applied = [];                         // know the next model
+    private readonly HashSet<HospitalId> _queued = [];                          // the log has named them
     private RoundState _state;
     private SupervisionProtocol.OpenRound? _order;
     private ImmutableSortedSet<HospitalId>? _ready;                             // null unless hospitals are being asked
@@ -145,7 +146,9 @@ public sealed class SupervisorMachine : StateMachine
             case RoundProtocol.Declined declined when _state.CanDrop(declined.Hospital):
                 Drop(declined.Hospital, declined.Reason, declined.Detail, declined.Number);
                 break;
-            case RoundProtocol.Queued queued when IsTraining(queued.Hospital) && _state.CanDrop(queued.Hospital):
+            case RoundProtocol.Queued queued when MayBeQueued(queued.Hospital):
+                if (_queued.Add(queued.Hospital))
+                    Effects.Info("Round {RoundId} waits for a program's turn at {Hospital}", _id, queued.Hospital);
                 _deadline.Postpone(Now);
                 break;
             case RoundProtocol.UpdateReady ready when IsTraining(ready.Hospital):
@@ -203,6 +206,9 @@ public sealed class SupervisorMachine : StateMachine
     private bool IsTraining(HospitalId hospital) =>
         Phase == RoundPhase.Training && _ready is null && HospitalSet.Holds(_state.Cohort, hospital);
 
+    private bool MayBeQueued(HospitalId hospital) => IsTraining(hospital) && Plan.Model.Kind == ModelKind.External
+        && _state.CanDrop(hospital) && !_trained.Contains(hospital);
+
     // Hospitals ask about this round's model, or about the start that the plan names.
     private bool IsAboutThisRound(ModelClaim claim) =>
         claim == new ModelClaim(RoundCode.TrainingOf(_state.PlanHash), _id.Round, StateHash)
@@ -220,11 +226,11 @@ public sealed class SupervisorMachine : StateMachine
         }
         TryRecord(decision);
         Effects.Repeat(new Look(), LookInterval);
-        if (IsSecure && _hub.Identity is { Roster: var roster } && !HospitalSet.IsSubset(_state.Cohort, roster.Hospitals))
+        if (IsSecure && _hub.Identity?.Roster.Hospitals is { } members && !HospitalSet.IsSubset(_state.Cohort, members))
             EndForNewMembers();
         // The thresholds of a sum that needs all its hospitals follow from their number.
         else if (Plan.Cohort.Require.SequenceEqual(order.Cohort) && !_state.Cohort.SequenceEqual(order.Cohort))
-            Abort(FaultNumber.MembersChanged, "The hub restarted, and now invites other hospitals. The round begins again.");
+            Abort(FaultNumber.MembersChanged, "The hub now invites other hospitals. The round begins again.");
         else
             Continue();
     }
@@ -310,11 +316,8 @@ public sealed class SupervisorMachine : StateMachine
             return;
         }
         _aggregator.StartPlain(Plan);
-        Effects.Send(_aggregator.Peer, new SupervisionProtocol.BeginCollecting(_id, Code, CreateOffer(), _order!.LastIncluded)
-        {
-            Robust = Plan.Training.Robust,
-            Skipped = [.. _state.Dropped.Keys],
-        });
+        var task = new SupervisionProtocol.BeginCollecting(_id, Code, CreateOffer(), _order!.LastIncluded);
+        Effects.Send(_aggregator.Peer, task with { Robust = Plan.Training.Robust, Skipped = [.. _state.Dropped.Keys] });
     }
 
     private void ContinueIfSettled()

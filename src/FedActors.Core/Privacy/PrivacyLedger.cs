@@ -173,6 +173,11 @@ public sealed class PrivacyLedger
             new LedgerEvent.Charged(now, Head.Sequence + 1, request.Round, request.Attempt));
     }
 
+    /// <summary>Whether the job's last charge was for this attempt.</summary>
+    public bool HasCharged(ChargeRequest request) =>
+        _newest.TryGetValue((request.Job, request.PlanHash), out var newest)
+        && (_grants[newest].Round, _grants[newest].Attempt) == (request.Round, request.Attempt);
+
     /// <summary>Checks a head that a witness has and that this hospital once signed.</summary>
     /// <param name="own">Hash of this ledger's record with the same number, or null if there is none.</param>
     public LedgerDecision Witness(LedgerHead witnessed, Digest? own, DateTimeOffset now) =>

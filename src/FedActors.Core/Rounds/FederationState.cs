@@ -60,8 +60,11 @@ public sealed record FederationState
     /// attempt does not count if the journal failed, an operator ended it, or the list of members changed.
     /// </summary>
     public int AttemptsSince(DateTimeOffset submitted) => Failures.Count(failure =>
-        failure.Id.Round == Next.Round && failure.At >= submitted && failure.Number is not
-            (FaultNumber.JournalFailed or FaultNumber.JobAborted or FaultNumber.MembersChanged));
+        failure.Id.Round == Next.Round && failure.At >= submitted && !IsInterruption(failure.Number));
+
+    /// <summary>Whether the fault only interrupts a job. Only the hub itself can report such a fault.</summary>
+    public static bool IsInterruption(FaultNumber number) =>
+        number is FaultNumber.JournalFailed or FaultNumber.JobAborted or FaultNumber.MembersChanged;
 
     /// <summary>
     /// Whether an attempt failed because a hospital has another kit. This excuses each hospital once in a round.

@@ -84,7 +84,8 @@ public sealed record HospitalRound(
     /// <summary>What a round with noise asks of the ledger.</summary>
     /// <param name="offer">As <see cref="RoundTask.Restate"/> returns it.</param>
     public static ChargeRequest Price(RoundProtocol.RoundOffered offer) => new(
-        offer.Id.Job, offer.PlanHash, offer.Id.Round, offer.Id.Attempt, JobPrivacy.Terms(offer.Plan, offer.Cohort.Length));
+        offer.Id.Job, offer.PlanHash, offer.Id.Round, offer.Id.Attempt,
+        JobPrivacy.Terms(offer.Plan, offer.Cohort.Length));
 
     /// <summary>Why a trainer cannot keep a job's promise of privacy; null if it can.</summary>
     public static Fault? Misfit(ITrainer trainer, JobPlan plan) =>

@@ -59,7 +59,9 @@ public static class JobEnd
                 + "hospitals. If a limit is the cause, ask for less in the job."
             : $"{Again} A corrected job file needs another job.name. To go without a hospital, suspend it and submit "
                 + "the job under another name.";
-        return new Fault(first.Number ?? failed.Number,
+        // A hospital chooses its number. It must not make the hub start the job again and again.
+        var number = first.Number is { } told && !FederationState.IsInterruption(told) ? told : failed.Number;
+        return new Fault(number,
             $"{round} too few hospitals are left, since {Names(refused)} refused. {first.Detail}", "", fix);
     }
 

@@ -40,6 +40,9 @@ public sealed record MaskingLedger
     /// <param name="training">The training run, as in <see cref="RoundSpec.Training"/>.</param>
     public (long Round, int Attempt) LastOf(Digest training) => Last.GetValueOrDefault(training);
 
+    /// <summary>This ledger with the heads of privacy ledgers that an earlier one knew.</summary>
+    public MaskingLedger WithWitnessOf(MaskingLedger earlier) => this with { Witness = earlier.Witness };
+
     /// <summary>Whether the attempt is newer than all attempts that this hospital masked for.</summary>
     public bool IsAhead(RoundSpec spec) => (spec.Round, spec.Attempt).CompareTo(LastOf(spec.Training)) > 0;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;

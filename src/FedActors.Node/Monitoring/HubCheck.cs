@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net.NetworkInformation;
 using Akka.Actor;
-using FedActors.Actors.Operations;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

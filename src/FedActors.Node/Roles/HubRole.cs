@@ -8,7 +8,6 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Provisioning;
-using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;

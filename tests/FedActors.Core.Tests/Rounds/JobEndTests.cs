@@ -33,6 +33,16 @@ public sealed class JobEndTests
     }
 
     [Test]
+    public void A_refusal_cannot_pose_as_an_interruption_that_the_hub_would_retry_for_ever(
+        [Values(FaultNumber.JobAborted, FaultNumber.JournalFailed)] FaultNumber claimed)
+    {
+        var failed = Failed(Hospitals, DropReason.PrivacyRefused);
+        failed = failed with { Dropped = [.. failed.Dropped.Select(drop => drop with { Number = claimed })] };
+
+        Assert.That(JobEnd.After(Plan, Hospitals, failed, attempts: 1)!.Number, Is.EqualTo(failed.Number));
+    }
+
+    [Test]
     public void A_hub_that_is_behind_too_many_hospitals_is_told_how_the_training_goes_on()
     {
         var fault = JobEnd.After(Plan, Hospitals, Failed(Hospitals, DropReason.Ahead), attempts: 1)!;
@@ -74,5 +84,8 @@ public sealed class JobEndTests
     private static SupervisionProtocol.RoundFailed Failed(int dropped, DropReason reason) => new(
         new RoundId("job", 7, 1), FaultNumber.TooFewHospitals, "Too few.",
         [.. Enumerable.Range(0, dropped).Select(i =>
-            new Dropout(new HospitalId($"h{i}"), RoundPhase.Training, reason, "FA-6010: no budget."))]);
+            new Dropout(new HospitalId($"h{i}"), RoundPhase.Training, reason, "FA-6010: no budget.")
+            {
+                Number = FaultNumber.BudgetExhausted,
+            })]);
 }

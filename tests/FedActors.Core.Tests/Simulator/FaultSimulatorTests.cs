@@ -76,7 +76,7 @@ public sealed class FaultSimulatorTests
         Assert.That(run.Invariants.Ends[Scenario.Refused].Number, Is.EqualTo(FaultNumber.RoundsAbovePolicy));
         Assert.That(run.Hospitals.Values.Select(hospital => hospital.Ledger.Ledger.Spent.Epsilon), Is.All.Zero);
         Assert.That(run.Invariants.Failures, Has.Count.EqualTo(1));
-        Assert.That(run.HubWarnings.Single(), Does.Contain("FA-6015"));
+        Assert.That(run.HubWarnings, Has.One.Contains("FA-6015"));
     }
 
     [Test]
@@ -103,6 +103,22 @@ public sealed class FaultSimulatorTests
         var winner = run.Invariants.Ends.Values.Single(end => end.Stage == JobStage.Done).Job;
         var grants = run.Hospitals.Values.SelectMany(hospital => hospital.Ledger.Ledger.Grants);
         Assert.That(grants.Select(grant => grant.Job), Is.All.EqualTo(winner));
+    }
+
+    [Test]
+    public void A_job_that_has_paid_for_its_last_round_keeps_no_budget_from_another_job()
+    {
+        var first = Scenario.Noisy("first", secure: true, rounds: 1);
+        first = first with { Privacy = first.Privacy with { Spare = 0 } };
+
+        var run = Run(1, Calm with
+        {
+            Jobs = [first, Scenario.Noisy("second", secure: true)],
+            Budget = new PrivacyBudget(4.5, 1e-3),
+            LongestWork = job => job.Name == "first" ? 9 : 1,
+        });
+
+        Assert.That(run.Invariants.Failures, Is.Empty);
     }
 
     [Test]

@@ -77,7 +77,7 @@ internal sealed class HospitalNode : Node
             case HospitalMachine.DeleteMasked delete:
                 _site.Security!.Spool.Remove(delete.Session);
                 break;
-            case not HospitalMachine.DeleteClearMark:
+            case not (HospitalMachine.DeleteClearMark or HospitalMachine.KeepForApproval):
                 throw new InvalidOperationException($"The simulated hospital cannot carry out {effect}.");
         }
     }

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;

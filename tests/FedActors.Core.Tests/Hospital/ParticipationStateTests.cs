@@ -7,8 +7,9 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Tests.Rounds;
 
-namespace FedActors.Core.Tests.Rounds;
+namespace FedActors.Core.Tests.Hospital;
 
 public sealed class ParticipationStateTests
 {
