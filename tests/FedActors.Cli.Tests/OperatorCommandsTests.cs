@@ -3,7 +3,6 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations;
 using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
 using FedActors.Simulation.Rehearsals;

@@ -1,7 +1,5 @@
 using Akka.Actor;
-using FedActors.Actors.Operations;
 using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
 
 namespace FedActors.Hosting.Tests;
 

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Akka.Actor;
-using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Analyses;
 using FedActors.Analyses.Describe;

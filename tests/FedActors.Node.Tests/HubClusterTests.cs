@@ -4,7 +4,6 @@ using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
 using NUnit.Framework.Interfaces;
 
 namespace FedActors.Hosting.Tests;

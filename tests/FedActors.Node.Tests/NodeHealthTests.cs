@@ -8,7 +8,6 @@ using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
 using FedActors.Roles;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,11 +1,9 @@
 using System.Text;
 using Akka.Actor;
-using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
 using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Hosting.Tests;

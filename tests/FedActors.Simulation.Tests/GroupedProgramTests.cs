@@ -1,9 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
-using FedActors.Actors.Operations;
 using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
 
 namespace FedActors.Simulation.Tests;
 

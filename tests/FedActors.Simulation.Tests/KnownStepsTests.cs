@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Akka.Actor;
-using FedActors.Actors.Operations;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
 
 namespace FedActors.Simulation.Tests;

@@ -1,6 +1,5 @@
 using FedActors.Actors;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;

@@ -1,9 +1,7 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
-using FedActors.Actors.Operations;
 using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Simulation.Tests;

@@ -29,6 +29,7 @@ internal sealed class Participation : IDisposable
     private readonly HashSet<string> _logged = [];                              // later rounds do not repeat a line
     private ParticipationState _state;
     private RoundId? _newest;                                                   // also counts questions and refusals
+    private RoundId? _lastUpdate;
     private Request? _request;                                                  // the last one that was trained for
     private Request? _question;                                                 // the trainer checks it now
     private RoundProtocol.Declined? _declined;
@@ -111,6 +112,8 @@ internal sealed class Participation : IDisposable
                 break;
             // Connections repeat messages. The job may have continued since.
             case RoundProtocol.JobClosed closed when _newest?.IsBefore(closed.Id) != false:
+                Effects.Info("Job {Job} has ended or pauses. The last round for which {Hospital} made an update: {Round}",
+                    Name, _hospital.Id, _lastUpdate?.ToString() ?? "none since the job was offered");
                 _hospital.Leave(this);
                 break;
         }
@@ -346,6 +349,7 @@ internal sealed class Participation : IDisposable
     {
         Effects.Info("{Hospital} trained {RoundId}", _hospital.Id, request.Offer.Id);
         _state = _state.Ready();
+        _lastUpdate = request.Offer.Id;
         Reservation = null;
         if (request.IsSecure)
             _secure.Hold(update);
@@ -396,11 +400,18 @@ internal sealed class Participation : IDisposable
     {
         var plan = offer.Plan;
         if (_logged.Add("offered"))
-            Effects.Info("Job {Job} is offered to {Hospital}: {Model} by {Algorithm}, {Rounds} rounds, noise: {Noise}",
-                Name, _hospital.Id, EnumText.Of(plan.Model.Kind), EnumText.Of(plan.Training.Algorithm),
-                plan.Training.Rounds, EnumText.Of(plan.Privacy.Mode));
+            Effects.Info("Job {Job} is offered to {Hospital}: {Work}, noise: {Noise}",
+                Name, _hospital.Id, DescribeWork(plan), EnumText.Of(plan.Privacy.Mode));
         if (answer is OfferAnswer.Train && !offer.AsksOnly && _logged.Add("accepted"))
             Effects.Info("{Hospital} takes part in job {Job}", _hospital.Id, Name);
+    }
+
+    private static string DescribeWork(JobPlan plan)
+    {
+        if (plan.Model.Kind == ModelKind.None)
+            return "statistics";
+        var method = $"{EnumText.Of(plan.Model.Kind)} by {EnumText.Of(plan.Training.Algorithm)}";
+        return $"{method}, {(plan.IsExactFit ? "at most " : "")}{plan.Training.Rounds} rounds";
     }
 
     private void Decline(RoundProtocol.RoundOffered offer, Peer sender, OfferAnswer.Decline answer)

@@ -43,12 +43,17 @@ internal sealed class JobCatalog(JobReader read)
             throw new FaultException(faults);
         if (plan.StartFrom is not { } name || CanStartFrom(state.Find(name), plan))
             return plan;
-        var isOpen = state.Find(name) is { Prepared: null, Stage: JobStage.Waiting } && !plan.Model.IsDecided;
-        var what = isOpen
-            ? $"The inputs of job '{name}' are not decided yet. Submit this job when that one trains."
-            : $"This hub has no job '{name}' with the same inputs and layers to start from.";
+        var what = state.Find(name) switch
+        {
+            null => $"This hub has no job '{name}' to start from.",
+            { Prepared: null, Stage: JobStage.Waiting } when !plan.Model.IsDecided =>
+                $"The inputs of job '{name}' are not decided yet. Submit this job when that one trains.",
+            { Prepared: null } when !plan.Model.IsDecided => $"Job '{name}' has ended without a model.",
+            _ => $"The model of job '{name}' has other layers, other inputs or another scaling of them.",
+        };
         throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom, what, $"{submit.Where}: job.start-from",
-            "'fedactors job list' shows this hub's jobs."));
+            "'fedactors job list' shows this hub's jobs. Both jobs need the same model, target and inputs, with the "
+                + "same centres and scales."));
     }
 
     // Compares the two job files. If the new job needs statistics, the earlier job must already be prepared.

@@ -155,6 +155,16 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             DismissCoordinator();
     }
 
+    /// <summary>A job that waits for a final model must not start from an unfinished one unasked.</summary>
+    public void OnOtherEnded(SchedulerEvent.JobEnded other)
+    {
+        if (other.Stage == JobStage.Done || Job is not { Stage: JobStage.Waiting, Start: null })
+            return;
+        if (scheduler.Plans.Find(Job)?.StartFrom == other.Job)
+            Fail(new Fault(FaultNumber.NoModelToStartFrom, $"Job {other.Job} has ended before it was done.",
+                "job.start-from", "Submit this job again, if it shall start from the last model of that job."));
+    }
+
     // An absent hospital answers when it returns. Its answer then goes to the running job.
     public void OnSurvivorsRemembered(WitnessProtocol.SurvivorsRemembered answer)
     {

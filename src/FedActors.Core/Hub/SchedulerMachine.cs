@@ -122,7 +122,8 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
                 Pause(pause, sender);
                 break;
             case Scheduling.Resume resume:
-                if (TryChange(State.DecideResume(resume.Job, Now), resume.Job, "There is nothing to resume.", sender))
+                const string Fix = "There is nothing to resume. To continue a failed or aborted job, submit it again.";
+                if (TryChange(State.DecideResume(resume.Job, Now), resume.Job, Fix, sender))
                     Effects.Info("Job {Job} is resumed", resume.Job);
                 break;
             case Scheduling.Suspend suspend:
@@ -243,7 +244,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
         if (!TryChange(decision, pause.Job, "There is nothing to pause.", sender))
             return;
         Effects.Warn("Job {Job} is paused until it is resumed: {Reason}", pause.Job, pause.Reason);
-        _launchers[pause.Job].Interrupt(pause.Reason);
+        _launchers[pause.Job].Interrupt($"An operator paused the job: {pause.Reason}");
     }
 
     private void Suspend(Scheduling.Suspend asked, Peer sender)
@@ -374,6 +375,8 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
         _uploaded.Remove(State.Find(ended.Job)!.Start.GetValueOrDefault());
         PruneStarts();
         LogEnd(ended);
+        foreach (var follower in _launchers.Values.ToArray())
+            follower.OnOtherEnded(ended);
         if (_launchers.Count == 0)
             Effects.CancelTimer(new Look());
         AnswerIfAllEnded();

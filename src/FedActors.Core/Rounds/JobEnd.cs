@@ -21,7 +21,7 @@ public static class JobEnd
         var cohort = FederationState.CohortSize(hospitals, plan.CohortRules);
         var round = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
         if (Lost(drop => drop.IsRefusal) is [_, ..] refused)
-            return Refuse(refused, failed, round);
+            return Refuse(plan, refused, failed, round);
         if (Lost(drop => drop.Reason == DropReason.Ahead) is [_, ..] ahead)
             return new Fault(FaultNumber.HubBehind,
                 $"{round} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
@@ -51,18 +51,22 @@ public static class JobEnd
     }
 
     // Reports only one hospital's reason. A refusal by policy or ledger comes first, because it needs a person.
-    private static Fault Refuse(ImmutableArray<Dropout> refused, SupervisionProtocol.RoundFailed failed, string round)
+    private static Fault Refuse(
+        JobPlan plan, ImmutableArray<Dropout> refused, SupervisionProtocol.RoundFailed failed, string round)
     {
         var first = refused.FirstOrDefault(drop => drop.Reason == DropReason.PrivacyRefused) ?? refused[0];
         var fix = first.Reason == DropReason.PrivacyRefused
             ? "The policy and the ledger of each hospital decide, not the hub. Ask the data officers of these "
-                + "hospitals. If a limit is the cause, ask for less in the job."
+                + "hospitals. When they have changed the policy and restarted their nodes, submit the same file again. "
+                + "If a limit is the cause, ask for less in a job of another name."
             : $"{Again} A corrected job file needs another job.name. To go without a hospital, suspend it and submit "
                 + "the job under another name.";
         // A hospital chooses its number. It must not make the hub start the job again and again.
         var number = first.Number is { } told && !FederationState.IsInterruption(told) ? told : failed.Number;
-        return new Fault(number,
-            $"{round} too few hospitals are left, since {Names(refused)} refused. {first.Detail}", "", fix);
+        var lack = refused.Any(drop => plan.Cohort.Require.Contains(drop.Hospital))
+            ? "a hospital that the job requires is missing"
+            : "too few hospitals are left";
+        return new Fault(number, $"{round} {lack}, since {Names(refused)} refused. {first.Detail}", "", fix);
     }
 
     private static string Names(ImmutableArray<Dropout> dropped) =>

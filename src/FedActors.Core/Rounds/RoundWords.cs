@@ -7,6 +7,8 @@ public static class RoundWords
     public const string RaisePhaseDeadline =
         "If the hospitals are only slow, raise job.secure-aggregation.phase-deadline.";
 
+    private const string AskAgain = "After a change, 'job pause' and 'job resume' make a running job ask it again.";
+
     /// <summary>Describes a phase. The text follows "the round is".</summary>
     public static string Of(RoundPhase phase) => phase switch
     {
@@ -31,7 +33,7 @@ public static class RoundWords
                 + "process and its connection. If it is attached, its training takes longer than job.cohort.deadline, "
                 + "or it makes no progress for longer than job.secure-aggregation.phase-deadline."),
         DropReason.Refused => ("Its own rules or its data do not fit this job.",
-            "The detail begins with an error number. Look it up in docs/errors.md to see what to change."),
+            "The detail begins with an error number. Look it up in docs/errors.md to see what to change. " + AskAgain),
         DropReason.ModelUnavailable => ("It could not get the round's model.",
             "Check its connection and the free space in its data folder. The next round asks it again."),
         DropReason.Malformed => ("It sent a message that the protocol does not allow.",
@@ -43,7 +45,7 @@ public static class RoundWords
             "If the detail says SecretsLost, the hospital was restarted or cannot write to its disk. After a restart, "
                 + "there is nothing to do: the next round asks it again."),
         DropReason.PrivacyRefused => ("Its privacy policy or its ledger does not allow the job.",
-            "Ask its data officer. 'fedactors policy test' and 'privacy status --ledger' there show the reason."),
+            "Ask its data officer. 'fedactors policy test' and 'privacy status --ledger' there show the reason. " + AskAgain),
         DropReason.StateNotKept => ("It could not save its state for this round, so it sent no update.",
             "Check the free space and the permissions of its data folder."),
         DropReason.Failed => ("An unexpected error happened at the hospital.",

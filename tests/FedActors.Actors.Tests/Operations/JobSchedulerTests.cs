@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.TestKit;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;

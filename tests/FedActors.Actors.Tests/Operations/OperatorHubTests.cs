@@ -1,9 +1,7 @@
 using Akka.Actor;
-using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
 
 namespace FedActors.Actors.Tests.Operations;
 

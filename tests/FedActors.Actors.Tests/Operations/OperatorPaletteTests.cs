@@ -63,6 +63,11 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(await Refusal(() => One(hub, "audit verify", null, ("link", new string('0', 64)))),
             Is.EqualTo(FaultNumber.JournalAltered));
 
+        await One(hub, "job submit", _federation.WriteJob("later"));
+        Assert.That((await One(hub, "audit verify", null, ("link", link))).Text,
+            Does.Contain("Job later: all").And.Contain("job small is unchanged up to round 7"));
+        Assert.That((await One(hub, "rounds list")).Text, Does.StartWith("This is job later, one of 2 jobs."));
+
         Assert.That(Change("UPDATE blobs SET bytes = zeroblob(length(bytes)) "
             + $"WHERE sha256 = '{_federation.ResultOf("small")}'"), Is.EqualTo(1));
         var damaged = Assert.ThrowsAsync<FaultException>(() => One(hub, "audit verify"))!;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;

@@ -1,7 +1,5 @@
 using Akka.Actor;
-using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;

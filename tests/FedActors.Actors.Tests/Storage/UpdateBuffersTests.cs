@@ -1,4 +1,3 @@
-using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 
 namespace FedActors.Actors.Tests.Storage;

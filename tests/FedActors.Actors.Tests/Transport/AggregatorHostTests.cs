@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.TestKit;
-using FedActors.Actors.Site;
 using FedActors.Actors.Transport;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;

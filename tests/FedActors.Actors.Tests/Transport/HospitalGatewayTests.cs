@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Identity;

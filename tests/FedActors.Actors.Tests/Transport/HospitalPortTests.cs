@@ -7,7 +7,6 @@ using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Provisioning;
-using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Aggregation;

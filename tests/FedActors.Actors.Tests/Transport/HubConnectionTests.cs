@@ -1,7 +1,6 @@
 using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;

@@ -3,13 +3,11 @@ using System.Net.Sockets;
 using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations;
 using FedActors.Actors.Provisioning;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
 using FedActors.Hosting;
 using FedActors.Simulation.Rehearsals;
 

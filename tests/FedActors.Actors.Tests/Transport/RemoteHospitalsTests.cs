@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Site;
 using FedActors.Actors.Transport;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;

@@ -3,7 +3,6 @@ using FedActors.Core.Hospital;
 using FedActors.Core.Jobs;
 using FedActors.Core.Machines;
 using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
 using FedActors.Core.Tests.Simulator;
 
 namespace FedActors.Core.Tests.Hospital;

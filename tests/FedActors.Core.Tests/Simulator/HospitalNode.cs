@@ -2,7 +2,6 @@ using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Machines;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;

@@ -103,6 +103,9 @@ internal sealed class Invariants(FaultSimulator world)
             case SchedulerEvent.JobEnded ended:
                 CheckEnd(ended, journal);
                 break;
+            case SchedulerEvent.StartChosen chosen:
+                CheckStart(chosen.Job, journal);
+                break;
             case MaskingEvent.SurvivorsCleared:
                 _lastSigned.Remove(((HospitalNode)node).Id);
                 break;
@@ -224,6 +227,13 @@ internal sealed class Invariants(FaultSimulator world)
             $"{hospital} signs two different sets without noise. Their difference reveals a hospital's update.");
     }
 
+    private void CheckStart(string job, Journal journal)
+    {
+        var end = Ends[world.Scenario.Jobs.Single(plan => plan.Name == job).StartFrom!];
+        var submitted = journal.Events.OfType<SchedulerEvent.JobSubmitted>().Last(e => e.Job == job);
+        Require(end.Stage == JobStage.Done || submitted.At >= end.At, $"Job {job} starts unasked from an unfinished model.");
+    }
+
     private void CheckEnd(SchedulerEvent.JobEnded ended, Journal journal)
     {
         Ends.Add(ended.Job, ended);
@@ -251,7 +261,7 @@ internal sealed class Invariants(FaultSimulator world)
                 ledgers.Any(ledger => ledger.Spent.Epsilon + plan.Privacy.Epsilon > world.Scenario.Budget.Epsilon),
             FaultNumber.GrantExhausted =>
                 ledgers.Any(ledger => ledger.Grants.Any(grant => grant.Job == plan.Name && grant.Left == 0)),
-            FaultNumber.NoModelToStartFrom => !_committed.ContainsKey(plan.StartFrom!),
+            FaultNumber.NoModelToStartFrom => Ends.GetValueOrDefault(plan.StartFrom!)?.Stage != JobStage.Done,
             FaultNumber.TooFewHospitals or FaultNumber.HospitalRequired or FaultNumber.SecaggTooFew
                 or FaultNumber.SecaggNotEnoughSignatures or FaultNumber.SecaggLedgerConflict
                 or FaultNumber.SecaggModelChainBroken or FaultNumber.LedgerUnavailable => world.HasHadFaults,

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using FedActors.Actors;
-using FedActors.Actors.Site;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Hospital;
 using FedActors.Core.Rounds;

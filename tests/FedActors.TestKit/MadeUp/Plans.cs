@@ -1,4 +1,3 @@
-using FedActors.Actors.Site;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;

@@ -214,42 +214,61 @@ public static partial class OperatorPalette
                     : "Wait until the job has committed a round."));
     }
 
+    // Without a name, all jobs are checked. The document's first fields describe the job of the link, else the default.
     private static async Task<OperatorReply> AuditAsync(OperatorHub hub, VerifyAudit request, CancellationToken cancel)
     {
-        var job = (await hub.JobAsync(request.Job, cancel)).Job.Name;
-        var link = request.Link;
-        if (link is not null && !Digest.TryParse(link, out _))
-            throw new FaultException(new Fault(FaultNumber.Usage, $"'{link}' is not a link.", "--link",
+        Digest link = default;
+        if (request.Link is not null && !Digest.TryParse(request.Link, out link))
+            throw new FaultException(new Fault(FaultNumber.Usage, $"'{request.Link}' is not a link.", "--link",
                 "Write the 64 hex digits that 'audit verify' printed."));
-        var links = (await hub.AskAsync<Scheduling.Audited>(new Scheduling.AuditWanted(job), cancel)).Links;
-        var noted = link is null
-            ? links.Length - 1
-            : links.ToList().FindIndex(one => link.Equals($"{one}", StringComparison.OrdinalIgnoreCase));
-        if (noted < 0)
-            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.JournalAltered,
-                $"The journal of job '{job}' does not contain this link.", link!,
-                "Either the journal was altered after the link was printed, or the link belongs to another job. "
-                    + "Compare the journal with a backup."));
-        if ((await hub.RecordsAsync(job, cancel)).Committed.Any(record => record.Iteration > 0))
+        var chosen = await hub.JobAsync(request.Job, cancel);
+        var audits = new List<JobAudit>();
+        foreach (var job in request.Job is null ? (await hub.ViewAsync(cancel)).Jobs : [chosen])
+            audits.Add(await AuditJobAsync(hub, job.Job.Name, cancel));
+        var main = request.Link is null
+            ? audits.Single(audit => audit.Job == chosen.Job.Name)
+            : audits.Find(audit => audit.Links.Contains(link)) ?? throw MissLink(request);
+        var document = main.ToJson();
+        var lines = audits.SelectMany(audit => audit.Describe()).ToList();
+        int? noted = request.Link is null ? null : main.Links.IndexOf(link);
+        if (noted is not null)
+            lines.Add($"The given link matches: the journal of job {main.Job} is unchanged up to round {noted}.");
+        lines.Add("Save each link where the hub's operators cannot change it. Compare it later with "
+            + "'audit verify --link'.");
+        document["noted"] = noted;
+        document["jobs"] = new JsonArray([.. audits.Select(audit => audit.ToJson())]);
+        return new OperatorReply(document, string.Join('\n', lines));
+    }
+
+    private static async Task<JobAudit> AuditJobAsync(OperatorHub hub, string job, CancellationToken cancel)
+    {
+        var audited = await hub.AskAsync<Scheduling.Audited>(new Scheduling.AuditWanted(job), cancel);
+        var hasModel = (await hub.RecordsAsync(job, cancel)).Committed.Any(record => record.Iteration > 0);
+        if (hasModel)
             await hub.ReadModelAsync(job, cancel);
-        return new OperatorReply(
-            new JsonObject
-            {
-                ["job"] = job,
-                ["verified"] = true,
-                ["rounds"] = links.Length - 1,
-                ["link"] = links[^1].ToString(),
-                ["noted"] = link is null ? null : noted,
-            },
-            string.Join('\n', (string[])
-            [
-                $"Job {job}: all {links.Length - 1} committed rounds and the newest model are unaltered.",
-                .. link is null ? (string[])[] : ["The given link matches: the journal is unchanged "
-                    + $"up to round {noted}."],
-                $"Link {links[^1]}",
-                "Save this link where the hub's operators cannot change it. Compare it later with "
-                    + "'audit verify --link'.",
-            ]));
+        return new JobAudit(job, audited.Links, hasModel);
+    }
+
+    private static FaultException MissLink(VerifyAudit request) => new(ExitCode.VerificationFailed, new Fault(
+        FaultNumber.JournalAltered,
+        request.Job is null
+            ? "No job's journal contains this link."
+            : $"The journal of job '{request.Job}' does not contain this link.",
+        request.Link!,
+        "Either the journal was altered after the link was printed, or the link belongs to another "
+            + $"{(request.Job is null ? "hub" : "job")}. Compare the journal with a backup."));
+
+    /// <param name="Links">The link before the first round, and one for each committed round.</param>
+    private sealed record JobAudit(string Job, ImmutableArray<Digest> Links, bool HasModel)
+    {
+        public string[] Describe() =>
+        [
+            $"Job {Job}: all {Links.Length - 1} committed rounds{(HasModel ? " and the newest model" : "")} are unaltered.",
+            $"Link {Links[^1]}",
+        ];
+
+        public JsonObject ToJson() =>
+            new() { ["job"] = Job, ["verified"] = true, ["rounds"] = Links.Length - 1, ["link"] = $"{Links[^1]}" };
     }
 
     private static async Task<OperatorReply> PrivacyAsync(
@@ -260,16 +279,21 @@ public static partial class OperatorPalette
             jobs.Select(job => new JsonObject
             {
                 ["job"] = job.Job.Name,
+                ["stage"] = Word(job.Stage),
                 ["mode"] = Names.Of(job.Plan!.Privacy.Mode),
                 ["promise"] = Promise(job.Plan),
                 ["secureSums"] = job.Plan.SecureAggregation.Enabled,
             }),
             jobs.Length == 0
                 ? "There is no job."
-                : TextTable.Of(["JOB", "MODE",
-                    "GUARANTEE OF THE WHOLE JOB", "SECURE SUMS"], jobs.Select(job => (string[])
-                    [job.Job.Name, Names.Of(job.Plan!.Privacy.Mode), Promise(job.Plan),
-                        job.Plan.SecureAggregation.Enabled ? "on" : "off"])));
+                : TextTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB", "SECURE SUMS"], jobs.Select(Row))
+                    + "\nA job that never opened a round has cost nothing. Each hospital's ledger says what is spent.");
+
+        static string[] Row(Scheduling.JobView job) =>
+        [
+            job.Job.Name, Word(job.Stage), Names.Of(job.Plan!.Privacy.Mode), Promise(job.Plan),
+            job.Plan.SecureAggregation.Enabled ? "on" : "off",
+        ];
     }
 
     // The cost is rounded up, so the shown guarantee is never too strong.

@@ -50,7 +50,8 @@ public static partial class OperatorPalette
             document["included"] = included;
             document["lost"] = new JsonObject(
                 lost.Select(reason => KeyValuePair.Create($"{reason.Key}", (JsonNode?)reason.Count())));
-            lines.Add($"Job {job.Job.Name}: included in {included} of {records.Committed.Length} committed rounds");
+            var choice = await NameChoiceAsync(hub, request.Job, job, cancel);
+            lines.Add($"{choice}Job {job.Job.Name}: included in {included} of {records.Committed.Length} committed rounds");
             lines.AddRange(lost.Select(reason => $"Dropped {reason.Count()} times: {reason.Key}. "
                 + RoundWords.Of(reason.Key).What));
         }

@@ -24,7 +24,16 @@ public static partial class OperatorPalette
                 ["rounds"] = new JsonArray([.. records.Committed.Select(RoundReport.Document)]),
                 ["failedAttempts"] = new JsonArray([.. records.Failures.Select(RoundReport.Document)]),
             },
-            TextTable.Of(["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"], rows.Select(row => row.Row)));
+            await NameChoiceAsync(hub, request.Job, job, cancel)
+                + TextTable.Of(["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"], rows.Select(row => row.Row)));
+    }
+
+    // The first line of an answer, if the hub has chosen one of several jobs. Else empty.
+    private static async Task<string> NameChoiceAsync(
+        OperatorHub hub, string? asked, Scheduling.JobView chosen, CancellationToken cancel)
+    {
+        var count = asked is null ? (await hub.ViewAsync(cancel)).Jobs.Length : 1;
+        return count > 1 ? $"This is job {chosen.Job.Name}, one of {count} jobs. Choose another with --job NAME.\n" : "";
     }
 
     private static async Task<OperatorReply> RoundAsync(OperatorHub hub, ShowRound request, CancellationToken cancel)
@@ -37,7 +46,8 @@ public static partial class OperatorPalette
                 $"Job '{job.Job.Name}' has committed no round '{request.Round}'.",
                 job.Job.Name,
                     $"The job has committed {committed.Length} rounds. 'rounds explain' shows the open round."));
-        return RoundReport.Show(committed[round - 1]);
+        var shown = RoundReport.Show(committed[round - 1]);
+        return shown with { Text = await NameChoiceAsync(hub, request.Job, job, cancel) + shown.Text };
     }
 
     private static async Task<OperatorReply> ExplainAsync(
@@ -58,16 +68,28 @@ public static partial class OperatorPalette
                 $"Job '{job.Job.Name}' has no round '{asked}'.", job.Job.Name,
                 $"The job has committed {records.Committed.Length} rounds. The next round is "
                     + $"{records.Committed.Length + 1}."));
-        return RoundReport.Explain(
+        var explained = RoundReport.Explain(
             view, job, round, records, open, hub.Clock.GetUtcNow(), isLast: request.Last,
             await WarningAsync(hub, job, records, cancel));
+        return explained with { Text = await NameChoiceAsync(hub, request.Job, job, cancel) + explained.Text };
     }
 
     private static async IAsyncEnumerable<OperatorReply> WatchAsync(
         OperatorHub hub, string? name, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var (committed, failures, told) = (0, 0, "");
         var job = await hub.JobAsync(name, cancel);
+        var choice = await NameChoiceAsync(hub, name, job, cancel);
+        await foreach (var reply in FollowAsync(hub, job, cancel))
+        {
+            yield return reply with { Text = choice + reply.Text };
+            choice = "";
+        }
+    }
+
+    private static async IAsyncEnumerable<OperatorReply> FollowAsync(
+        OperatorHub hub, Scheduling.JobView job, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var (committed, failures, told) = (0, 0, "");
         while (true)
         {
             job = await hub.JobAsync(job.Job.Name, cancel);

@@ -10,8 +10,8 @@ public static partial class OperatorPalette
 {
     private static readonly OperatorArgument Job =
         new("job", "NAME",
-            "The name of the job. Default: the oldest running job, else the first job that has not ended, else the last "
-                + "job.", ArgumentKind.Option);
+            "The name of the job. Default: the oldest running job, else the first job that has not ended, else the "
+                + "last job.", ArgumentKind.Option);
 
     private static readonly OperatorArgument NameOfJob =
         new("name", "NAME", "The job's name.", ArgumentKind.Word, IsRequired: true);
@@ -91,10 +91,10 @@ public static partial class OperatorPalette
             "Shows the privacy guarantee of each job. The amount that a hospital has spent is in the "
                 + "hospital's own ledger.",
             "privacy status", [], PrivacyAsync),
-        Query<VerifyAudit>("audit", "verify", "Checks a job's journal and its newest model for changes.",
+        Query<VerifyAudit>("audit", "verify", "Checks the jobs' journals and newest models for changes.",
             "audit verify --job breast-tumour",
             [
-                Job,
+                Job with { Description = "The name of the job. Default: all jobs." },
                 new("link", "HASH", "Check that the journal still has a link that 'audit verify' printed earlier.",
                     ArgumentKind.Option),
             ], AuditAsync),

@@ -19,7 +19,7 @@ public static class RoundReport
     [
         Number(record.Id.Round), Number(record.Id.Attempt), Number(record.Included.Length),
             Number(record.Dropped.Length), Loss(record),
-        $"committed, model {record.Model.ToString()[..12]}{Tail(", ", Failed(record))}",
+        $"committed{Tail(", model ", record.Model == default ? "" : $"{record.Model}"[..12])}{Tail(", ", Failed(record))}",
     ];
 
     public static string[] Row(FederationEvent.AttemptFailed failure) =>
@@ -78,7 +78,8 @@ public static class RoundReport
                 lines.Add($"These tensors exceeded their range: {string.Join(", ", record.TensorsBeyond)}.");
             if (record.Failed > 0)
                 lines.Add($"The {Failed(record)}. The log of such a hospital says why.");
-            lines.Add($"Model {record.Model}");
+            if (record.Model != default)
+                lines.Add($"Model {record.Model}");
         }
         else if (isOpen)
         {
@@ -169,7 +170,7 @@ public static class RoundReport
         $"Up:       {record.BytesUp} bytes",
         $"Down:     {record.BytesDown} bytes",
         $"Took:     {record.Duration.TotalSeconds.ToString("F1", CultureInfo.InvariantCulture)} s",
-        $"Model:    {record.Model}",
+        $"Model:    {(record.Model == default ? "none" : record.Model)}",
     ]));
 
     public static JsonObject Document(RoundRecord record) => new()
