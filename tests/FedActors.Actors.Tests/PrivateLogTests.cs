@@ -32,6 +32,7 @@ public sealed class PrivateLogTests() : PrivateConsortiumTest("akka.loglevel = D
             }
             Start(job, rounds: 2);
             var lines = new SortedSet<string>(StringComparer.Ordinal);
+            var isFinished = false;
             FishForMessage(
                 message =>
                 {
@@ -43,7 +44,9 @@ public sealed class PrivateLogTests() : PrivateConsortiumTest("akka.loglevel = D
                         lines.Add(
                             $"{log.LogLevel()} {log.LogClass.Name}: "
                                 + Regex.Replace($"{log.Message}".Replace(job, "JOB"), "until .*|have spent .*", ""));
-                    return message is JobProtocol.JobFinished;
+                    isFinished |= message is JobProtocol.JobFinished;
+                    // The hospitals hear of the end after the submitter.
+                    return isFinished && lines.Count(line => line.Contains("has ended")) == Cohort.Length;
                 },
                 TimeSpan.FromSeconds(60));
             return [.. lines];
