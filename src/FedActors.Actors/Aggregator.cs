@@ -17,7 +17,8 @@ public abstract class Aggregator(StateMachine machine, HubServices hub) : Untype
 
     protected override void OnReceive(object message)
     {
-        foreach (var effect in _host.Handle(machine, message, hub.Clock.GetUtcNow()).Effects)
+        var (input, sender) = _host.Translate(message);
+        foreach (var effect in machine.Handle(input, sender, hub.Clock.GetUtcNow()).Effects)
             _host.CarryOut(effect, Timers);
     }
 

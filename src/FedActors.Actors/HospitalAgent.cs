@@ -16,6 +16,7 @@ namespace FedActors.Actors;
 public sealed class HospitalAgent : JournalingActor
 {
     private readonly HospitalSite _site;
+    private SitePrivacy? _privacy;                                              // the rules that the machine has
     private Digest? _declined;                                                  // the plan in the data officer's file
 
     /// <param name="journalPlugin">The journal for the agent's events; empty for the configured one. Only that one has
@@ -33,14 +34,16 @@ public sealed class HospitalAgent : JournalingActor
     public static Props Props(HospitalSite site, ModelCaches models, string journalPlugin = "") =>
         Akka.Actor.Props.Create<HospitalAgent>(site, models, journalPlugin);
 
-    // 'fedactors policy clear-hospitals' writes a file, so the command also works while the node is stopped. The agent
-    // looks for the file before each message whose answer depends on it.
-    protected override void OnCommand(object message)
+    // The data officer writes files, so a decision also counts if the node is stopped. The agent looks at these files
+    // before each message whose answer depends on them.
+    protected override object AddNews(object input)
     {
-        if (message is RoundProtocol.RoundOffered or WitnessProtocol.SurvivorsAsked && File.Exists(_site.ClearMark))
-            base.OnCommand(new HospitalMachine.ClearingOrdered(message));
-        else
-            base.OnCommand(message);
+        if (input is RoundProtocol.RoundOffered or WitnessProtocol.SurvivorsAsked && File.Exists(_site.ClearMark))
+            input = new HospitalMachine.ClearingOrdered(input);
+        if (_site.ReadPrivacy?.Invoke() is not { } privacy || ReferenceEquals(privacy, _privacy))
+            return input;
+        _privacy = privacy;
+        return new HospitalMachine.PolicyChanged(privacy, input);
     }
 
     protected override void CarryOut(Effect effect)

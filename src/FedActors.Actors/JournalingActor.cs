@@ -39,6 +39,9 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     /// <summary>Carries out one effect. Override this for the machine's own effects.</summary>
     protected virtual void CarryOut(Effect effect) => Host.CarryOut(effect, Timers);
 
+    /// <summary>Override this if the machine must hear of something outside before it handles the input.</summary>
+    protected virtual object AddNews(object input) => input;
+
     protected override void OnRecover(object message)
     {
         switch (message)
@@ -125,7 +128,11 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
         base.PostStop();
     }
 
-    private Reaction Ask(object message) => Host.Handle(_machine, message, _clock.GetUtcNow());
+    private Reaction Ask(object message)
+    {
+        var (input, sender) = Host.Translate(message);
+        return _machine.Handle(AddNews(input), sender, _clock.GetUtcNow());
+    }
 
     private void CarryOut(ImmutableArray<Effect> effects)
     {

@@ -29,15 +29,15 @@ internal sealed class MachineHost(IActorContext context, HubServices? hub)
             log.Log(level, line.Template, line.Values.ToArray());
     }
 
-    /// <summary>Gives the actor's current message to the machine.</summary>
-    public Reaction Handle(StateMachine machine, object message, DateTimeOffset now)
+    /// <summary>The actor's current message, as its machine sees it.</summary>
+    public (object Input, Peer Sender) Translate(object message)
     {
         if (message is not Terminated { ActorRef: var stopped })
-            return machine.Handle(message, Name(context.Sender), now);
+            return (message, Name(context.Sender));
         var child = Name(stopped);
         _names.Remove(stopped);
         _children.Remove(child);
-        return machine.Handle(new Signal.ChildStopped(), child, now);
+        return (new Signal.ChildStopped(), child);
     }
 
     /// <summary>Stops a child that throws, and tells the machine. For children that have one task: a restarted child

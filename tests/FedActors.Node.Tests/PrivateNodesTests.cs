@@ -40,6 +40,30 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         }
     }
 
+    [TestCase("modes = [], without-noise = any-hospitals", "FA-6011")]
+    [TestCase("epsilon-lifetme = 3", "FA-6062")]
+    [TestCase("scope = another", "FA-6062")]
+    public async Task A_changed_policy_stops_a_running_job_and_its_correction_counts_without_a_restart(
+        string rules, string code)
+    {
+        var hub = await StartHub($"training.rounds = 300\n{Noise}");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await StartHospital(hospital, "");
+        await AwaitRoundsAsync(hub, 1);
+
+        ChangePolicy("madrid", rules);
+        var charged = _federation.LedgerOf("madrid").Grants.Single().Charged;
+        var ended = await EndOf(hub);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
+        Assert.That(ended.Reason, Does.StartWith(code).And.Not.Contain("policy.conf"));
+        Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
+
+        ChangePolicy("madrid", "");
+        await hub.Scheduler.Ask<Scheduling.Accepted>(new Scheduling.Submit((await ViewJob(hub)).Job.Text, "", false), Deadline);
+        await AwaitRoundsAsync(hub, charged + 1);
+    }
+
     [TestCase(0, 36)]
     [TestCase(30, 30)]
     public async Task A_job_with_noise_keeps_the_total_of_the_policies_unless_it_gives_its_own(int given, int total)
@@ -172,6 +196,15 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     {
         _federation.WritePolicy(hospital, rules, hasLedger);
         return _federation.StartHospital(hospital, SmallFederation.PrivacySection + keys);
+    }
+
+    private void ChangePolicy(string hospital, string rules) => _federation.WritePolicy(hospital, rules, hasLedger: false);
+
+    private static async Task AwaitRoundsAsync(Node hub, long rounds)
+    {
+        using var deadline = new CancellationTokenSource(Deadline);
+        while (!((await ViewJob(hub)).Progress?.Committed >= rounds))
+            deadline.Token.ThrowIfCancellationRequested();
     }
 
     // Reads events from the hub's journal. Their strings are readable without deserializing.

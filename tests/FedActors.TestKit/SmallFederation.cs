@@ -160,8 +160,10 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     /// <param name="rules">More keys of the policy.</param>
     public void WritePolicy(string hospital, string rules = "", bool hasLedger = true)
     {
-        File.WriteAllText(
-            Office.PathOf(hospital, "policy.conf"), $"policy {{ scope = ward, nominal-patients = 8\n{rules} }}");
+        // A running node must never see half a file.
+        var file = Office.PathOf(hospital, "policy.conf");
+        File.WriteAllText($"{file}.new", $"policy {{ scope = ward, nominal-patients = 8\n{rules} }}");
+        File.Move($"{file}.new", file, overwrite: true);
         var key = HoldoutKeyFile.BesideLedger(LedgerFile(hospital));
         if (!File.Exists(key))
             HoldoutKeyFile.Write(key, HoldoutKeyFile.Draw());

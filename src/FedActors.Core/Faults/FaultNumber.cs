@@ -185,6 +185,7 @@ public enum FaultNumber
     NoiseShareTooSmall = 6050,
     LedgerReplaced = 6060,
     LedgerOfAnotherVersion = 6061,
+    PolicyUnusable = 6062,
     EncoderNotAllowed = 6070,
     NominalPatientsFarOff = 6090,
 

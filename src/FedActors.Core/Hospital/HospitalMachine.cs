@@ -19,6 +19,11 @@ public sealed class HospitalMachine : StateMachine
     /// <param name="Next">The message that the machine handles afterwards.</param>
     public sealed record ClearingOrdered(object Next);
 
+    /// <summary>Host → machine. The data officer has changed the policy. The host looks for this before each message. So
+    /// nothing leaves under rules that no longer hold.</summary>
+    /// <param name="Next">The message that the machine handles afterwards.</param>
+    public sealed record PolicyChanged(SitePrivacy Privacy, object Next);
+
     /// <summary>Connection → machine. The machine sends this message back as soon as it is not computing the job's next
     /// state from a sum. The job's <see cref="ModelCache"/> then has that state, unless the sum gave none.</summary>
     public sealed record NextStateAwaited(string Job);
@@ -50,8 +55,8 @@ public sealed class HospitalMachine : StateMachine
 
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(10);
 
-    private readonly HospitalSite _site;
     private readonly OrderedDictionary<string, Participation> _jobs = [];
+    private HospitalSite _site;
     private Peer.Child? _masker;
 
     public HospitalMachine(HospitalSite site, ModelCaches models)
@@ -139,6 +144,12 @@ public sealed class HospitalMachine : StateMachine
                 Effects.Add(new DeleteClearMark());
                 Effects.Warn("{Hospital}: the data officer cleared the hospitals of the last sum", Id);
                 React(ordered.Next, sender);
+                break;
+            case PolicyChanged changed:
+                _site = _site.With(changed.Privacy);
+                foreach (var open in _jobs.Values)
+                    open.Reconsider();
+                React(changed.Next, sender);
                 break;
             case Signal.Recovered:
                 foreach (var name in Ledger.JobsWithSessions)

@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
@@ -31,6 +32,10 @@ public sealed record HospitalSite(
     /// </summary>
     public SitePrivacy? Privacy { get; init; }
 
+    /// <summary>Reads the rules as they are now. It returns the same object until they change. Null if they never
+    /// change.</summary>
+    public Func<SitePrivacy>? ReadPrivacy { get; init; }
+
     /// <summary>
     /// <c>fedactors policy clear-hospitals</c> creates this file. It tells the hospital to forget the hospitals of its
     /// last sum. Null in a simulation.
@@ -58,6 +63,15 @@ public sealed record HospitalSite(
         return this with { Security = Security with { Roster = roster } };
     }
 
+    /// <summary>This site under changed rules.</summary>
+    public HospitalSite With(SitePrivacy privacy)
+    {
+        if (Security is not { Policy: var masking })
+            return this with { Privacy = privacy };
+        masking = masking with { WithoutNoise = privacy.Policy.WithoutNoise };
+        return this with { Privacy = privacy, Security = Security with { Policy = masking } };
+    }
+
     /// <summary>How many jobs may run a program of this hospital at the same time; at least 1.</summary>
     public int ProgramsAtOnce { get; init; } = 1;
 
@@ -78,6 +92,10 @@ public sealed record SitePrivacy(
     HospitalPolicy Policy, IStoredLedger? Ledger, PrivacyRefusal? Unavailable, IRandomSource Random,
     TimeProvider Clock, string? PatientId = null)
 {
+    /// <summary>Why the policy file cannot be used now; null if it can. The hospital then releases nothing, and
+    /// <see cref="Policy"/> is the last sound one.</summary>
+    public Fault? PolicyFault { get; init; }
+
     /// <summary>Whether a round with groups of patients takes a time that does not depend on them. A simulation has
     /// nobody to hide it from.</summary>
     public bool HidesTime { get; init; } = true;

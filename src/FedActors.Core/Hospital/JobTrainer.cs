@@ -77,9 +77,10 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         RoundPrivacy? privacy = null;
         if (task.Round.Step.Plan.Privacy.Mode != PrivacyMode.Off)
         {
-            privacy = site.Privacy?.ForRound(site.Security?.Key.Public);
+            var rules = ReadPrivacy();
+            privacy = rules?.ForRound(site.Security?.Key.Public);
             if (privacy is null)
-                return new Refused(task.Offer, site.Privacy?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
+                return new Refused(task.Offer, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
         }
         return task.Offer.AsksOnly ? CheckLedger(task, privacy) : await TrainAsync(task, readiness, privacy);
     }
@@ -91,6 +92,9 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         _job = null;
         return open?.Data.CloseAsync() ?? ValueTask.CompletedTask;
     }
+
+    // The policy may have changed while the task waited.
+    private SitePrivacy? ReadPrivacy() => site.ReadPrivacy?.Invoke() ?? site.Privacy;
 
     private Result CheckLedger(Train task, RoundPrivacy? privacy)
     {
@@ -242,7 +246,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
 
     private void LogCharge(RoundProtocol.RoundOffered offer, PrivacyLedger ledger)
     {
-        var (limit, grant) = (site.Privacy!.Policy.Lifetime, ledger.Grants.Last(grant => grant.Job == offer.Id.Job));
+        var (limit, grant) = (ReadPrivacy()!.Policy.Lifetime, ledger.Grants.Last(grant => grant.Job == offer.Id.Job));
         Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. {Left} of {Releases} rounds of this "
             + "job are left. All jobs together have spent epsilon {Spent} of {Limit}",
             site.Hospital, offer.Id, grant.Left, grant.Terms.Releases, NumberText.Above(ledger.Spent.Epsilon, 4),

@@ -12,7 +12,6 @@ namespace FedActors.Core.Hospital;
 /// </summary>
 internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
 {
-    private Request? _pending;                                                  // its state is not proven yet
     private MaskingTask.CheckStart? _startCheck;                                // the masker checks the first state
     private MaskingTask.ComputeNext? _computing;
     private Peer _aggregator = Peer.Nobody;                                     // waits for SumApplied
@@ -20,12 +19,15 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
     /// <summary>Whether the masker computes the next state.</summary>
     public bool IsComputing => _computing is not null;
 
+    /// <summary>The request whose state is not proven yet; null if there is none.</summary>
+    public Request? Pending { get; private set; }
+
     private ModelChain Chain => hospital.Ledger.Models;
 
     private ModelCache Cache => hospital.Models.Find(job.Name);
 
     /// <summary>Whether this attempt's offer, and not only its question, is being checked.</summary>
-    public bool IsChecking(RoundId id) => _pending?.Offer is { AsksOnly: false } offer && offer.Id == id;
+    public bool IsChecking(RoundId id) => Pending?.Offer is { AsksOnly: false } offer && offer.Id == id;
 
     /// <summary>Lets the job accept or decline the request, now or later.</summary>
     public void Check(Request request)
@@ -43,7 +45,7 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
         else
         {
             // Signatures name the plan's start. They count only once the offered model is known to be that start.
-            _pending = request;
+            Pending = request;
             _startCheck = new MaskingTask.CheckStart(job.Name, claim, request.Round, Cache, request.Site.AllowsStart);
             hospital.Compute(_startCheck);
         }
@@ -51,13 +53,13 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
 
     public void Cancel()
     {
-        _pending = null;
+        Pending = null;
         _startCheck = null;
     }
 
     public void Receive(RoundProtocol.ModelProven proven)
     {
-        if (_pending is not { Offer: var offer } request || _startCheck is not null || proven.Id != offer.Id)
+        if (Pending is not { Offer: var offer } request || _startCheck is not null || proven.Id != offer.Id)
             return;
         var start = offer.Id.Round == 1 ? offer.Plan.Start : null;
         var claim = start is null ? request.Claim : ModelClaim.OfStart(start.Value);
@@ -68,7 +70,7 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
         else if (start is not null)
             Decline(request, $"This hospital does not know the job's start weights, whose SHA-256 is {start}. "
                 + "Name their file as start beside the trainer's command; the node needs no restart for this. "
-                + "Or add the hash to the policy's allowed-starts, and restart the node.");
+                + "Or add the hash to the policy's allowed-starts.");
         else
             Decline(request, $"This hospital does not know the model of this round. {needed} hospitals that "
                 + $"computed the model must sign it, and {signers} did.");
@@ -95,7 +97,7 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
     public bool TryTake(MaskingTask.Outcome outcome)
     {
         if (ReferenceEquals(outcome.Task, _startCheck))
-            OnStartChecked(_pending!, outcome as MaskingTask.StartChecked);
+            OnStartChecked(Pending!, outcome as MaskingTask.StartChecked);
         else if (ReferenceEquals(outcome.Task, _computing))
             OnComputed(_computing, (outcome as MaskingTask.NextComputed)?.Next);
         else
@@ -130,14 +132,14 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
 
     private void AskOthers(Request request, ModelClaim claim)
     {
-        _pending = request;
+        Pending = request;
         hospital.Effects.Send(request.Sender, new RoundProtocol.ModelUnknown(request.Offer.Id, hospital.Id, claim));
     }
 
     private void Trust(Request request)
     {
         var claim = request.Claim;
-        _pending = null;
+        Pending = null;
         hospital.Record(
             new MaskingEvent.ModelKnown(claim.Training, claim.Round, claim.Model, default, IsComputed: false));
         Cache.Trust(claim);

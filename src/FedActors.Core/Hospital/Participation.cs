@@ -19,6 +19,10 @@ internal sealed class Participation : IDisposable
 {
     private const string UnexpectedDetail = "An unexpected error occurred at the hospital. See the hospital's log.";
 
+    // The file's own fault names paths and settings. It stays in the hospital's log.
+    private static readonly Fault PolicyUnusable = new(FaultNumber.PolicyUnusable,
+        "This hospital's policy file has a fault, so it releases nothing.", "", "Ask its data officer.");
+
     // The hub's word that a job is closed can get lost. So a silent job is freed after this time.
     private static readonly TimeSpan LongestSilence = TimeSpan.FromHours(1);
 
@@ -188,7 +192,20 @@ internal sealed class Participation : IDisposable
     public void Decline(Request request, DropReason reason, string detail, FaultNumber? number = null) =>
         Decline(request.Offer, request.Sender, new OfferAnswer.Decline(reason, detail, number));
 
-    /// <summary>Leaves the open session, because the hospital cannot write.</summary>
+    /// <summary>The policy has changed. Leaves the open attempt unless the new rules allow it too.</summary>
+    public void Reconsider()
+    {
+        var open = _question ?? _models.Pending;
+        if (_state.Phase is ParticipationPhase.Training or ParticipationPhase.Ready)
+            open = _request;
+        // Without its offer, the hospital cannot know whether a stored update may still leave.
+        if (open is null)
+            _secure.ForgetAll();
+        else if (FindObjection(open) is { } objection)
+            Leave(open, objection);
+    }
+
+    /// <summary>Leaves the open session, so that the hub does not wait.</summary>
     public void Withdraw()
     {
         _secure.Withdraw();
@@ -255,6 +272,31 @@ internal sealed class Participation : IDisposable
         }
     }
 
+    private OfferAnswer.Decline? FindObjection(Request open)
+    {
+        var site = _hospital.Site;
+        // A session keeps the rule about its hospitals that it has begun with.
+        var hasOtherRule = site.Security?.Policy.WithoutNoise != open.Site.Security?.Policy.WithoutNoise;
+        var answer = ParticipationState.Of(_hospital.Id).Answer(open.Offer, GatherFacts(open.Offer, site));
+        if (answer is not OfferAnswer.Decline && hasOtherRule && open is { IsSecure: true, HasNoise: false })
+            return new OfferAnswer.Decline(DropReason.Withdrew, "Its policy has changed during the attempt.");
+        return answer as OfferAnswer.Decline;
+    }
+
+    // Once an update is on its way, the sum itself must hear that the hospital leaves. The next offer gets the reason.
+    private void Leave(Request open, OfferAnswer.Decline objection)
+    {
+        var isOnItsWay = open.IsSecure ? _secure.Session is not null : _state.Phase == ParticipationPhase.Ready;
+        if (!isOnItsWay)
+        {
+            Decline(open.Offer, open.Sender, objection);
+            return;
+        }
+        Effects.Info("{Hospital} leaves {RoundId}: {Reason}", _hospital.Id, open.Offer.Id, objection.Detail);
+        _secure.ForgetCurrent();
+        Withdraw();
+    }
+
     private void Begin(Request request)
     {
         // No session of an earlier offer may mask the new update.
@@ -303,6 +345,8 @@ internal sealed class Participation : IDisposable
         };
         if (offer.Plan.SecureAggregation.Enabled)
             facts = facts with { Masked = _hospital.Ledger.LastOf(RoundCode.TrainingOf(offer.PlanHash)) };
+        if (site.Privacy?.PolicyFault is not null)
+            return facts with { Misfit = PolicyUnusable };
         try
         {
             return facts with { Round = _hospital.Models.Find(Name).Derive(offer, site.Analyses) };

@@ -335,7 +335,12 @@ public sealed class CoordinatorMachine : StateMachine
         if (_state.IsChangeOfKits(failed, hospital => _hub.Hospitals.OtherKitOf(hospital) is not null))
             failed = failed with { Number = FaultNumber.MembersChanged };
         RecordFailure(failed);
-        var end = JobEnd.After(plan, _state.Roster.Length, failed, _state.AttemptsSince(_job!.SubmittedAt));
+        Fault? end = null;
+        // Whoever submits a job again may have removed the cause of an earlier failure.
+        if (failed.At < _job!.SubmittedAt)
+            _refusals = [];
+        else
+            end = JobEnd.After(plan, _state.Roster.Length, failed, _state.AttemptsSince(_job.SubmittedAt));
         var report = new JobProtocol.AttemptReported(failed.Id, failed.Number, failed.Reason, failed.Dropped);
         Effects.Send(_submitter, report with { Ledgers = failed.Ledgers, EndsJob = end is not null });
         if (_job.AbortReason is { } reason)

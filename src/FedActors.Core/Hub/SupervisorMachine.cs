@@ -265,9 +265,9 @@ public sealed class SupervisorMachine : StateMachine
                 OpenSum(_collected.Accumulator);
                 break;
             case RoundPhase.Aborted:
-                var (_, number, why, dropped) = _state.Abort!;
-                var failed = new SupervisionProtocol.RoundFailed(_id, number, why, dropped) { Ledgers = ListLedgers() };
-                Effects.Send(Peer.Parent, failed);
+                var (at, number, why, dropped) = _state.Abort!;
+                var failed = new SupervisionProtocol.RoundFailed(_id, number, why, dropped);
+                Effects.Send(Peer.Parent, failed with { At = at, Ledgers = ListLedgers() });
                 break;
         }
     }

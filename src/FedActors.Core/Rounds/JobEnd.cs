@@ -57,7 +57,7 @@ public static class JobEnd
         var first = refused.FirstOrDefault(drop => drop.Reason == DropReason.PrivacyRefused) ?? refused[0];
         var fix = first.Reason == DropReason.PrivacyRefused
             ? "The policy and the ledger of each hospital decide, not the hub. Ask the data officers of these "
-                + "hospitals. When they have changed the policy and restarted their nodes, submit the same file again. "
+                + "hospitals. When they have changed the policy, submit the same file again. "
                 + "If a limit is the cause, ask for less in a job of another name."
             : $"{Again} A corrected job file needs another job.name. To go without a hospital, suspend it and submit "
                 + "the job under another name.";

@@ -95,6 +95,9 @@ public static class SupervisionProtocol
     public sealed record RoundFailed(RoundId Id, FaultNumber Number, string Reason, ImmutableArray<Dropout> Dropped)
         : ISupervisionMessage
     {
+        /// <summary>When the supervisor's journal recorded the failure; null if it did not.</summary>
+        public DateTimeOffset? At { get; init; }
+
         /// <summary>As in <see cref="RoundEnded"/>.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
     }

@@ -6,7 +6,7 @@ using FedActors.Roles;
 
 namespace FedActors.Monitoring;
 
-/// <summary>Checks a hospital's contact with the hub, its database and its ledger.</summary>
+/// <summary>Checks a hospital's contact with the hub, its database, its policy and its ledger.</summary>
 internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorSystem system, TimeProvider clock)
     : FaultCheck
 {
@@ -27,6 +27,8 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
             faults.Add(new Fault(
                 trouble.Number, "This hospital's database cannot be read or written.", "node.storage",
                 "Read the node's log. The hospital takes part again once the database can be written."));
+        if (hospital.Privacy?.PolicyFault is { } faulty)
+            faults.Add(faulty);
         if ((hospital.Privacy?.Unavailable ?? hospital.Privacy?.Ledger?.Refusal) is { } refusal)
             faults.Add(refusal.ToFault(plan.Hospital!.Privacy!.Ledger));
     }

@@ -47,13 +47,13 @@ internal sealed class NodeGauges(
     {
         _meter.CreateObservableGauge("fedactors.hub.contact.timestamp",
             () => (role.HeardAt - DateTimeOffset.UnixEpoch)?.TotalSeconds ?? 0, "s", "When the hub was last heard.");
-        if (role.Privacy is not { Policy: { Scope: var scope, Lifetime: var limit }, Ledger: { } ledger })
+        if (role.Privacy is not { Policy.Scope: var scope, Ledger: { } ledger })
             return;
         _meter.CreateObservableGauge("fedactors.privacy.epsilon.spent", () => new Measurement<double>(
             RoundUp(ledger.Ledger.Spent.Epsilon), Label("scope", scope)), null,
             "Privacy budget that all jobs together have spent, rounded up.");
         _meter.CreateObservableGauge("fedactors.privacy.epsilon.limit",
-            () => new Measurement<double>(limit.Epsilon, Label("scope", scope)), null,
+            () => new Measurement<double>(role.Privacy.Policy.Lifetime.Epsilon, Label("scope", scope)), null,
             "The policy's limit for all jobs.");
     }
 

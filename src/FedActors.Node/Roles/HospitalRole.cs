@@ -28,9 +28,10 @@ internal sealed class HospitalRole : IRole
     private readonly TimeProvider _clock;
     private readonly AnalysisFactory _analyses;
     private readonly HospitalPatients _patients;
-    private readonly HospitalPolicy? _policy;
+    private readonly HospitalPolicy? _firstPolicy;
     // The trainers share the actors' log, so that their lines stay in order.
     private ILoggingAdapter _log = NoLogger.Instance;
+    private PolicyWatch? _policy;
     private IHubClient? _hub;
 
     /// <exception cref="FaultException">The patients, the policy or the storage cannot be used.</exception>
@@ -48,15 +49,16 @@ internal sealed class HospitalRole : IRole
             () => HospitalPatients.Load(plan, trainers.Open, log: text => _log.Warning("{Text}", text)));
         _patients = query.WaitAsync(lifetime.ApplicationStopping).GetAwaiter().GetResult();
         _analyses = trainers.Analyses;
-        _policy = ReadPolicy(_hospital, _patients.Loaded.Trained);
+        if (_hospital.Privacy is { } files)
+            _firstPolicy = PolicyWatch.ReadPolicy(files.Policy, _patients.Loaded.Trained);
         folder.Claim();
         Database = StateDatabase.Open(plan.Storage, plan.Data);
     }
 
     public StateDatabase Database { get; }
 
-    /// <summary>The hospital's policy and ledger. Null if it has none.</summary>
-    public SitePrivacy? Privacy { get; private set; }
+    /// <summary>The hospital's policy as it is now, and its ledger. Null if it has none.</summary>
+    public SitePrivacy? Privacy => _policy?.Read();
 
     /// <summary>How this hospital's kit differs from the hub's; null if they agree.</summary>
     public Fault? KitDifference { get; private set; }
@@ -90,8 +92,8 @@ internal sealed class HospitalRole : IRole
             foreach (var fault in dataset.Faults)
                 _log.Error("New jobs cannot use dataset {Dataset}: {Fault}", dataset.Name, fault);
         }
-        if (_policy is not null)
-            Privacy = OpenLedger(_policy, _hospital.Privacy!.Ledger);
+        if (_hospital.Privacy is { } files)
+            _policy = new PolicyWatch(files.Policy, _patients.Loaded.Trained, OpenLedger(_firstPolicy!, files.Ledger), _log);
         var models = new ModelCaches();
         var agent = StartAgent(system, models);
         var connection = Connect(system, agent, models);
@@ -108,7 +110,7 @@ internal sealed class HospitalRole : IRole
 
     private IActorRef StartAgent(ActorSystem system, ModelCaches models)
     {
-        var masking = new MaskingPolicy(WithoutNoise: _policy?.WithoutNoise ?? _hospital.WithoutNoise);
+        var masking = new MaskingPolicy(WithoutNoise: _firstPolicy?.WithoutNoise ?? _hospital.WithoutNoise);
         var security = new SiteSecurity(
             _identity.SiteKey, Kit.Roster, masking, SecureRandomSource.Instance, OpenSpool("spool"),
             _hospital.SecureSumsOnly)
@@ -116,10 +118,12 @@ internal sealed class HospitalRole : IRole
         var site = new HospitalSite(Id, _patients.Loaded.Data, security, OpenSpool("own"))
         {
             Privacy = Privacy,
+            ReadPrivacy = _policy is null ? null : _policy.Read,
             ClearMark = HospitalSite.ClearMarkIn(_plan.Data),
             DeclinedPlan = Path.Combine(_plan.Data, "declined-plan.txt"),
             Analyses = _analyses,
-            AllowsStart = start => _policy?.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
+            AllowsStart = start =>
+                Privacy?.Policy.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
             Updates = PolicyFile.DefaultUpdates,
             ProgramsAtOnce = _hospital.ProgramsAtOnce,
         };
@@ -157,15 +161,5 @@ internal sealed class HospitalRole : IRole
                 refusal, refusal.Fix, path);
         return new SitePrivacy(
             policy, ledger, refusal, SecureRandomSource.Instance, _clock, _patients.Loaded.PatientId);
-    }
-
-    private static HospitalPolicy? ReadPolicy(HospitalPlan hospital, int patients)
-    {
-        if (hospital.Privacy is not { } privacy)
-            return null;
-        var policy = PolicyFile.Read(privacy.Policy);
-        return patients > 0 && policy.Misjudges(patients) is { } fault
-            ? throw new FaultException(fault with { Where = $"{privacy.Policy}: policy.{fault.Where}" })
-            : policy;
     }
 }

@@ -165,6 +165,8 @@ internal sealed class FaultSimulator : IDisposable
         }
         if (Strikes(Faults.Command))
             _operator.Disturb();
+        if (Strikes(Faults.FaultyPolicy))
+            _operator.BreakPolicy();
     }
 
     private void RunUntil(TimeSpan end)

@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -11,7 +12,8 @@ namespace FedActors.Core.Tests.Simulator;
 /// <summary>A hospital's node. Its journal, spool and ledger survive a kill.</summary>
 internal sealed class HospitalNode : Node
 {
-    private readonly HospitalSite _site;
+    private HospitalSite _site;
+    private SitePrivacy? _told;
 
     public HospitalNode(FaultSimulator world, HospitalId id, SiteKey key, SharedAgreements agreements) : base(world)
     {
@@ -29,6 +31,9 @@ internal sealed class HospitalNode : Node
             Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time) { HidesTime = false },
         };
     }
+
+    /// <summary>Whether the agent has heard that its policy is faulty.</summary>
+    public bool IsForbidden { get; private set; }
 
     public HospitalId Id { get; }
 
@@ -59,6 +64,24 @@ internal sealed class HospitalNode : Node
         World.Network.RepeatQuestions(this);
     }
 
+    /// <summary>The data officer breaks or repairs the policy file. The agent hears of it before its next message.
+    /// </summary>
+    public void ChangePolicy(bool isFaulty)
+    {
+        var fault = new Fault(FaultNumber.UnknownKey, "A test.", "", "");
+        World.Time.Note($"{this} has a {(isFaulty ? "faulty" : "sound")} policy");
+        _site = _site.With(_site.Privacy! with { PolicyFault = isFaulty ? fault : null });
+    }
+
+    public override object AddNews(object input)
+    {
+        if (ReferenceEquals(_told, _site.Privacy))
+            return input;
+        _told = _site.Privacy;
+        IsForbidden = _told!.PolicyFault is not null;
+        return new HospitalMachine.PolicyChanged(_told, input);
+    }
+
     public override void CarryOut(SimulatedActor actor, Effect effect)
     {
         switch (effect)
@@ -81,8 +104,11 @@ internal sealed class HospitalNode : Node
         }
     }
 
-    protected override SimulatedActor CreateRoot() =>
-        new(this, "agent", parent: null, () => new HospitalMachine(_site, Models), Journal);
+    protected override SimulatedActor CreateRoot()
+    {
+        _told = null;
+        return new(this, "agent", parent: null, () => new HospitalMachine(_site, Models), Journal);
+    }
 
     protected override void Restart()
     {

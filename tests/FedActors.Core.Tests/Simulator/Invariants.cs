@@ -155,6 +155,8 @@ internal sealed class Invariants(FaultSimulator world)
     /// <summary>A message is about to leave a hospital.</summary>
     public void CheckHospitalMessage(IWireMessage message, HospitalNode hospital)
     {
+        var isRelease = message is Masked or MaskedChunk or RoundProtocol.UpdateChunk;
+        Require(!isRelease || !hospital.IsForbidden, $"{hospital} releases an update although its policy is faulty.");
         var events = hospital.Journal.Events;
         var isWritten = message switch
         {
@@ -264,7 +266,8 @@ internal sealed class Invariants(FaultSimulator world)
             FaultNumber.NoModelToStartFrom => Ends.GetValueOrDefault(plan.StartFrom!)?.Stage != JobStage.Done,
             FaultNumber.TooFewHospitals or FaultNumber.HospitalRequired or FaultNumber.SecaggTooFew
                 or FaultNumber.SecaggNotEnoughSignatures or FaultNumber.SecaggLedgerConflict
-                or FaultNumber.SecaggModelChainBroken or FaultNumber.LedgerUnavailable => world.HasHadFaults,
+                or FaultNumber.SecaggModelChainBroken or FaultNumber.LedgerUnavailable
+                or FaultNumber.PolicyUnusable => world.HasHadFaults,
             _ => false,
         };
     }

@@ -40,6 +40,9 @@ internal abstract class Node(FaultSimulator world)
         });
     }
 
+    /// <summary>Tells the node's machine what has changed outside, before it handles an input.</summary>
+    public virtual object AddNews(object input) => input;
+
     /// <summary>Carries out an effect that only some machines have.</summary>
     public abstract void CarryOut(SimulatedActor actor, Effect effect);
 

@@ -23,6 +23,14 @@ internal sealed class Operator(FaultSimulator world)
             new Scheduling.Ask(job, new JobProtocol.RecordsWanted())));
     }
 
+    /// <summary>A data officer makes a mistake in a policy file, and corrects it a moment later.</summary>
+    public void BreakPolicy()
+    {
+        var hospital = world.Time.Choose(world.Hospitals.Values);
+        hospital.ChangePolicy(isFaulty: true);
+        world.Time.After(world.Time.UpTo(1), () => hospital.ChangePolicy(isFaulty: false));
+    }
+
     /// <summary>Resumes all jobs and hospitals.</summary>
     public void Restore()
     {

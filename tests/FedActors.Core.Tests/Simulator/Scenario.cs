@@ -12,18 +12,19 @@ namespace FedActors.Core.Tests.Simulator;
 /// <param name="Loss">For each message between nodes, as are the next two.</param>
 /// <param name="WriteFailure">For each write of a journal, a blob, a spool or a ledger.</param>
 /// <param name="KillAtWrite">For each write of a journal: the node dies just before or just after it.</param>
-/// <param name="Kill">For each second, as are the next two.</param>
+/// <param name="Kill">For each second, as are all that follow.</param>
 /// <param name="Command">An operator pauses or aborts a job, or suspends a hospital.</param>
 internal sealed record FaultRates(
     double Loss = 0, double Repeat = 0, double Delay = 0, double WriteFailure = 0, double KillAtWrite = 0,
-    double Kill = 0, double NewLeader = 0, double Command = 0)
+    double Kill = 0, double NewLeader = 0, double Command = 0, double FaultyPolicy = 0)
 {
     public static FaultRates None { get; } = new();
 
     public static FaultRates Draw(Timeline time) => new(
         Loss: time.Choose(0, 0, 0.002, 0.02), Repeat: time.Choose(0, 0.02, 0.2), Delay: time.Choose(0, 0.01, 0.1),
         WriteFailure: time.Choose(0, 0, 0.005, 0.03), KillAtWrite: time.Choose(0, 0.005, 0.03),
-        Kill: time.Choose(0, 0.05, 0.3), NewLeader: time.Choose(0, 0, 0.1), Command: time.Choose(0, 0.1, 0.4));
+        Kill: time.Choose(0, 0.05, 0.3), NewLeader: time.Choose(0, 0, 0.1), Command: time.Choose(0, 0.1, 0.4),
+        FaultyPolicy: time.Choose(0, 0, 0.3));
 }
 
 /// <summary>The federation, the jobs and the faults of one run.</summary>

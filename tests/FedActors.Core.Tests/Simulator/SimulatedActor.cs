@@ -125,7 +125,7 @@ internal sealed class SimulatedActor : Mailbox
             _children.Remove(from);
         if (message.GetType().Name is not "Look" and var kind)
             Time.Note($"{this} gets {kind}{(sender is null ? "" : $" from {sender}")}");
-        var reaction = _machine.Handle(message, from, Time.GetUtcNow());
+        var reaction = _machine.Handle(Node.AddNews(message), from, Time.GetUtcNow());
         if (reaction.Events.IsEmpty)
             CarryOut(reaction);
         else

@@ -1,0 +1,75 @@
+using Akka.Event;
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Roles;
+
+/// <summary>Follows a hospital's policy file while its node runs. Thread-safe.</summary>
+/// <param name="patients">How many patients the node trains on; 0 if that is unknown.</param>
+/// <param name="first">The policy that the node has started with, and its ledger.</param>
+internal sealed class PolicyWatch(string path, int patients, SitePrivacy first, ILoggingAdapter log)
+{
+    private readonly Lock _gate = new();
+    private SitePrivacy _current = first;
+    private string? _text;
+    private bool _hasRead;
+
+    /// <exception cref="FaultException">The file has faults, or it does not fit the number of patients.</exception>
+    public static HospitalPolicy ReadPolicy(string path, int patients)
+    {
+        var policy = PolicyFile.Read(path);
+        return patients > 0 && policy.Misjudges(patients) is { } fault
+            ? throw new FaultException(fault with { Where = $"{path}: policy.{fault.Where}" })
+            : policy;
+    }
+
+    /// <summary>The rules that the file holds now. The result is the same object until the file's text changes.</summary>
+    public SitePrivacy Read()
+    {
+        lock (_gate)
+        {
+            var text = ReadText();
+            if (_hasRead && text == _text)
+                return _current;
+            _current = Parse();
+            if (_current.PolicyFault is { } fault)
+                log.Error("This hospital releases nothing until its policy file is corrected: {Fault}", fault);
+            else if (_hasRead)
+                log.Info("The policy in {File} has changed, and counts from now on", path);
+            (_text, _hasRead) = (text, true);
+            return _current;
+        }
+    }
+
+    // The parser reports why a file cannot be read.
+    private string? ReadText()
+    {
+        try
+        {
+            return File.ReadAllText(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    private SitePrivacy Parse()
+    {
+        try
+        {
+            var policy = ReadPolicy(path, patients);
+            if (policy.Scope == _current.Policy.Scope)
+                return _current with { Policy = policy, PolicyFault = null };
+            throw new FaultException(new Fault(FaultNumber.PolicyUnusable,
+                $"The scope has changed, but the node's ledger belongs to '{_current.Policy.Scope}'.",
+                $"{path}: policy.scope", "Write the old scope again. Another scope needs its own ledger, and a restart."));
+        }
+        catch (FaultException e)
+        {
+            return _current with { PolicyFault = e.Faults[0] };
+        }
+    }
+}
