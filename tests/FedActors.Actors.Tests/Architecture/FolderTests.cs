@@ -8,6 +8,7 @@ namespace FedActors.Actors.Tests.Architecture;
 /// Checks that the folders of a project form no circle. The compiler says where each name is declared. So the test
 /// also sees names that need no using, and constants that leave no trace in an assembly.
 /// </summary>
+[Category("Slow")]
 public sealed class FolderTests
 {
     private const string ImplicitUsings = """

@@ -23,6 +23,7 @@ namespace FedActors.Actors.Tests.Transport;
 /// Attacks the hub's hospital port and cluster port with a member's certificate, an invalid one, or none.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 [NonParallelizable]
 public sealed class RedTeamTests : IAsyncDisposable
 {

@@ -8,6 +8,7 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 /// <summary>An operator runs several jobs on real nodes, using only the command line.</summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
+[Category("Slow")]
 [Parallelizable(ParallelScope.All)]
 public sealed class ManyJobsTests
 {
