@@ -4,6 +4,8 @@ using FedActors.Actors.Site;
 namespace FedActors.EndToEnd.Tests;
 
 /// <summary>Jobs under differential privacy from the command line.</summary>
+[Parallelizable(ParallelScope.All)]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class PrivacyRunTests
 {
     private const string Job = "samples/breast-tumour/job.conf";

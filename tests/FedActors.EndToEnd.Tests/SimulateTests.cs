@@ -5,6 +5,8 @@ using System.Text.Json;
 namespace FedActors.EndToEnd.Tests;
 
 /// <summary>Runs the README's main job normally, and with kills, a full disk and bad input.</summary>
+[Parallelizable(ParallelScope.All)]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class SimulateTests
 {
     private const string Job = "samples/breast-tumour/job.conf";

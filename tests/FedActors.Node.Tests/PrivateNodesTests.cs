@@ -60,8 +60,26 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
 
         ChangePolicy("madrid", "");
-        await hub.Scheduler.Ask<Scheduling.Accepted>(new Scheduling.Submit((await ViewJob(hub)).Job.Text, "", false), Deadline);
+        var again = new Scheduling.Submit((await ViewJob(hub)).Job.Text, "", IsAtStart: false);
+        await hub.Scheduler.Ask<Scheduling.Accepted>(again, Deadline);
         await AwaitRoundsAsync(hub, charged + 1);
+    }
+
+    [Test]
+    public async Task A_change_of_the_policy_that_allows_the_running_job_costs_it_no_attempt()
+    {
+        var hub = await StartHub($"training.rounds = 30\n{Noise}");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await StartHospital(hospital, "");
+
+        for (var round = 1; round <= 10; round++)
+        {
+            await AwaitRoundsAsync(hub, round);
+            ChangePolicy("madrid", $"epsilon-lifetime = {4 + round}");
+        }
+
+        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
+        Assert.That(Recorded("attempt-failed/1"), Is.Empty);
     }
 
     [TestCase(0, 36)]
@@ -198,7 +216,8 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         return _federation.StartHospital(hospital, SmallFederation.PrivacySection + keys);
     }
 
-    private void ChangePolicy(string hospital, string rules) => _federation.WritePolicy(hospital, rules, hasLedger: false);
+    private void ChangePolicy(string hospital, string rules) =>
+        _federation.WritePolicy(hospital, rules, hasLedger: false);
 
     private static async Task AwaitRoundsAsync(Node hub, long rounds)
     {

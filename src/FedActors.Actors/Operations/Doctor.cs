@@ -10,6 +10,7 @@ using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using Microsoft.Data.Sqlite;
 
@@ -419,7 +420,10 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         // A running node holds the ledger's lock, so the ledger is only read then.
         Check("privacy ledger", () =>
         {
-            var refusal = LedgerReading.Of(files.Ledger).Damage;
+            var reading = LedgerReading.Of(files.Ledger);
+            var refusal = reading.Damage;
+            if (reading.Ledger is { Scope: var scope } && scope != policy.Scope)
+                refusal ??= new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, scope);
             if (!isRunning && refusal is null)
                 PrivacyLedgerFile.Open(files.Ledger, policy.Scope, isFlushed: true, out refusal)?.Dispose();
             return refusal is null

@@ -147,13 +147,14 @@ public sealed class HospitalMachine : StateMachine
                 break;
             case PolicyChanged changed:
                 _site = _site.With(changed.Privacy);
-                foreach (var open in _jobs.Values)
-                    open.Reconsider();
+                Reconsider();
                 React(changed.Next, sender);
                 break;
             case Signal.Recovered:
                 foreach (var name in Ledger.JobsWithSessions)
                     Join(name);
+                if (_site.Privacy?.PolicyFault is not null)
+                    Reconsider();
                 break;
             case Signal.WriteFailed failed:
                 Abandon(failed.Reason);
@@ -163,6 +164,12 @@ public sealed class HospitalMachine : StateMachine
                     Leave(silent);
                 break;
         }
+    }
+
+    private void Reconsider()
+    {
+        foreach (var job in _jobs.Values)
+            job.Reconsider();
     }
 
     private void OnRoundMessage(RoundProtocol.IRoundMessage message, Peer sender)

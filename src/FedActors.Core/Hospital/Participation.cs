@@ -200,7 +200,10 @@ internal sealed class Participation : IDisposable
             open = _request;
         // Without its offer, the hospital cannot know whether a stored update may still leave.
         if (open is null)
+        {
+            Withdraw();
             _secure.ForgetAll();
+        }
         else if (FindObjection(open) is { } objection)
             Leave(open, objection);
     }
