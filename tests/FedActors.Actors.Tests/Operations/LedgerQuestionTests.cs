@@ -67,7 +67,8 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         var first = _blobs.ExpectMsg<BlobProtocol.Put>();
 
         Answer(Hospitals[2], HeadOf(Hospitals[1], 7));
-        await Received(_scheduler);
+        // The scheduler writes the head before it tells the coordinator. Only a reply waits for that write.
+        await _scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(10));
 
         Assert.That(OfferedTo(Hospitals[1], first).Ledgers.Single().Head.Sequence, Is.EqualTo(7));
     }
