@@ -34,8 +34,8 @@ public sealed class HospitalAgent : JournalingActor
     public static Props Props(HospitalSite site, ModelCaches models, string journalPlugin = "") =>
         Akka.Actor.Props.Create<HospitalAgent>(site, models, journalPlugin);
 
-    // The data officer writes files, so a decision also counts if the node is stopped. The agent looks at these files
-    // before each message whose answer depends on them.
+    // The data officer writes files, so a decision also counts if the node is stopped. The agent looks for the clear mark
+    // before each offer and each question about its last sum. It reads the policy before every message.
     protected override object AddNews(object input)
     {
         if (input is RoundProtocol.RoundOffered or WitnessProtocol.SurvivorsAsked && File.Exists(_site.ClearMark))

@@ -412,9 +412,10 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     private void CheckPrivacy(PrivacyFiles files, LoadedTrainer? patients, bool isRunning)
     {
         var policy = Check("policy file", () => PolicyFile.Read(files.Policy), read =>
-            patients is { Trained: > 0 } && read.Misjudges(patients.Trained) is { } fault
-                ? throw new FaultException(fault with { Where = $"{files.Policy}: policy.{fault.Where}" })
-                : $"for the patients of '{read.Scope}'");
+        {
+            PolicyFile.CheckPatients(read, files.Policy, patients?.Trained ?? 0);
+            return $"for the patients of '{read.Scope}'";
+        });
         if (policy is null)
             return;
         // A running node holds the ledger's lock, so the ledger is only read then.

@@ -20,9 +20,8 @@ internal sealed class PolicyWatch(string path, int patients, SitePrivacy first, 
     public static HospitalPolicy ReadPolicy(string path, int patients)
     {
         var policy = PolicyFile.Read(path);
-        return patients > 0 && policy.Misjudges(patients) is { } fault
-            ? throw new FaultException(fault with { Where = $"{path}: policy.{fault.Where}" })
-            : policy;
+        PolicyFile.CheckPatients(policy, path, patients);
+        return policy;
     }
 
     /// <summary>The rules that the file holds now. The result is the same object until the file's text changes.</summary>
