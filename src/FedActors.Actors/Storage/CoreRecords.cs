@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 using static FedActors.Actors.Storage.RecordSchema;
 using static FedActors.Core.Rounds.RoundProtocol;
 using static FedActors.Core.Rounds.SupervisionProtocol;
@@ -67,6 +68,11 @@ internal static class CoreRecords
         Part<AggregationEvent.SharesFixed>("Session", "Sharers"),
         Part<AggregationEvent.SurvivorSetFixed>("Session", "Survivors", "Accumulator"),
         Part<AggregationEvent.Sharer>("Hospital", "Statement"),
+
+        Part<SignedStudy>("Federation", "Plan", "Author", "Signature"),
+        Part<StudyPlan>(
+            "Name", "Purpose", "Ethics", "Ends", "People", "Hospitals", "Dataset", "Columns", "Jobs", "Budget"),
+        Part<SignedJob>("Study", "Text", "Author", "Signature"),
 
         Part<RoundId>("Job", "Round", "Attempt"),
         Plan<JobPlan>(), Plan<ModelPlan>(), Plan<TrainingPlan>(), Plan<ServerPlan>(), Plan<RobustPlan>(),

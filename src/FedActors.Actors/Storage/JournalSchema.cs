@@ -57,7 +57,7 @@ internal static class JournalSchema
         Part<Core.Rounds.Dropout>("Hospital", "Phase", "Reason", "Detail", "Number"),
         Part<ScheduledJob>(
             "Name", "Text", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "Start", "Prepared", "Result",
-            "GivenStart", "Number", "Progress"),
+            "GivenStart", "Number", "Progress", "Signed"),
         Part<JobProgress>("Committed", "Since", "PerRound"),
         Part<LastMasked>("Training", "Round", "Attempt"),
         Part<Metrics>(

@@ -21,6 +21,8 @@ internal sealed record ValueCodec(
         [typeof(TimeSpan)] = Whole("ticks", value => ((TimeSpan)value).Ticks, value => TimeSpan.FromTicks(value)),
         [typeof(DateTimeOffset)] = Whole("utc-ticks",
             value => ((DateTimeOffset)value).UtcTicks, value => new DateTimeOffset(value, TimeSpan.Zero)),
+        [typeof(DateOnly)] = Whole("day",
+            value => ((DateOnly)value).DayNumber, value => DateOnly.FromDayNumber(checked((int)value))),
         [typeof(double)] = new("double", WireFormat.WireType.Fixed64,
             (output, value) => output.WriteDouble((double)value), input => input.ReadDouble()),
         [typeof(string)] = new("string", WireFormat.WireType.LengthDelimited,

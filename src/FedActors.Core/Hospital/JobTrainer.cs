@@ -21,7 +21,11 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     /// <summary>Machine → trainer. Answered by a <see cref="Result"/>. An offer that only asks gets all
     /// checks, but no update and no charge.</summary>
     /// <param name="Stop">Cancelled once nobody needs the update any more.</param>
-    public sealed record Train(RoundProtocol.RoundOffered Offer, RoundTask Round, CancellationToken Stop);
+    public sealed record Train(RoundProtocol.RoundOffered Offer, RoundTask Round, CancellationToken Stop)
+    {
+        /// <inheritdoc cref="Request.Permit"/>
+        public Permit? Permit { get; init; }
+    }
 
     /// <summary>Machine → trainer. Free the job's patients and stop. Not answered.</summary>
     public sealed record Close;

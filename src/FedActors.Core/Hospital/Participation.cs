@@ -141,7 +141,7 @@ internal sealed class Participation : IDisposable
         if (request.Offer.AsksOnly)
         {
             _question = request;
-            _hospital.Trainers.Add(new JobTrainer.Train(request.Offer, request.Round, default), request.Sender);
+            _hospital.Trainers.Add(request.ToTask(default), request.Sender);
             return;
         }
         if (request.IsSecure)
@@ -149,7 +149,7 @@ internal sealed class Participation : IDisposable
         _state = _state.Begin(request.Offer.Id);
         _request = request;
         _declined = null;
-        _hospital.Trainers.Add(new JobTrainer.Train(request.Offer, request.Round, _training.Token), request.Sender);
+        _hospital.Trainers.Add(request.ToTask(_training.Token), request.Sender);
     }
 
     public void OnTrained(JobTrainer.Result result)

@@ -11,6 +11,9 @@ namespace FedActors.Core.Hospital;
 /// <param name="Site">With the list of members that counts for this attempt.</param>
 internal sealed record Request(RoundProtocol.RoundOffered Offer, RoundTask Round, Peer Sender, HospitalSite Site)
 {
+    /// <summary>Null in a simulation, which has no studies.</summary>
+    public Permit? Permit { get; init; }
+
     /// <summary>Names the offered state for its round.</summary>
     public ModelClaim Claim => field ??=
         new ModelClaim(RoundCode.TrainingOf(Offer.PlanHash), Offer.Id.Round, State.Name(Offer.Findings, Offer.Model));
@@ -18,4 +21,6 @@ internal sealed record Request(RoundProtocol.RoundOffered Offer, RoundTask Round
     public bool IsSecure => Offer.Plan.SecureAggregation.Enabled;
 
     public bool HasNoise => Offer.Plan.Privacy.Mode != Jobs.PrivacyMode.Off;
+
+    public JobTrainer.Train ToTask(CancellationToken stop) => new(Offer, Round, stop) { Permit = Permit };
 }

@@ -4,6 +4,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Hub;
 
@@ -17,6 +18,9 @@ public sealed record ScheduledJob(
     string Name, string Text, DateTimeOffset SubmittedAt, JobStage Stage, string Reason, bool IsToEnd,
     bool IsPaused = false)
 {
+    /// <summary>The job as its author signed it.</summary>
+    public SignedJob? Signed { get; init; }
+
     /// <summary>The model that the job starts from; null if it is not chosen yet, or if the job's seed gives
     /// it.</summary>
     public Digest? Start { get; init; }

@@ -37,6 +37,16 @@ public sealed class Roster
     /// have the same parties.</summary>
     public int Version { get; init; }
 
+    /// <summary>The fingerprint of the office's root. People sign it with each study, so that no other federation
+    /// accepts the signature. Default in a simulation.</summary>
+    public Digest Federation { get; init; }
+
+    /// <summary>The people who are members now. They are not part of <see cref="Hash"/>.</summary>
+    public ImmutableArray<Person> People { get; init; } = [];
+
+    /// <summary>Null if no person of this name is a member now.</summary>
+    public Person? FindPerson(string name) => People.FirstOrDefault(person => person.Name == name);
+
     public bool Contains(HospitalId hospital) => _keys.ContainsKey(hospital);
 
     /// <summary>The hospital's key, or null if the hospital is not in the roster.</summary>

@@ -30,6 +30,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     private Scheduling.View? _view;
     private bool _isSilent;
 
+    /// <summary>Who has sent the command.</summary>
+    public Caller Caller { get; init; } = Caller.Machine;
+
     /// <summary>The current fault of the hub's database, or null.</summary>
     public Func<Fault?> Storage { get; init; } = () => null;
 

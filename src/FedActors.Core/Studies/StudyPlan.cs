@@ -1,0 +1,22 @@
+using System.Collections.Immutable;
+using FedActors.Core.Identity;
+using FedActors.Core.Privacy;
+
+namespace FedActors.Core.Studies;
+
+/// <summary>What a data officer approves: who may ask what, of which patients, and until when.</summary>
+/// <param name="Name">Letters, digits, '-' and '_'. A changed study needs another name.</param>
+/// <param name="Ethics">The reference of the ethics vote, as the researcher gives it.</param>
+/// <param name="Ends">The last day on which anything may leave a hospital, in UTC.</param>
+/// <param name="People">The researchers who may run jobs and read their results, sorted.</param>
+/// <param name="Hospitals">Sorted.</param>
+/// <param name="Columns">The columns that jobs may read. A name may be a pattern, as in a dictionary.</param>
+/// <param name="Jobs">The texts of the planned jobs, each with its dictionary.</param>
+/// <param name="Budget">What all jobs with noise may cost together; null if the study has no such jobs.</param>
+public sealed record StudyPlan(
+    string Name, string Purpose, string Ethics, DateOnly Ends, ImmutableArray<string> People,
+    ImmutableArray<HospitalId> Hospitals, string Dataset, ImmutableArray<string> Columns, ImmutableArray<string> Jobs,
+    PrivacyBudget? Budget = null)
+{
+    public bool HasEnded(DateTimeOffset now) => DateOnly.FromDateTime(now.UtcDateTime) > Ends;
+}
