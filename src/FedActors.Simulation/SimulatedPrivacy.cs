@@ -74,7 +74,7 @@ public sealed class SimulatedPrivacy : IDisposable
         new PrivacyBudget(EpsilonLifetime, DeltaLifetime), new PrivacyBudget(EpsilonPerJob, DeltaPerJob),
         new CompositionRule(null, 0), nominalPatients, MinimumCohort: 1, MinimumPatients: 0,
         PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1, MaximumRounds: 1_000_000, MinimumSurvivors: 3,
-        AssumedColluders: 1, SecureAggregationRequired: false, AllowedJobs: null)
+        AssumedColluders: 1, SecureAggregationRequired: false)
     {
         AllowsDeclaredNoise = true,
     };

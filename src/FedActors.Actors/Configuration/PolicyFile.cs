@@ -75,8 +75,7 @@ public static class PolicyFile
             reader.Integer("maximum-rounds", 1, 100_000_000),
             (int)reader.Integer("minimum-survivors", 1, 100_000),
             (int)reader.Integer("assumed-colluders", 0, 100_000),
-            reader.Switch("secure-aggregation-required"),
-            AllowedJobs(reader))
+            reader.Switch("secure-aggregation-required"))
         {
             Updates = ReadUpdates(reader),
             AllowsDeclaredNoise = reader.Switch("declared-noise"),
@@ -115,17 +114,6 @@ public static class PolicyFile
                         $"'{name}' is not an accepted value.", key,
                             $"Accepted values: {string.Join(", ", names.Keys)}.");
         return [.. values.Distinct().Order()];
-    }
-
-    private static ImmutableArray<Digest>? AllowedJobs(HoconReader reader)
-    {
-        var isRestricted = reader.Switch("restrict-jobs");
-        var jobs = Hashes(reader, "allowed-jobs", "Write the 64 hex digits that 'fedactors policy test' prints.");
-        if (!isRestricted && !jobs.IsEmpty)
-            reader.Report(FaultNumber.PolicyContradicts,
-                "allowed-jobs has no effect, because restrict-jobs = off allows every job.",
-                "restrict-jobs", "Set restrict-jobs = on, or remove the entries from allowed-jobs.");
-        return isRestricted ? jobs : null;
     }
 
     private static ImmutableArray<Digest> Hashes(HoconReader reader, string key, string fix)

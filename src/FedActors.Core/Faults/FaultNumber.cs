@@ -3,7 +3,7 @@ namespace FedActors.Core.Faults;
 /// <summary>
 /// The number of every error that an operator can see. <c>docs/errors.md</c> has a section for each. Numbers can be
 /// added but never changed. 1xxx job file and command line, 2xxx data, 3xxx storage, 4xxx rounds, 5xxx secure
-/// aggregation, 6xxx privacy, 7xxx nodes and network, 9xxx faults in FedActors itself.
+/// aggregation, 6xxx privacy, 7xxx nodes and network, 8xxx rehearsals and studies, 9xxx faults in FedActors itself.
 /// </summary>
 public enum FaultNumber
 {
@@ -161,7 +161,6 @@ public enum FaultNumber
     CohortBelowPolicy = 6016,
     PatientsBelowPolicy = 6017,
     SecureSumsRequired = 6018,
-    JobNotAllowed = 6019,
     JobBudgetAbovePolicy = 6020,
     GrantExhausted = 6021,
     LedgerUnavailable = 6022,
@@ -249,6 +248,23 @@ public enum FaultNumber
     RehearsalTooLarge = 8002,
     NotForRehearsal = 8003,
 
+    UnknownStudy = 8101,
+    StudyNameTaken = 8102,
+    SignerUnknown = 8103,
+    NotInStudy = 8104,
+    JobBeyondStudy = 8105,
+    ApprovalPending = 8106,
+    ApprovalRefused = 8107,
+    StudyEnded = 8108,
+    StudyBudgetSpent = 8109,
+    JobRunsOnce = 8110,
+    StudyBookUnusable = 8111,
+    SnapshotsDiffer = 8112,
+    PopulationChanged = 8113,
+    DecisionImpossible = 8114,
+    OptOutsUnusable = 8115,
+    OfferNotSigned = 8116,
+
     Unexpected = 9001,
 }
 
@@ -266,10 +282,13 @@ public static class FaultNumbers
         number is FaultNumber.BudgetExhausted or FaultNumber.ModeNotAllowed or FaultNumber.NoiseBelowPolicy
             or FaultNumber.SamplingAbovePolicy or FaultNumber.SurvivorsBelowPolicy or FaultNumber.RoundsAbovePolicy
             or FaultNumber.CohortBelowPolicy or FaultNumber.PatientsBelowPolicy or FaultNumber.SecureSumsRequired
-            or FaultNumber.JobNotAllowed or FaultNumber.JobBudgetAbovePolicy or FaultNumber.GrantExhausted
+            or FaultNumber.JobBudgetAbovePolicy or FaultNumber.GrantExhausted
             or FaultNumber.LedgerUnavailable or FaultNumber.LedgerLocked or FaultNumber.LedgerDamaged
             or FaultNumber.LedgerRollback or FaultNumber.LedgerMissing or FaultNumber.LedgerOfAnotherScope
             or FaultNumber.PlanChanged or FaultNumber.AccountantDisagreement or FaultNumber.PolicyMissing
             or FaultNumber.CountBelowPolicy
+            or FaultNumber.SignerUnknown or FaultNumber.NotInStudy or FaultNumber.JobBeyondStudy
+            or FaultNumber.ApprovalPending or FaultNumber.ApprovalRefused or FaultNumber.StudyEnded
+            or FaultNumber.StudyBudgetSpent or FaultNumber.JobRunsOnce or FaultNumber.PopulationChanged
             or FaultNumber.UnitMismatch or FaultNumber.UpdateAgainstPolicy or FaultNumber.LedgerOfAnotherVersion;
 }

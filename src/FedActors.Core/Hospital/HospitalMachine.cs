@@ -1,9 +1,11 @@
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Machines;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
 namespace FedActors.Core.Hospital;
@@ -15,14 +17,15 @@ namespace FedActors.Core.Hospital;
 /// </summary>
 public sealed class HospitalMachine : StateMachine
 {
-    /// <summary>Host → machine. The data officer has cleared the hospitals of the last sum.</summary>
-    /// <param name="Next">The message that the machine handles afterwards.</param>
-    public sealed record ClearingOrdered(object Next);
-
     /// <summary>Host → machine. The data officer has changed the policy. The host looks for this before each message. So
     /// nothing leaves under rules that no longer hold.</summary>
     /// <param name="Next">The message that the machine handles afterwards.</param>
     public sealed record PolicyChanged(SitePrivacy Privacy, object Next);
+
+    /// <summary>Host → machine. The book of studies has a new entry. The host looks for this before each message too.
+    /// </summary>
+    /// <param name="Next">The message that the machine handles afterwards.</param>
+    public sealed record BookChanged(StudyBook Book, object Next);
 
     /// <summary>Connection → machine. The machine sends this message back as soon as it is not computing the job's next
     /// state from a sum. The job's <see cref="ModelCache"/> then has that state, unless the sum gave none.</summary>
@@ -34,18 +37,14 @@ public sealed class HospitalMachine : StateMachine
     /// <summary>Starts the actor that runs each <see cref="MaskingTask"/>.</summary>
     public sealed record StartMasker(Peer.Child Child) : Effect.StartChild(Child);
 
+    /// <summary>Starts the actor that runs the <see cref="StudyInbox"/>.</summary>
+    public sealed record StartInbox(Peer.Child Child) : Effect.StartChild(Child);
+
     /// <summary>Sends chunks of a masked vector from the spool, as <see cref="ReadMasked"/> returns them.</summary>
     public sealed record UploadMasked(Peer To, Digest Session, int FirstChunk, int MostChunks) : Effect;
 
     /// <summary>Deletes a masked vector from the spool.</summary>
     public sealed record DeleteMasked(Digest Session) : Effect;
-
-    /// <summary>Writes a declined plan into a file. The hub completes some plans, so the data officer cannot get their
-    /// hashes from a job file.</summary>
-    public sealed record KeepForApproval(RoundProtocol.RoundOffered Offer) : Effect;
-
-    /// <summary>The journal has the officer's order. Delete the file that gave it.</summary>
-    public sealed record DeleteClearMark : Effect;
 
     private sealed record Sweep;
 
@@ -57,7 +56,11 @@ public sealed class HospitalMachine : StateMachine
 
     private readonly OrderedDictionary<string, Participation> _jobs = [];
     private HospitalSite _site;
+    private StudyBook _book = StudyBook.Empty;
+    private Roster? _judgedRoster;
+    private DateTime _judgedDay;
     private Peer.Child? _masker;
+    private Peer.Child? _inbox;
 
     public HospitalMachine(HospitalSite site, ModelCaches models)
     {
@@ -96,6 +99,7 @@ public sealed class HospitalMachine : StateMachine
 
     private protected override void React(object input, Peer sender)
     {
+        NoticeRosterAndDay();
         switch (input)
         {
             case RoundProtocol.RoundOffered offer:
@@ -135,15 +139,13 @@ public sealed class HospitalMachine : StateMachine
                 var patients = _site.Privacy?.Policy.NominalPatients ?? 0;
                 Effects.Send(sender, new WitnessProtocol.LedgersRemembered(Id, Ledger.Witness.Of(asked.Of), patients));
                 break;
-            case WitnessProtocol.SurvivorsAsked:
-                var rule = _site.Security?.Policy.WithoutNoise ?? WithoutNoise.Refuse;
-                Effects.Send(sender, new WitnessProtocol.SurvivorsRemembered(Id, rule, Ledger.LastSurvivors));
+            case StudyProtocol.IQuestion question when _site.Studies is not null:
+                AskInbox(question, sender);
                 break;
-            case ClearingOrdered ordered:
-                Record(new MaskingEvent.SurvivorsCleared());
-                Effects.Add(new DeleteClearMark());
-                Effects.Warn("{Hospital}: the data officer cleared the hospitals of the last sum", Id);
-                React(ordered.Next, sender);
+            case BookChanged changed:
+                _book = changed.Book;
+                CheckApprovals();
+                React(changed.Next, sender);
                 break;
             case PolicyChanged changed:
                 _site = _site.With(changed.Privacy);
@@ -155,6 +157,7 @@ public sealed class HospitalMachine : StateMachine
                     Join(name);
                 if (_site.Privacy?.PolicyFault is not null)
                     Reconsider();
+                CheckApprovals();
                 break;
             case Signal.WriteFailed failed:
                 Abandon(failed.Reason);
@@ -170,6 +173,48 @@ public sealed class HospitalMachine : StateMachine
     {
         foreach (var job in _jobs.Values)
             job.Reconsider();
+    }
+
+    // A person can be revoked, and a study can end, while nobody writes a file at this hospital.
+    private void NoticeRosterAndDay()
+    {
+        if (_site.Studies is null)
+            return;
+        var roster = Site.Security!.Roster;
+        if (ReferenceEquals(roster, _judgedRoster) && Now.UtcDateTime.Date == _judgedDay)
+            return;
+        _judgedRoster = roster;
+        _judgedDay = Now.UtcDateTime.Date;
+        CheckApprovals();
+    }
+
+    // A job without approval keeps no patients, no program and no stored update.
+    private void CheckApprovals()
+    {
+        if (CreateJudge() is not { } judge)
+            return;
+        foreach (var job in _jobs.Values.ToArray())
+        {
+            var answer = judge.Judge(_book.FindJob(job.Name)?.Hash ?? default);
+            if (answer.Verdict == Verdict.Approved)
+                continue;
+            job.Revoke(answer);
+            Leave(job);
+        }
+    }
+
+    /// <summary>Null in a simulation.</summary>
+    internal StudyJudge? CreateJudge() =>
+        _site.Studies is { Reader: var reader } ? new StudyJudge(reader, _book, _site.Describe(Now)) : null;
+
+    /// <summary>The permit of a job that the judge has approved; null in a simulation.</summary>
+    internal Permit? FindPermit(string job) => CreateJudge()?.GrantPermit(_book.FindJob(job)!);
+
+    private void AskInbox(StudyProtocol.IQuestion question, Peer hub)
+    {
+        if (_inbox is null)
+            Effects.Add(new StartInbox(_inbox = new Peer.Child("studies")));
+        Effects.Forward(_inbox, question, hub);
     }
 
     private void OnRoundMessage(RoundProtocol.IRoundMessage message, Peer sender)

@@ -1,3 +1,4 @@
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
@@ -36,19 +37,8 @@ public sealed record HospitalSite(
     /// change.</summary>
     public Func<SitePrivacy>? ReadPrivacy { get; init; }
 
-    /// <summary>
-    /// <c>fedactors policy clear-hospitals</c> creates this file. It tells the hospital to forget the hospitals of its
-    /// last sum. Null in a simulation.
-    /// </summary>
-    public string? ClearMark { get; init; }
-
-    /// <summary>The path of that file.</summary>
-    /// <param name="data">The node's data folder.</param>
-    public static string ClearMarkIn(string data) => Path.Combine(data, "clear-hospitals");
-
-    /// <summary>The file for the last plan that <c>allowed-jobs</c> did not list. The data officer reads the plan there
-    /// before approving its hash. Null in a simulation.</summary>
-    public string? DeclinedPlan { get; init; }
+    /// <summary>What the data officer has approved. Null in a simulation, which has no people to ask.</summary>
+    public SiteStudies? Studies { get; init; }
 
     /// <summary>Whether jobs may start from the weights with this SHA-256. It may read large files.</summary>
     public Func<Digest, bool> AllowsStart { get; init; } = _ => false;
@@ -70,6 +60,26 @@ public sealed record HospitalSite(
             return this with { Privacy = privacy };
         masking = masking with { WithoutNoise = privacy.Policy.WithoutNoise };
         return this with { Privacy = privacy, Security = Security with { Policy = masking } };
+    }
+
+    /// <summary>What <see cref="StudyJudge"/> must know, under the rules that this site has.</summary>
+    public SiteFacts Describe(DateTimeOffset now)
+    {
+        var security = Renewed().Security!;
+        var facts = new SiteFacts(Hospital, security.Roster, security.Policy.WithoutNoise, now);
+        return Privacy is null ? facts : facts with
+        {
+            PolicyFault = Privacy.PolicyFault,
+            Population = Privacy.Ledger is { Ledger: var ledger } ? Population.Identify(ledger) : null,
+            MostPatients = HospitalPolicy.MostPatientsPerNominal * Privacy.Policy.NominalPatients,
+        };
+    }
+
+    /// <summary>As <see cref="Describe"/>, but reads the policy and the clock. Only for the agent's workers.</summary>
+    public SiteFacts GatherFacts()
+    {
+        var current = ReadPrivacy is null ? this : With(ReadPrivacy());
+        return current.Describe(Studies!.Clock.GetUtcNow());
     }
 
     /// <summary>How many jobs may run a program of this hospital at the same time; at least 1.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -45,6 +46,9 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     /// <summary>The hospital's ledger does not allow the release. Nothing was computed.</summary>
     public sealed record Refused(RoundProtocol.RoundOffered Offer, PrivacyRefusal Reason) : Result(Offer);
 
+    /// <summary>The job has lost its approval while it waited. Nothing was computed.</summary>
+    public sealed record Unapproved(RoundProtocol.RoundOffered Offer, StudyProtocol.Answer Answer) : Result(Offer);
+
     /// <summary>The hospital's data or programs do not fit the job. Nothing was computed.</summary>
     public sealed record Unfit(RoundProtocol.RoundOffered Offer, Fault Fault) : Result(Offer);
 
@@ -86,6 +90,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             if (privacy is null)
                 return new Refused(task.Offer, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
         }
+        if (!task.Offer.AsksOnly && BeginJob(task) is { } objection)
+            return new Unapproved(task.Offer, objection);
         return task.Offer.AsksOnly ? CheckLedger(task, privacy) : await TrainAsync(task, readiness, privacy);
     }
 
@@ -100,6 +106,32 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     // The policy may have changed while the task waited.
     private SitePrivacy? ReadPrivacy() => site.ReadPrivacy?.Invoke() ?? site.Privacy;
 
+    // Binds the job to its plan and its snapshot, and takes its cost from the study. Returns the objection, if any.
+    private StudyProtocol.Answer? BeginJob(Train task)
+    {
+        if (site.Studies is not { } studies || studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun is not null)
+            return null;
+        StudyProtocol.Answer? answer = null;
+        try
+        {
+            studies.Book.Write(book =>
+            {
+                var judge = new StudyJudge(studies.Reader, book, site.GatherFacts());
+                answer = judge.Judge(task.Offer);
+                if (answer.Verdict != Verdict.Approved || book.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
+                    return null;
+                // If the officer has just renewed the snapshot, this ends the job.
+                return judge.Begin(job, task.Offer.PlanHash) with { Snapshot = task.Permit!.Snapshot };
+            });
+            return answer!.Verdict == Verdict.Approved ? null : answer;
+        }
+        catch (FaultException e)
+        {
+            Log(Severity.Error, "{Fault}", e.Faults[0]);
+            return new(default, Verdict.Pending, "This hospital cannot write its book of studies.", e.Faults[0].Number);
+        }
+    }
+
     private Result CheckLedger(Train task, RoundPrivacy? privacy)
     {
         var refusal = privacy?.Compare(task.Offer, site.Hospital)
@@ -112,13 +144,14 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     {
         try
         {
-            if (_job?.Hash != task.Offer.PlanHash)
+            var snapshot = task.Permit?.Snapshot ?? default;
+            if (_job?.Hash != task.Offer.PlanHash || _job.Snapshot != snapshot)
             {
                 await CloseAsync();
                 _notes.Clear();
                 if (PlanRules.FaultOf(task.Offer.Plan) is { } faulty)
                     return new Readiness(faulty, 1);
-                _job = new OpenJob(task.Offer.PlanHash, await site.Data.OpenAsync(task.Offer.Plan, default));
+                _job = new OpenJob(task.Offer.PlanHash, snapshot, await site.Data.OpenAsync(task.Offer.Plan, snapshot, default));
             }
             var readiness = task.Round.Step is SumStep sum
                 ? _job.Data.Check(sum.Question)
@@ -260,5 +293,6 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     }
 
     /// <param name="Trainer">The trainer's answer to <paramref name="TrainedPlan"/>; null before the training.</param>
-    private sealed record OpenJob(Digest Hash, IJobData Data, Digest TrainedPlan = default, Readiness? Trainer = null);
+    private sealed record OpenJob(
+        Digest Hash, Digest Snapshot, IJobData Data, Digest TrainedPlan = default, Readiness? Trainer = null);
 }

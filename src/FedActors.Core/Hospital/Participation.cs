@@ -6,6 +6,7 @@ using FedActors.Core.Machines;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
 namespace FedActors.Core.Hospital;
@@ -171,6 +172,9 @@ internal sealed class Participation : IDisposable
             case JobTrainer.Refused refused:
                 Decline(request, DropReason.PrivacyRefused, $"{refused.Reason}", refused.Reason.Number);
                 break;
+            case JobTrainer.Unapproved unapproved:
+                Decline(request.Offer, request.Sender, OfferAnswer.Decline.Unapproved(unapproved.Answer));
+                break;
             case JobTrainer.Unfit unfit:
                 Decline(request, DropReason.Refused, $"{unfit.Fault}", unfit.Fault.Number);
                 break;
@@ -195,9 +199,7 @@ internal sealed class Participation : IDisposable
     /// <summary>The policy has changed. Leaves the open attempt unless the new rules allow it too.</summary>
     public void Reconsider()
     {
-        var open = _question ?? _models.Pending;
-        if (_state.Phase is ParticipationPhase.Training or ParticipationPhase.Ready)
-            open = _request;
+        var open = FindOpenRequest();
         // Without its offer, the hospital cannot know whether a stored update may still leave.
         if (open is null)
         {
@@ -206,6 +208,15 @@ internal sealed class Participation : IDisposable
         }
         else if (FindObjection(open) is { } objection)
             Leave(open, objection);
+    }
+
+    /// <summary>The job has lost its approval. Leaves the open attempt.</summary>
+    public void Revoke(StudyProtocol.Answer answer)
+    {
+        if (FindOpenRequest() is { } open)
+            Leave(open, OfferAnswer.Decline.Unapproved(answer));
+        else
+            Withdraw();
     }
 
     /// <summary>Leaves the open session, so that the hub does not wait.</summary>
@@ -231,6 +242,9 @@ internal sealed class Participation : IDisposable
 
     public void Dispose() => EndAttempt();
 
+    private Request? FindOpenRequest() =>
+        _state.Phase is ParticipationPhase.Training or ParticipationPhase.Ready ? _request : _question ?? _models.Pending;
+
     // The masker owns the session while it works. Whatever depends on the next model waits for that model.
     private bool MustWait(object message) => message switch
     {
@@ -254,11 +268,9 @@ internal sealed class Participation : IDisposable
                 Effects.Send(sender, new RoundProtocol.Ready(offer.Id, _hospital.Id));
                 break;
             case OfferAnswer.Train:
-                Begin(new Request(offer, facts.Round!, sender, site));
+                Begin(new Request(offer, facts.Round!, sender, site) { Permit = _hospital.FindPermit(Name) });
                 break;
             case OfferAnswer.Decline decline:
-                if (decline.Number == FaultNumber.JobNotAllowed)
-                    Effects.Add(new HospitalMachine.KeepForApproval(offer));
                 Decline(offer, sender, decline);
                 break;
             case OfferAnswer.Known:
@@ -343,8 +355,6 @@ internal sealed class Participation : IDisposable
         {
             WithoutNoise = site.Security?.Policy.WithoutNoise ?? WithoutNoise.AnyHospitals,
             Updates = site.Updates,
-            Masking = site.Security?.Policy,
-            LastSurvivors = _hospital.Ledger.LastSurvivors,
         };
         if (offer.Plan.SecureAggregation.Enabled)
             facts = facts with { Masked = _hospital.Ledger.LastOf(RoundCode.TrainingOf(offer.PlanHash)) };
@@ -352,6 +362,8 @@ internal sealed class Participation : IDisposable
             return facts with { Misfit = PolicyUnusable };
         try
         {
+            if (_hospital.CreateJudge()?.Judge(offer) is { Verdict: not Verdict.Approved } unapproved)
+                return facts with { Unapproved = unapproved };
             return facts with { Round = _hospital.Models.Find(Name).Derive(offer, site.Analyses) };
         }
         catch (FaultException e)

@@ -6,6 +6,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Hospital;
 
@@ -44,11 +45,8 @@ public readonly record struct HospitalFacts(
     /// <summary>For a hospital without a policy: which sums without noise it takes part in.</summary>
     public WithoutNoise WithoutNoise { get; init; } = WithoutNoise.AnyHospitals;
 
-    /// <summary>What the hospital asks of secure sums; null for a hospital without a key.</summary>
-    public MaskingPolicy? Masking { get; init; }
-
-    /// <summary>The hospitals of the last sum without noise; empty before the first.</summary>
-    public ImmutableArray<HospitalId> LastSurvivors { get; init; } = [];
+    /// <summary>Why the hospital's studies do not allow the offer; null if they do.</summary>
+    public StudyProtocol.Answer? Unapproved { get; init; }
 
     /// <summary>For a hospital without a policy: limits on the settings that shape an update. Null means no
     /// limits.</summary>
@@ -100,6 +98,8 @@ public readonly record struct ParticipationState
             return Refuse(FaultNumber.TooManyAttempts,
                 $"This is attempt {offer.Id.Attempt} at the round. With cohort.attempts = "
                     + $"{offer.Plan.Cohort.Attempts}, this hospital takes part in at most {most}.");
+        if (facts.Unapproved is { } answer)
+            return OfferAnswer.Decline.Unapproved(answer);
         if (facts.Misfit is { } misfit)
             return new OfferAnswer.Decline(DropReason.Refused, misfit.ToString(), misfit.Number);
         if (facts.Round is not { } round)
@@ -128,11 +128,6 @@ public readonly record struct ParticipationState
                 "Its nominal-patients are more than "
                     + $"job.secure-aggregation.weight-cap = {plan.SecureAggregation.WeightCap} allows.",
                 DropReason.WeightAboveCap);
-        if (offer.Plan is { Privacy.Mode: PrivacyMode.Off, SecureAggregation.Enabled: true }
-            && facts.Masking?.MissingFrom(offer.Cohort, facts.LastSurvivors) is { IsEmpty: false } missing)
-            return Refuse(FaultNumber.SecaggLedgerConflict,
-                "Without noise, this hospital takes part only with the hospitals of its last sum. Missing: "
-                    + $"{string.Join(", ", missing)}.");
         return round.Model.IsBounded
             ? OfferAnswer.Train.Instance
             : Refuse(FaultNumber.ModelOutOfBounds,
@@ -176,8 +171,7 @@ public readonly record struct ParticipationState
         // An honest hub never offers such a plan. Its noise may not protect anyone, even if the policy allows it.
         if (JobPrivacy.Faults(plan, cohort, "offer").FirstOrDefault() is { } fault)
             return new PrivacyRefusal.PlanFaulty(fault);
-        return PolicyRules.Check(
-                policy, plan, offer.PlanHash, isPrivate ? JobPrivacy.Terms(plan, cohort) : null, cohort)
+        return PolicyRules.Check(policy, plan, isPrivate ? JobPrivacy.Terms(plan, cohort) : null, cohort)
             .Select(verdict => verdict.Refusal).FirstOrDefault(refusal => refusal is not null);
     }
 
@@ -206,7 +200,11 @@ public abstract record OfferAnswer
     }
 
     /// <param name="Number">The number of the fault that the detail describes; null if it has none.</param>
-    public sealed record Decline(DropReason Reason, string Detail, FaultNumber? Number = null) : OfferAnswer;
+    public sealed record Decline(DropReason Reason, string Detail, FaultNumber? Number = null) : OfferAnswer
+    {
+        public static Decline Unapproved(StudyProtocol.Answer answer) =>
+            new(DropReason.NotApproved, $"{answer}", answer.Number);
+    }
 
     /// <summary>The hospital knows this offer: it continues, or it repeats its answer.</summary>
     public sealed record Known(ParticipationPhase Phase) : OfferAnswer;

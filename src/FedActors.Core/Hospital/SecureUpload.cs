@@ -84,7 +84,7 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
                 Send(masking.Receive(wanted));
                 break;
             case Survivors survivors:
-                Send(masking.Receive(survivors, hospital.Ledger.LastSurvivors));
+                Send(masking.Receive(survivors));
                 break;
             case UnmaskRequest request:
                 Unmask(masking, request);

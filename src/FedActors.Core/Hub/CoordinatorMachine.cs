@@ -59,9 +59,6 @@ public sealed class CoordinatorMachine : StateMachine
             case JobProtocol.LedgersSeen seen:
                 _job?.Remember(seen.Heads);
                 break;
-            case WitnessProtocol.SurvivorsRemembered answer:
-                _job?.Remember(answer);
-                break;
             case SupervisionProtocol.RoundEnded ended when IsAwaited(ended.Id):
                 Fold(ended);
                 break;
@@ -188,9 +185,9 @@ public sealed class CoordinatorMachine : StateMachine
     {
         if (job.IsNewModel(step))
             Effects.Send(_submitter, new JobProtocol.ModelDecided(step.Plan));
-        if (IsAtHub && !_hub.Hospitals.Members.SequenceEqual(_state.Roster))
+        if (IsAtHub && _state.Roster.Except(_hub.Hospitals.Members).Any())
         {
-            Wait("Hospitals joined or left the federation.");
+            Wait("A hospital of the study has left the federation.");
             return;
         }
         var invitation = job.Invite(step, _state.Roster);
@@ -201,9 +198,6 @@ public sealed class CoordinatorMachine : StateMachine
         }
         // In a simulation, missing hospitals do not return. So do not wait: the round reports that too few are there.
         var invited = invitation as Invitation.Ready ?? new Invitation.Ready(_state.Roster, NeedsAll: false);
-        if (invited.LeftOut != job.LeftOut)
-            Effects.Send(_submitter, new JobProtocol.HospitalsLeftOut(_name, invited.LeftOut));
-        job.LeftOut = invited.LeftOut;
         OpenAttempt(job, invited);
     }
 
@@ -296,7 +290,6 @@ public sealed class CoordinatorMachine : StateMachine
         var (ended, next) = (_attempt!.Ended!, _attempt.Next!);
         var record = DescribeRound(_attempt.Round, ended, next, metrics);
         Record(((Decision<FederationEvent>.Accepted)_state.DecideCommit(record, Now, ended.Ledgers)).Events);
-        _job!.RememberSum(record.Included);
         _refusals = _refusals.RemoveRange(record.Included);
         RememberRefusals(record.Dropped);
         Publish(next);
@@ -347,7 +340,7 @@ public sealed class CoordinatorMachine : StateMachine
             Fail(FaultNumber.JobAborted, reason);
         else if (end is not null)
             Fail(end);
-        // A hub pauses briefly, then asks its hospitals again which sums they take part in.
+        // A hub pauses briefly, then asks its hospitals again whether they approve the job.
         else if (IsAtHub)
             Wait($"The next attempt at round {failed.Id.Round} starts within seconds. The last attempt failed: "
                 + failed.Reason);
@@ -371,7 +364,7 @@ public sealed class CoordinatorMachine : StateMachine
     private void Finish(RunningJob job)
     {
         var result = job.Run.Finish(job.State, _state.Rounds);
-        result = RoundSummary.WarnOfUninvited(result, _state.Rounds, _state.Roster);
+        result = RoundSummary.WarnOfUninvited(result, _state.Rounds, job.StudyHospitals ?? _state.Roster);
         _store.SaveResult(_name, job.State, result, stored =>
         {
             Effects.Send(_submitter, new JobProtocol.JobFinished(_name, job.State, result, stored));

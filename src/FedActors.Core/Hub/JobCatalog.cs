@@ -1,20 +1,17 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Hub;
 
-/// <summary>Reads the text of a job file.</summary>
-/// <param name="where">The path that faults name.</param>
-/// <exception cref="FaultException">The text has faults.</exception>
-public delegate JobPlan JobReader(string text, string where);
-
 /// <summary>The plans of a hub's jobs. Each text is read once, and only when somebody needs its plan. So a hub with
 /// years of jobs starts without reading them. Thread-safe.</summary>
-internal sealed class JobCatalog(JobReader read)
+internal sealed class JobCatalog(StudyReader reader, Func<Digest, SignedStudy> findStudy)
 {
     private readonly ConcurrentDictionary<(string Job, SchedulerEvent.JobPrepared? Prepared), JobPlan?> _plans = new();
 
@@ -34,13 +31,38 @@ internal sealed class JobCatalog(JobReader read)
     /// <exception cref="FaultException">This version cannot read the job's text.</exception>
     public JobPlan Get(ScheduledJob job) => Find(job) ?? Read(job);
 
-    /// <summary>Reads a new job.</summary>
-    /// <exception cref="FaultException">The job has faults, or these hospitals cannot carry it out.</exception>
-    public JobPlan Admit(Scheduling.Submit submit, ImmutableArray<HospitalId> members, SchedulerState state)
+    /// <summary>Checks a new study as its hospitals will, so that the researcher hears of a fault at once.</summary>
+    /// <exception cref="FaultException">The study has faults, or its hospitals cannot carry out a planned job.</exception>
+    public void Admit(SignedStudy study, Roster roster, DateTimeOffset now)
     {
-        var plan = read(submit.Text, submit.Where);
-        if (PlanCheck.FindFaults(plan, members, submit.Where).ToList() is [_, ..] faults)
-            throw new FaultException(faults);
+        var plan = study.Plan;
+        if (!study.IsGenuine(roster))
+            throw DoubtSignature(study.Author);
+        var planned = reader.ReadPlanned(study);
+        RefuseEnded(plan, now);
+        if (plan.Hospitals.RemoveAll(roster.Contains) is [var stranger, ..])
+            throw new FaultException(new Fault(FaultNumber.UnknownHospital, $"There is no hospital '{stranger}'.",
+                "study.hospitals", $"The hospitals are: {string.Join(", ", roster.Hospitals)}."));
+        if (plan.People.FirstOrDefault(name => roster.FindPerson(name)?.Role != Role.Researcher) is { } person)
+            throw new FaultException(new Fault(FaultNumber.SignerUnknown, $"There is no researcher '{person}'.",
+                "study.people", "'fedactors members list' shows the researchers."));
+        foreach (var job in planned)
+            RefuseUnfit(job.Plan, plan.Hospitals, $"job {job.Plan.ShortName}");
+    }
+
+    /// <summary>Reads a new job.</summary>
+    /// <exception cref="FaultException">The job has faults, or its study's hospitals cannot carry it out.</exception>
+    public JobPlan Admit(Scheduling.Submit submit, Roster roster, SchedulerState state, DateTimeOffset now)
+    {
+        var signed = submit.Job;
+        if (!signed.IsGenuine(roster))
+            throw DoubtSignature(signed.Author);
+        if (state.FindStudy(signed.Study) is not { } study || !study.Plan.People.Contains(signed.Author))
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.NotInStudy,
+                $"{signed.Author} has no such study.", "--study", "'fedactors study list' shows your studies."));
+        RefuseEnded(study.Plan, now);
+        var plan = reader.ReadJob(study, signed.Text, submit.Where).Plan;
+        RefuseUnfit(plan, [.. study.Plan.Hospitals.Where(roster.Contains)], submit.Where);
         if (plan.StartFrom is not { } name || CanStartFrom(state.Find(name), plan))
             return plan;
         var what = state.Find(name) switch
@@ -52,9 +74,28 @@ internal sealed class JobCatalog(JobReader read)
             _ => $"The model of job '{name}' has other layers, other inputs or another scaling of them.",
         };
         throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom, what, $"{submit.Where}: job.start-from",
-            "'fedactors job list' shows this hub's jobs. Both jobs need the same model, target and inputs, with the "
+            "'fedactors job list' shows the jobs. Both jobs need the same study, model, target and inputs, with the "
                 + "same centres and scales."));
     }
+
+    private static FaultException DoubtSignature(string author) => new(ExitCode.Refused, new Fault(
+        FaultNumber.SignerUnknown, $"The signature is not that of a researcher '{PeerText.Safe(author)}'.", "",
+        "Only a researcher who is a member now can sign. Use that person's identity."));
+
+    private static void RefuseEnded(StudyPlan study, DateTimeOffset now)
+    {
+        if (study.HasEnded(now))
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.StudyEnded,
+                $"The study ended on {study.Ends:yyyy-MM-dd}.", "study.ends", "Propose a study with a later end."));
+    }
+
+    private static void RefuseUnfit(JobPlan plan, ImmutableArray<HospitalId> hospitals, string where)
+    {
+        if (PlanCheck.FindFaults(plan, hospitals, where).ToList() is [_, ..] faults)
+            throw new FaultException(faults);
+    }
+
+    private JobPlan ReadText(ScheduledJob job) => reader.ReadJob(findStudy(job.Signed.Study), job.Signed.Text, job.Name).Plan;
 
     // Compares the two job files. If the new job needs statistics, the earlier job must already be prepared.
     private bool CanStartFrom(ScheduledJob? earlier, JobPlan plan)
@@ -63,13 +104,13 @@ internal sealed class JobCatalog(JobReader read)
             return false;
         if (earlier.Prepared is null && !plan.Model.IsDecided)
             return false;
-        return read(earlier.Text, earlier.Name).Model.HasWeightsOf(plan.Model);
+        return ReadText(earlier).Model.HasWeightsOf(plan.Model);
     }
 
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its inputs.
     private JobPlan Read(ScheduledJob job)
     {
-        var plan = read(job.Text, job.Name);
+        var plan = ReadText(job);
         if (PatientTotal.NeedsNominal(plan) && plan.Model.IsDecided && job.Prepared is { } prepared)
             return plan with { Patients = prepared.Patients };
         return plan.StartFrom is null ? plan : job.Prepare(plan);

@@ -7,6 +7,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Machines;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Hub;
 
@@ -14,8 +15,8 @@ namespace FedActors.Core.Hub;
 /// The scheduler's part of one unfinished job. It starts the job's coordinator as often as needed, and ends the job.
 /// <code>
 ///   Idle ──▶ Asking ──▶ Loading ──▶ Running ──▶ ended
-///    ▲  enough    │ ledgers, │ start      │ rounds
-///    │  hospitals │ last sums│ weights    │
+///    ▲  enough    │ ledgers  │ start      │ rounds
+///    │  approvals │          │ weights    │
 ///    └────────────┴──────────┴────────────┘ paused, hospitals are missing, an attempt or the database failed
 /// </code>
 /// </summary>
@@ -29,15 +30,15 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     // A hospital may go away before it answers.
     private static readonly TimeSpan LedgersDue = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan SurvivorsDue = TimeSpan.FromSeconds(2);
 
-    // How often to ask again if a job waits for the hospitals of the last sum. A data officer may clear that set.
-    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(15);
+    // A slow hospital gets this long to say whether it has approved the job. The submitter waits less long.
+    private static readonly TimeSpan ConsentDue = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan NoticeDue = TimeSpan.FromSeconds(4);
+
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
 
     private readonly HashSet<HospitalId> _awaited = [];
-    private ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> _remembered = [];
     private DateTimeOffset _askedAt;
     private Phase _phase;
     private Peer? _coordinator;
@@ -52,7 +53,6 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private DateTimeOffset _restUntil;
     private TimeSpan _pause = FirstPause;
     private JobProgress? _progress;
-    private string _leftOut = "";
 
     public string Name => name;
 
@@ -62,7 +62,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     /// <summary>The job's coordinator. It is started when it is first needed.</summary>
     public Peer Coordinator => _coordinator ??= scheduler.StartCoordinatorFor(this);
 
-    private ScheduledJob Job => scheduler.State.Find(name)!;
+    public ScheduledJob Job => scheduler.State.Find(name)!;
 
     private JobPlan Plan => scheduler.Plans.Get(Job);
 
@@ -78,26 +78,32 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private bool HasToChooseStart => Plan.StartFrom is not null && Job.Start is null;
 
-    private bool AsksForSurvivors => Plan.SecureAggregation.Enabled && !HasNoise;
+    private Consent Consent => scheduler.Relay.GetConsent(Job);
+
+    private SignedStudy Study => scheduler.State.FindStudy(Job.Signed.Study)!;
+
+    // The study's hospitals that are still members.
+    private ImmutableArray<HospitalId> Members => Study.Plan.Hospitals.RemoveAll(one => !Hospitals.Members.Contains(one));
 
     /// <summary>Adds what only the memory knows.</summary>
     public Scheduling.JobView Complete(Scheduling.JobView view)
     {
         var job = view.Job;
         if (job.Reason.Length == 0)
-            job = job with { Reason = IsActive ? _leftOut : _delay ?? "" };
+            job = job with { Reason = IsActive ? "" : _delay ?? "" };
         var stage = IsActive ? JobStage.Running : job.Stage;
         return view with { Job = job, Stage = job.IsPaused ? JobStage.Paused : stage, Progress = _progress };
     }
 
     /// <summary>Tells the submitter that the job is accepted. If the job cannot begin yet, the answer says why, while
     /// there is time to change the job.</summary>
-    public void Acknowledge(Peer submitter)
+    public void Acknowledge(Peer submitter) => _submitter = submitter;
+
+    /// <summary>Asks the hospitals whether they have approved the job. It does not begin on older answers.</summary>
+    public void AskHospitals()
     {
-        _submitter = submitter;
-        if (AsksForSurvivors)
-            AskForSurvivors();
-        ContinueIfAnswered();
+        _askedAt = Now;
+        scheduler.Relay.AskAnew(Job.Signed.Hash, Study);
     }
 
     /// <summary>The job's plan if the job can begin now; else null. Ends a job that can never begin.</summary>
@@ -108,10 +114,24 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             End(JobStage.Aborted, Job.Reason);
             return null;
         }
-        if (Job.IsPaused || _awaited.Count > 0 || !EndUnlessFit())
+        if (Job.IsPaused)
+            AnswerSubmitter(notice: null);
+        if (Job.IsPaused || !EndUnlessFit())
             return null;
-        var obstacle = Invite() as Invitation.Blocked;
-        _blockedSince = obstacle is null ? null : _blockedSince ?? Now;
+        var isAnswered = ListAttached().All(Consent.Answers.ContainsKey);
+        if (!isAnswered && Now - _askedAt < NoticeDue)
+            return null;
+        if (FindRefusal() is { } refusal)
+        {
+            Fail(refusal);
+            return null;
+        }
+        var obstacle = Invite(ExplainAbsence) as Invitation.Blocked;
+        AnswerSubmitter(obstacle?.Reason ?? DescribeUnapproved());
+        if (!isAnswered && Now - _askedAt < ConsentDue)
+            return null;
+        // An officer may take weeks. Only an absent hospital uses up the job's patience.
+        _blockedSince = obstacle is null || !Consent.Pending.IsEmpty ? null : _blockedSince ?? Now;
         if (HasToChooseStart && scheduler.State.Find(Plan.StartFrom!) is { Stage: JobStage.Waiting })
             Wait($"It starts from the model of job {Plan.StartFrom}, which has not ended yet.");
         else if (obstacle is not null)
@@ -123,18 +143,16 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         return null;
     }
 
-    /// <summary>Before a job with noise, asks the hospitals for the heads of the ledgers. Before a job with secure sums
-    /// and no noise, asks which sums they take part in.</summary>
+    /// <summary>Before a job with noise, asks the hospitals for the heads of the ledgers.</summary>
     public void Begin(JobPlan plan)
     {
         _phase = Phase.Asking;
         Effects.Info("Job {Job} begins with {Attached} hospitals attached", plan.Name, ListAttached().Count());
-        if (AsksForSurvivors)
-            AskForSurvivors();
-        else if (HasNoise && scheduler.Hub.Identity is not null)
+        if (HasNoise)
         {
             scheduler.AskForLedgers();
-            AwaitAnswers(LedgersDue);
+            _awaited.UnionWith(ListAttached());
+            Effects.StartTimer(new AnswersDue(name), LedgersDue);
         }
         ContinueIfAnswered();
     }
@@ -143,6 +161,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     public void Interrupt(string reason)
     {
         _blockedSince = null;
+        _awaited.Clear();
         if (_phase == Phase.Running)
         {
             Effects.Send(Coordinator, new JobProtocol.AbortJob(name, reason));
@@ -165,18 +184,6 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 "job.start-from", "Submit this job again, if it shall start from the last model of that job."));
     }
 
-    // An absent hospital answers when it returns. Its answer then goes to the running job.
-    public void OnSurvivorsRemembered(WitnessProtocol.SurvivorsRemembered answer)
-    {
-        if (scheduler.Plans.Find(Job) is null || !AsksForSurvivors)
-            return;
-        _remembered = _remembered.SetItem(answer.Hospital, answer);
-        if (_phase == Phase.Running)
-            Effects.Send(Coordinator, answer);
-        else if (_awaited.Remove(answer.Hospital))
-            ContinueIfAnswered();
-    }
-
     public void OnLedgersRemembered(HospitalId hospital, ImmutableArray<SignedLedgerHead> news)
     {
         if (!IsActive || !HasNoise)
@@ -191,7 +198,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         if (_awaited.Count == 0)
             return;
-        if (HasNoise && IsActive)
+        if (IsActive)
             Effects.Warn("No answer from {Names} about the other hospitals' privacy ledgers",
                 string.Join(", ", _awaited.Order()));
         _awaited.Clear();
@@ -258,16 +265,10 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 _progress = JobProgress.Replay(started.Committed, Now);
                 _delay = null;
                 _required = null;
-                _leftOut = "";
                 break;
             // A later job may start from this model, and an operator may export it before the job is done.
             case JobProtocol.ModelDecided decided when Job.Prepared is null && Plan.StartFrom is null:
                 RecordPrepared(decided.Plan);
-                break;
-            case JobProtocol.HospitalsLeftOut told:
-                _leftOut = told.Reason;
-                if (told.Reason.Length > 0)
-                    Effects.Warn("Job {Job}: {Reason}", name, told.Reason);
                 break;
             case JobProtocol.RoundReported reported:
                 scheduler.Witness(reported.Ledgers);
@@ -278,8 +279,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 OnAttemptFailed(attempt);
                 break;
             case JobProtocol.JobWaits waits:
-                _remembered = [];
                 _required = waits.Required;
+                AskHospitals();
                 Wait(waits.Reason);
                 break;
             case JobProtocol.JobRefused refused:
@@ -344,18 +345,18 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     // Ends the job if its text cannot be read any more, or if the remaining hospitals can never carry it out.
     private bool EndUnlessFit()
     {
-        var members = Hospitals.Members;
+        var members = Members;
         try
         {
-            if (_fit?.Members == members && ReferenceEquals(_fit.Plan, Plan))
+            if (_fit is not null && _fit.Members.SequenceEqual(members) && ReferenceEquals(_fit.Plan, Plan))
                 return true;
             if (PlanCheck.FindFaults(Plan, members, name).FirstOrDefault() is { } fault)
             {
                 Fail(fault with
                 {
-                    Fix = $"{fault.Fix} Hospitals joined or left the federation since the job was submitted. The "
+                    Fix = $"{fault.Fix} A hospital of the study was revoked since the job was submitted. The "
                         + "committed rounds are kept. To continue from them, change the job file, give the job another "
-                        + $"name, and add start-from = {name}. An exact fit needs no start-from.",
+                        + $"name, and add start-from = {Plan.ShortName}. An exact fit needs no start-from.",
                 });
                 return false;
             }
@@ -369,17 +370,40 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         }
     }
 
-    private Invitation Invite()
+    private string? ExplainAbsence(HospitalId hospital) =>
+        Hospitals.ExplainAbsences(Plan)(hospital) ?? Consent.ExplainAbsence(hospital);
+
+    private Invitation Invite(Func<HospitalId, string?> absence)
     {
-        var absence = Hospitals.ExplainAbsences(Plan);
-        if (!IsExact)
-            return Invitation.Of(Plan, round: 1, Hospitals.Members, absence, _remembered);
-        // Only the coordinator knows the hospitals of a job that has begun. It names them when it has to wait.
-        if (_required is not { } required)
+        // Only the coordinator knows the hospitals of an exact job that has begun. It names them when it has to wait.
+        if (IsExact && _required is null && !Consent.NeedsAll)
             return new Invitation.Ready([], NeedsAll: true);
-        if (required.IsEmpty)
-            required = Hospitals.Members.RemoveAll(Hospitals.Suspended.Contains);
-        return Invitation.OfAll(Plan, required, absence, _remembered);
+        var candidates = new Candidates(Members, Consent, Hospitals.Suspended, absence);
+        return IsExact ? candidates.InviteAll(Plan, _required ?? []) : candidates.Invite(Plan, round: 1);
+    }
+
+    // Why the job could not begin even if all other hospitals were there and approved it; null if it could.
+    private Fault? FindRefusal()
+    {
+        var consent = Consent;
+        if (scheduler.Hub.Identity!.Roster.FindPerson(Job.Signed.Author) is null)
+            return new Fault(FaultNumber.SignerUnknown, $"{Job.Signed.Author} is no longer a member.", "",
+                "Another person of the study can submit the job under another name.");
+        var lost = consent.Refusing.Union(consent.Hospitals.Except(Members)).ToHashSet();
+        if (lost.Count == 0 || Invite(hospital => lost.Contains(hospital) ? "" : null) is Invitation.Ready)
+            return null;
+        var reasons = lost.Order().Select(one => $"{one}: {consent.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked."}");
+        var rule = consent.NeedsAll ? "Every sum without noise must hold all hospitals of the study." : "The job needs them.";
+        var number = consent.Refusing.Select(one => consent.Answers[one].Number).FirstOrDefault(one => one?.IsRefusal() == true);
+        return new Fault(number ?? FaultNumber.ApprovalRefused,
+            $"Hospitals do not take part. {string.Join(' ', reasons)} {rule}", "", Consent.WithoutThem);
+    }
+
+    private string? DescribeUnapproved()
+    {
+        var consent = Consent;
+        var others = consent.Refusing.Union(consent.Pending).Order().Select(one => $"{one} ({consent.ExplainAbsence(one)})");
+        return others.Any() ? $"It begins without {string.Join(", ", others)}." : null;
     }
 
     private void WaitFor(Invitation.Blocked obstacle)
@@ -387,8 +411,6 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         Wait(obstacle.Reason);
         if (IsExact && Now - _blockedSince > Plan.Cohort.Patience)
             Fail(new Fault(obstacle.Number, obstacle.Reason, "job.cohort.patience", JobEnd.Again));
-        else if (obstacle.Number == FaultNumber.SameHospitalsOnly && Now - _askedAt > AskAgainAfter)
-            AskForSurvivors();
     }
 
     // The log reports only the first reason. The list of jobs shows the current reason.
@@ -416,46 +438,22 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     }
 
     private IEnumerable<HospitalId> ListAttached() =>
-        Hospitals.Members.Where(hospital => Hospitals.AbsenceOf(hospital) is null);
-
-    private void AskForSurvivors()
-    {
-        _askedAt = Now;
-        _remembered = [];
-        foreach (var hospital in Hospitals.Members)
-            Effects.Tell(hospital, WitnessProtocol.SurvivorsAsked.Instance);
-        AwaitAnswers(SurvivorsDue);
-    }
-
-    private void AwaitAnswers(TimeSpan due)
-    {
-        _awaited.UnionWith(ListAttached());
-        Effects.StartTimer(new AnswersDue(name), due);
-    }
+        Members.Where(hospital => Hospitals.AbsenceOf(hospital) is null);
 
     private void ContinueIfAnswered()
     {
         if (_awaited.Count > 0)
             return;
         Effects.CancelTimer(new AnswersDue(name));
-        if (_submitter != Peer.Nobody)
-            AnswerSubmitter(DescribeInvitation());
         if (_phase != Phase.Asking)
             return;
-        if (Invite() is Invitation.Blocked obstacle)
+        if (Invite(ExplainAbsence) is Invitation.Blocked obstacle)
             Wait(obstacle.Reason);
         else if (PatientTotal.NeedsNominal(Plan))
             FixNominalPatients();
         else
             Load();
     }
-
-    private string? DescribeInvitation() => Invite() switch
-    {
-        Invitation.Blocked blocked => blocked.Reason,
-        Invitation.Ready { LeftOut.Length: > 0 } ready => ready.LeftOut,
-        _ => null,
-    };
 
     private void AnswerSubmitter(string? notice)
     {
@@ -466,7 +464,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     // The journal keeps the total, so that a restart or a changed policy does not change the plan.
     private void FixNominalPatients()
     {
-        var invited = Hospitals.Members.RemoveAll(Hospitals.Suspended.Contains);
+        var invited = Members.RemoveAll(Hospitals.Suspended.Contains).RemoveRange(Consent.Refusing);
         var silent = invited.RemoveAll(scheduler.NominalPatients.ContainsKey);
         var names = string.Join(", ", silent);
         if (invited.Length - silent.Length < Plan.Cohort.Minimum)
@@ -478,7 +476,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         {
             var counts = invited.Except(silent).Select(hospital => scheduler.NominalPatients[hospital]);
             var plan = PatientTotal.AddNominal(Plan, counts);
-            if (PlanCheck.FindFaults(plan, Hospitals.Members, name).FirstOrDefault() is { } fault)
+            if (PlanCheck.FindFaults(plan, Members, name).FirstOrDefault() is { } fault)
                 throw new FaultException(fault);
             if (!silent.IsEmpty)
                 Effects.Warn("Job {Job}: the public number of patients leaves out {Names}, which did not answer",
@@ -544,11 +542,11 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         var plan = Plan with { Start = Job.Start ?? Plan.Start };
         _phase = Phase.Running;
-        Effects.Send(Coordinator, new JobProtocol.StartJob(plan, PlanHash.Of(plan), Hospitals.Members, initial)
+        Effects.Send(Coordinator, new JobProtocol.StartJob(plan, PlanHash.Of(plan), Members, initial)
         {
-            Ledgers = HasNoise ? scheduler.State.Witness.Of(Hospitals.Members) : [],
+            Ledgers = HasNoise ? scheduler.State.Witness.Of(Members) : [],
             SubmittedAt = Job.SubmittedAt,
-            Remembered = AsksForSurvivors ? _remembered : null,
+            Consent = Consent,
             AsksFirst = true,
         });
     }

@@ -12,7 +12,7 @@ namespace FedActors.Core.Hub;
 internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, DateTimeOffset now)
 {
     private readonly bool _asksFirst = start.AsksFirst;
-    private ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered> _remembered = start.Remembered ?? [];
+    private readonly Consent? _consent = start.Consent;
     private Digest? _askedPlan;
     private bool _hasTrained;
 
@@ -31,9 +31,6 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     /// <summary>The state of the analysis after the last committed round.</summary>
     public State State { get; set; } = State.Empty;
 
-    /// <summary>As last reported in <see cref="JobProtocol.HospitalsLeftOut"/>.</summary>
-    public string LeftOut { get; set; } = "";
-
     /// <summary>Why an operator has aborted or paused the job; else null.</summary>
     public string? AbortReason { get; set; }
 
@@ -42,28 +39,18 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
 
     public void Remember(ImmutableArray<SignedLedgerHead> heads) => Ledgers = Ledgers.AddRange(heads);
 
-    public void Remember(WitnessProtocol.SurvivorsRemembered answer) =>
-        _remembered = _remembered.SetItem(answer.Hospital, answer);
-
-    /// <summary>These hospitals signed this set, and now remember it as their last sum.</summary>
-    public void RememberSum(ImmutableArray<HospitalId> survivors)
-    {
-        foreach (var hospital in survivors)
-        {
-            if (_remembered.TryGetValue(hospital, out var known))
-                Remember(known with { Last = survivors });
-        }
-    }
+    /// <summary>All hospitals of the job's study; null in a simulation.</summary>
+    public ImmutableArray<HospitalId>? StudyHospitals => _consent?.Hospitals;
 
     /// <summary>Chooses the hospitals of the next round.</summary>
     public Invitation Invite(Step step, ImmutableArray<HospitalId> roster)
     {
         var absence = hub.Hospitals.ExplainAbsences(Plan);
-        if (!Run.Limits.IsExact)
-            return Invitation.Of(step.Plan, step.Iteration, roster, absence, _remembered);
-        // An exact job takes all hospitals that no operator has suspended, and keeps them from its first sum on.
-        var required = FixedHospitals ?? roster.RemoveAll(hub.Hospitals.Suspended.Contains);
-        return Invitation.OfAll(step.Plan, required, absence, _remembered);
+        var candidates = new Candidates(
+            roster, _consent, hub.Hospitals.Suspended, hospital => absence(hospital) ?? _consent?.ExplainAbsence(hospital));
+        return Run.Limits.IsExact
+            ? candidates.InviteAll(step.Plan, FixedHospitals ?? [])
+            : candidates.Invite(step.Plan, step.Iteration);
     }
 
     /// <summary>Whether this is the first step that trains, and earlier sums have decided its inputs.</summary>

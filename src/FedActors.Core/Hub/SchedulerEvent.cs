@@ -4,6 +4,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Hub;
 
@@ -12,9 +13,11 @@ namespace FedActors.Core.Hub;
 /// </summary>
 public abstract record SchedulerEvent(DateTimeOffset At)
 {
+    /// <summary>A researcher has proposed a study.</summary>
+    public sealed record StudyProposed(DateTimeOffset At, SignedStudy Study) : SchedulerEvent(At);
+
     /// <summary>A job is new, or it ended and was submitted again.</summary>
-    /// <param name="Text">The job file as it was submitted.</param>
-    public sealed record JobSubmitted(DateTimeOffset At, string Job, string Text) : SchedulerEvent(At)
+    public sealed record JobSubmitted(DateTimeOffset At, string Job, SignedJob Signed) : SchedulerEvent(At)
     {
         /// <inheritdoc cref="ScheduledJob.GivenStart"/>
         public Digest? GivenStart { get; init; }
@@ -69,7 +72,10 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// <param name="LastEnded">The name of the job that ended last; null if none has.</param>
     public sealed record Snapshot(
         DateTimeOffset At, ImmutableArray<ScheduledJob> Jobs, ImmutableArray<HospitalSuspended> Suspended,
-        ImmutableArray<SignedLedgerHead> Ledgers, string? LastEnded) : SchedulerEvent(At);
+        ImmutableArray<SignedLedgerHead> Ledgers, string? LastEnded) : SchedulerEvent(At)
+    {
+        public ImmutableArray<SignedStudy> Studies { get; init; } = [];
+    }
 }
 
 public static class JobStages

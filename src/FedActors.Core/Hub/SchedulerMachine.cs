@@ -1,20 +1,21 @@
 using System.Collections.Immutable;
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Machines;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Hub;
 
 /// <summary>
-/// Keeps a hub's jobs, and obeys its operators. Jobs run side by side: each unfinished job has its own
+/// Keeps a hub's studies and jobs, and obeys people. Jobs run side by side: each unfinished job has its own
 /// <see cref="JobLauncher"/> and its own coordinator, and waits for no other job. An ended job is only a record in the
 /// state. Messages: <see cref="Scheduling"/>.
 /// </summary>
-/// <param name="own">The hub's own job, which is submitted at every start. Null if there is none.</param>
-public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.Submit? own) : StateMachine
+public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMachine
 {
     /// <summary>Starts a coordinator on the job's journal.</summary>
     public sealed record StartCoordinator(Peer.Child Child, string Job) : Effect.StartChild(Child);
@@ -47,7 +48,12 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
 
     internal HubContext Hub => hub;
 
-    internal JobCatalog Plans { get; } = new(read);
+    internal JobCatalog Plans => field ??= new(new StudyReader(read, hub.Analyses), hash => State.FindStudy(hash)!);
+
+    internal StudyRelay Relay => field ??= new(this);
+
+    /// <summary>The unfinished jobs, oldest first.</summary>
+    internal IEnumerable<JobLauncher> Unfinished => _launchers.Values;
 
     internal SchedulerState State { get; private set; } = SchedulerState.Empty;
 
@@ -79,9 +85,14 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
             case WitnessProtocol.LedgersRemembered answer:
                 OnLedgersRemembered(answer);
                 break;
-            case WitnessProtocol.SurvivorsRemembered answer:
-                foreach (var launcher in _launchers.Values.ToArray())
-                    launcher.OnSurvivorsRemembered(answer);
+            case StudyRelay.Poll:
+                Relay.OnPoll();
+                break;
+            case StudyProtocol.Answered answered:
+                Relay.OnAnswered(answered);
+                break;
+            case StudyProtocol.DatasetsListed listed:
+                Relay.OnDatasets(listed);
                 break;
             case BlobProtocol.Found or BlobProtocol.Stored or BlobProtocol.Missing or BlobProtocol.Failed:
                 foreach (var launcher in _launchers.Values.ToArray())
@@ -105,9 +116,16 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
         switch (command)
         {
             case Scheduling.IJobCommand { Job: var job } when State.Find(job) is null:
-                var names = string.Join(", ", State.Jobs.Select(known => known.Name));
-                var fix = State.Jobs.IsEmpty ? "Submit a job first." : $"The jobs are: {names}.";
-                Refuse(sender, new Fault(FaultNumber.UnknownJob, $"There is no job named '{job}'.", "", fix));
+                Refuse(sender, new Fault(FaultNumber.UnknownJob, $"There is no job named '{job}'.", "", "See 'job list'."));
+                break;
+            case Scheduling.Propose propose:
+                Propose(propose.Study, sender);
+                break;
+            case Scheduling.StudiesWanted:
+                Relay.ShowStudies(sender);
+                break;
+            case Scheduling.DatasetsWanted:
+                Relay.ShowDatasets(sender);
                 break;
             case Scheduling.Submit submit:
                 Submit(submit, sender);
@@ -123,8 +141,10 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
                 break;
             case Scheduling.Resume resume:
                 const string Fix = "There is nothing to resume. To continue a failed or aborted job, submit it again.";
-                if (TryChange(State.DecideResume(resume.Job, Now), resume.Job, Fix, sender))
-                    Effects.Info("Job {Job} is resumed", resume.Job);
+                if (!TryChange(State.DecideResume(resume.Job, Now), resume.Job, Fix, sender))
+                    break;
+                Effects.Info("Job {Job} is resumed", resume.Job);
+                _launchers[resume.Job].AskHospitals();
                 break;
             case Scheduling.Suspend suspend:
                 Suspend(suspend, sender);
@@ -162,18 +182,16 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
             if (job.IsPaused)
                 Effects.Send(launcher.Coordinator, new JobProtocol.RecordsWanted());
         }
-        // Submit the hub's own job after every recovery, because the journal may have refused it before.
-        if (own?.Start is { } start)
-            Effects.Forward(Peer.Self, new Scheduling.KeepStart(start.Hash, start.ToBytes()), Peer.Nobody);
-        if (own is not null)
-            Effects.Forward(Peer.Self, own, Peer.Nobody);
+        Relay.KeepPolling();
     }
 
     private JobLauncher AddLauncher(string job, bool isNew)
     {
         if (_launchers.Count == 0)
             Effects.Repeat(new Look(), LookInterval);
-        return _launchers[job] = new JobLauncher(this, job, isNew);
+        var launcher = _launchers[job] = new JobLauncher(this, job, isNew);
+        launcher.AskHospitals();
+        return launcher;
     }
 
     private void BeginWaitingJobs()
@@ -194,13 +212,39 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
         }
     }
 
+    private void Propose(SignedStudy study, Peer sender)
+    {
+        try
+        {
+            Plans.Admit(study, hub.Identity!.Roster, Now);
+        }
+        catch (FaultException e)
+        {
+            Refuse(sender, e.ExitCode, e.Faults);
+            return;
+        }
+        switch (State.DecidePropose(study, Now))
+        {
+            case Decision<SchedulerEvent>.Rejected rejected:
+                Refuse(sender, new Fault(FaultNumber.StudyNameTaken, rejected.Reason, "study.name",
+                    "Give the changed study another name. The officers must approve it anew."));
+                break;
+            case Decision<SchedulerEvent>.Accepted { Events: var events }:
+                Record(events);
+                if (!events.IsEmpty)
+                    Effects.Info("Study {Study} of {Person} is proposed", study.Plan.Name, study.Author);
+                Effects.Send(sender, new Scheduling.Accepted(study.Plan.Name, WasNew: !events.IsEmpty));
+                Relay.AskAnew(study.Hash, study);
+                break;
+        }
+    }
+
     private void Submit(Scheduling.Submit submit, Peer sender)
     {
         JobPlan plan;
         try
         {
-            plan = Plans.Admit(submit, hub.Hospitals.Members, State);
-            _ = hub.Analyses(plan);                                             // refuses settings that do not fit
+            plan = Plans.Admit(submit, hub.Identity!.Roster, State, Now);
         }
         catch (FaultException e)
         {
@@ -210,7 +254,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
         var known = State.Find(plan.Name);
         if (plan.Start is { } start && _uploaded.Remove(start) && known is { Stage: JobStage.Done })
             PruneStarts();
-        switch (State.DecideSubmit(plan.Name, submit.Text, submit.IsAtStart, Now, plan.Start))
+        switch (State.DecideSubmit(plan.Name, submit.Job, Now, plan.Start))
         {
             case Decision<SchedulerEvent>.Rejected rejected:
                 Refuse(sender, new Fault(FaultNumber.JobNameTaken, rejected.Reason, submit.Where,
@@ -224,7 +268,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
                 // A job that starts from an earlier job's model takes that job's inputs.
                 if (plan is { StartFrom: { } earlier, Model.IsDecided: false })
                     Record(State.Find(earlier)!.Prepared! with { At = Now, Job = plan.Name });
-                Effects.Info("Job {Job} is accepted", plan.Name);
+                Effects.Info("Job {Job} of {Person} is accepted", plan.Name, submit.Job.Author);
                 AddLauncher(plan.Name, isNew: known is null).Acknowledge(sender);
                 break;
         }
@@ -302,6 +346,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
         return new Scheduling.View([.. State.Jobs.Select(Describe)], [.. hospitals])
         {
             Patience = hub.Hospitals.Patience,
+            Studies = [.. State.Studies],
         };
     }
 

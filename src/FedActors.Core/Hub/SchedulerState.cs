@@ -9,18 +9,16 @@ using FedActors.Core.Studies;
 namespace FedActors.Core.Hub;
 
 /// <summary>A job as the scheduler knows it.</summary>
+/// <param name="Name">STUDY.JOB.</param>
 /// <param name="SubmittedAt">When the job was last submitted. Attempts count from this time.</param>
 /// <param name="Stage">Never <see cref="JobStage.Running"/>, because the journal does not hold that stage.</param>
 /// <param name="Reason">Why the job ended or is about to end; else empty.</param>
 /// <param name="IsToEnd">Whether an operator ended the job.</param>
 /// <param name="IsPaused">Whether an operator paused the job.</param>
 public sealed record ScheduledJob(
-    string Name, string Text, DateTimeOffset SubmittedAt, JobStage Stage, string Reason, bool IsToEnd,
+    string Name, SignedJob Signed, DateTimeOffset SubmittedAt, JobStage Stage, string Reason, bool IsToEnd,
     bool IsPaused = false)
 {
-    /// <summary>The job as its author signed it.</summary>
-    public SignedJob? Signed { get; init; }
-
     /// <summary>The model that the job starts from; null if it is not chosen yet, or if the job's seed gives
     /// it.</summary>
     public Digest? Start { get; init; }
@@ -55,12 +53,12 @@ public sealed record ScheduledJob(
 /// <summary>The jobs of a hub, in the order in which their files were first submitted.</summary>
 public sealed record SchedulerState
 {
-    /// <summary>The longest job file in characters. The journal holds the whole text.</summary>
-    public const int LongestText = 1 << 20;
-
     public static SchedulerState Empty { get; } = new();
 
     public ImmutableList<ScheduledJob> Jobs { get; private init; } = [];
+
+    /// <summary>In the order of their proposal.</summary>
+    public ImmutableList<SignedStudy> Studies { get; private init; } = [];
 
     /// <summary>Suspended hospitals and the reasons. Rounds do not invite them.</summary>
     public ImmutableSortedDictionary<HospitalId, string> Suspended { get; private init; } =
@@ -78,26 +76,35 @@ public sealed record SchedulerState
 
     public ScheduledJob? Find(string name) => Positions.TryGetValue(name, out var position) ? Jobs[position] : null;
 
+    public SignedStudy? FindStudy(Digest hash) => Studies.Find(study => study.Hash == hash);
+
+    /// <summary>Accepts a new study. The same study again changes nothing.</summary>
+    public Decision<SchedulerEvent> DecidePropose(SignedStudy study, DateTimeOffset now)
+    {
+        if (FindStudy(study.Hash) is not null)
+            return Decision<SchedulerEvent>.Accept();
+        return Studies.Exists(known => known.Plan.Name == study.Plan.Name)
+            ? Decision<SchedulerEvent>.Reject($"There is another study '{study.Plan.Name}' already.")
+            : Decision<SchedulerEvent>.Accept(new SchedulerEvent.StudyProposed(now, study));
+    }
+
     /// <summary>
     /// Accepts a new job. If the same text is submitted again, a failed or aborted job continues. A job that waits,
     /// runs or is done does not change.
     /// </summary>
-    /// <param name="isAtStart">Whether the text is the hub's own job file, which it reads at every start. A job that an
-    /// operator ended stays ended then.</param>
-    public Decision<SchedulerEvent> DecideSubmit(
-        string job, string text, bool isAtStart, DateTimeOffset now, Digest? start = null)
+    public Decision<SchedulerEvent> DecideSubmit(string job, SignedJob signed, DateTimeOffset now, Digest? start = null)
     {
-        var submitted = new SchedulerEvent.JobSubmitted(now, job, text) { GivenStart = start };
-        if (text.Length > LongestText)
-            return Decision<SchedulerEvent>.Reject(
-                $"The job file has {text.Length} characters; the limit is {LongestText}.");
+        var submitted = new SchedulerEvent.JobSubmitted(now, job, signed) { GivenStart = start };
         if (Find(job) is not { } known)
             return Decision<SchedulerEvent>.Accept(submitted);
-        if (known.Text != text)
+        if (known.Signed.Text != signed.Text)
             return Decision<SchedulerEvent>.Reject($"There is a job '{job}' already, with another text.");
-        return known.Stage == JobStage.Failed || known.Stage == JobStage.Aborted && !isAtStart
+        if (known.Stage is not (JobStage.Failed or JobStage.Aborted))
+            return Decision<SchedulerEvent>.Accept();
+        // The hospitals know the job under its first author.
+        return known.Signed.Author == signed.Author
             ? Decision<SchedulerEvent>.Accept(submitted)
-            : Decision<SchedulerEvent>.Accept();
+            : Decision<SchedulerEvent>.Reject($"Only {known.Signed.Author} can submit the job '{job}' again.");
     }
 
     /// <summary>Ends a job. If the job is already ending, this agrees and writes nothing.</summary>
@@ -153,7 +160,8 @@ public sealed record SchedulerState
     public SchedulerEvent.Snapshot ToSnapshot(DateTimeOffset now)
     {
         var suspended = Suspended.Select(pair => new SchedulerEvent.HospitalSuspended(now, pair.Key, pair.Value));
-        return new SchedulerEvent.Snapshot(now, [.. Jobs], [.. suspended], Witness.ListAll(), LastEndedName);
+        var snapshot = new SchedulerEvent.Snapshot(now, [.. Jobs], [.. suspended], Witness.ListAll(), LastEndedName);
+        return snapshot with { Studies = [.. Studies] };
     }
 
     /// <exception cref="InvalidOperationException">The journal holds an event this state cannot follow.</exception>
@@ -162,6 +170,7 @@ public sealed record SchedulerState
         SchedulerEvent.JobSubmitted e when Find(e.Job) is { } known && known.Stage != JobStage.Waiting =>
             Change(known with
             {
+                Signed = e.Signed,
                 SubmittedAt = e.At,
                 Stage = JobStage.Waiting,
                 Reason = "",
@@ -171,7 +180,8 @@ public sealed record SchedulerState
                 Progress = null,
             }),
         SchedulerEvent.JobSubmitted e when Find(e.Job) is null =>
-            Add(new ScheduledJob(e.Job, e.Text, e.At, JobStage.Waiting, "", false) { GivenStart = e.GivenStart }),
+            Add(new ScheduledJob(e.Job, e.Signed, e.At, JobStage.Waiting, "", false) { GivenStart = e.GivenStart }),
+        SchedulerEvent.StudyProposed e => this with { Studies = Studies.Add(e.Study) },
         SchedulerEvent.AbortAsked e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
             Change(known with { Reason = e.Reason, IsToEnd = true }),
         SchedulerEvent.JobPaused e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
@@ -196,6 +206,7 @@ public sealed record SchedulerState
     private static SchedulerState Restore(SchedulerEvent.Snapshot snapshot) => new()
     {
         Jobs = [.. snapshot.Jobs],
+        Studies = [.. snapshot.Studies],
         Positions = snapshot.Jobs.Index().ToImmutableDictionary(job => job.Item.Name, job => job.Index),
         Suspended = snapshot.Suspended.ToImmutableSortedDictionary(one => one.Hospital, one => one.Reason),
         Witness = LedgerWitness.Empty.Remember(snapshot.Ledgers),

@@ -4,6 +4,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Hub;
 
@@ -17,18 +18,30 @@ public static class Scheduling
         string Job { get; }
     }
 
-    /// <summary>
-    /// Operator → scheduler. Submits a job, or continues it. Answered by <see cref="Accepted"/> or
-    /// <see cref="Refused"/>.
-    /// </summary>
-    /// <param name="Text">The text of a job file.</param>
+    /// <summary>Researcher → scheduler. Answered by <see cref="Accepted"/> or <see cref="Refused"/>.</summary>
+    public sealed record Propose(SignedStudy Study);
+
+    /// <summary>Researcher → scheduler. Submits a job, or continues it. Answered like <see cref="Propose"/>.</summary>
     /// <param name="Where">The path of the job file, for error messages.</param>
-    /// <param name="IsAtStart">Whether the hub submits its own job file at its start.</param>
-    public sealed record Submit(string Text, string Where, bool IsAtStart)
-    {
-        /// <summary>Weights that the hub must store before the job starts; null if there are none.</summary>
-        public GlobalModel? Start { get; init; }
-    }
+    public sealed record Submit(SignedJob Job, string Where);
+
+    /// <summary>Anyone → scheduler. Answered by <see cref="Studies"/>, once the hospitals were asked.</summary>
+    public sealed record StudiesWanted;
+
+    /// <summary>Scheduler → requester. In the order of their proposal.</summary>
+    public sealed record Studies(ImmutableArray<StudyView> All);
+
+    /// <param name="Answers">A hospital without an entry has not answered since the hub's start.</param>
+    /// <param name="Away">The hospitals that could not be asked now. Their answers may be old.</param>
+    public sealed record StudyView(
+        SignedStudy Study, ImmutableDictionary<HospitalId, StudyProtocol.Answer> Answers, ImmutableArray<HospitalId> Away);
+
+    /// <summary>Anyone → scheduler. Answered by <see cref="Datasets"/>, once the hospitals were asked.</summary>
+    public sealed record DatasetsWanted;
+
+    /// <summary>Scheduler → requester.</summary>
+    /// <param name="Silent">The hospitals that have not listed their datasets since the hub's start.</param>
+    public sealed record Datasets(ImmutableArray<StudyProtocol.DatasetsListed> Lists, ImmutableArray<HospitalId> Silent);
 
     /// <summary>Operator → scheduler. Stores the weights that a job will start from. Answered by
     /// <see cref="BlobProtocol.Stored"/> or <see cref="BlobProtocol.Failed"/>.</summary>
@@ -54,7 +67,7 @@ public static class Scheduling
     public sealed record Suspend(string Hospital, string? Reason);
 
     /// <summary>Scheduler → operator. The journal holds the change.</summary>
-    /// <param name="Job">The name of the job or hospital.</param>
+    /// <param name="Job">The name of the job, study or hospital.</param>
     /// <param name="WasNew">False if the command changed nothing.</param>
     public sealed record Accepted(string Job, bool WasNew)
     {
@@ -73,10 +86,13 @@ public static class Scheduling
     {
         /// <summary>How long an open round waits for an absent hospital.</summary>
         public TimeSpan Patience { get; init; }
+
+        /// <summary>In the order of their proposal.</summary>
+        public ImmutableArray<SignedStudy> Studies { get; init; } = [];
     }
 
     /// <param name="Job">The job. If it waits for hospitals or for the database, its reason says so. While it trains,
-    /// its reason names the attached hospitals that it leaves out.</param>
+    /// its reason names the hospitals that have not approved it.</param>
     /// <param name="ReadPlan">Returns the <see cref="Plan"/>. Safe to call from any thread.</param>
     public sealed record JobView(ScheduledJob Job, JobStage Stage, Func<JobPlan?> ReadPlan)
     {

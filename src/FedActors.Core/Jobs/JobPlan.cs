@@ -70,6 +70,21 @@ public sealed record JobPlan(
         + "minimum-count of its policy.", Minimum = 1, Maximum = 1_000_000)]
     public int MinimumCount { get; init; } = 5;
 
+    /// <summary>The name of the job's study; empty in a simulation. See <see cref="Within"/>.</summary>
+    public string Study { get; init; } = "";
+
+    /// <summary>The name in the job file.</summary>
+    public string ShortName => Study.Length == 0 ? Name : Name[(Study.Length + 1)..];
+
+    /// <summary>The job as real nodes know it. Its name is STUDY.JOB, so two studies can use the same job file. It can
+    /// start only from a job of its own study.</summary>
+    public JobPlan Within(string study) => this with
+    {
+        Study = study,
+        Name = $"{study}.{Name}",
+        StartFrom = StartFrom is null ? null : $"{study}.{StartFrom}",
+    };
+
     /// <summary>The plan with the inputs and the target that this preparation makes. Chooses the metric if the job
     /// leaves it open.</summary>
     public JobPlan With(Preparation preparation)

@@ -38,6 +38,29 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
     /// <summary>The columns of the inputs and of the target.</summary>
     public IEnumerable<string> ListColumns() => Inputs.Select(input => input.Column).Concat(Target.Columns).Distinct();
 
+    /// <summary>Whether sums could have decided this preparation for a job that asked for <paramref name="open"/>. Sums
+    /// choose open centres and scales, and leave out rare values and useless columns. They add nothing.</summary>
+    public bool Completes(Preparation open)
+    {
+        var target = open.Target with
+        {
+            Centre = open.Target.Centre ?? Target.Centre,
+            Scale = open.Target.Scale ?? Target.Scale,
+            Kind = open.Target.Kind ?? Target.Kind,
+        };
+        var hasTarget = Target.Columns.SequenceEqual(open.Target.Columns) && !Target.Classes.Except(target.Classes).Any()
+            && (Target.Kind, Target.Centre, Target.Scale) == (target.Kind, target.Centre, target.Scale);
+        var wanted = open.Inputs.ToLookup(input => input.Column);
+        return hasTarget && Inputs.All(input => wanted[input.Column].Any(asked => Completes(input, asked)));
+    }
+
+    private static bool Completes(InputPlan input, InputPlan asked) =>
+        (input.Kind, input.Transform, input.Missing) == (asked.Kind, asked.Transform, asked.Missing)
+        && (input.Minimum, input.Maximum) == (asked.Minimum, asked.Maximum)
+        && (input.Centre, input.Scale) == (asked.Centre ?? input.Centre, asked.Scale ?? input.Scale)
+        && !input.MissingCodes.Except(asked.MissingCodes).Any()
+        && !input.Values.Except(asked.Values).Any();
+
     /// <summary>Reads the lines of a plan.</summary>
     /// <exception cref="JsonException">A line is not JSON of this form.</exception>
     public static Preparation Of(ModelPlan plan) => plan.Meaning.IsEmpty

@@ -84,16 +84,20 @@ public sealed class PrivacyLedger
     private readonly PrivacyFilter _spent;
 
     private PrivacyLedger(
-        string scope, CompositionRule rule, PrivacyBudget limit, LedgerHead head,
+        Digest origin, string scope, CompositionRule rule, PrivacyBudget limit, LedgerHead head,
         ImmutableDictionary<long, LedgerGrant> grants, ImmutableDictionary<(string, Digest), long> newest,
         ImmutableList<PrivacyBudget> reconciled, PrivacyFilter spent, LedgerHead? contradiction, long reconciledAt)
     {
+        Origin = origin;
         (Scope, Rule, Limit, Head, _grants, _newest) = (scope, rule, limit, head, grants, newest);
         (_reconciled, _spent, Contradiction, ReconciledAt) = (reconciled, spent, contradiction, reconciledAt);
     }
 
     /// <summary>The name of the group of patients.</summary>
     public string Scope { get; }
+
+    /// <summary>The hash of the first record. It tells this ledger from a new one with the same scope.</summary>
+    public Digest Origin { get; }
 
     /// <summary>The rule that adds up jobs.</summary>
     public CompositionRule Rule { get; }
@@ -140,7 +144,7 @@ public sealed class PrivacyLedger
     public static PrivacyLedger From(LedgerRecord first) =>
         first is { Sequence: 0, Event: LedgerEvent.Opened opened } && first.Previous == default
             ? new PrivacyLedger(
-                opened.Scope, opened.Rule, opened.Limit, new LedgerHead(0, first.Hash, default),
+                first.Hash, opened.Scope, opened.Rule, opened.Limit, new LedgerHead(0, first.Hash, default),
                 grants: ImmutableDictionary<long, LedgerGrant>.Empty,
                 newest: ImmutableDictionary<(string, Digest), long>.Empty,
                 reconciled: [], PrivacyFilter.Start(opened.Rule), contradiction: null, reconciledAt: -1)
@@ -273,7 +277,7 @@ public sealed class PrivacyLedger
         ImmutableDictionary<(string, Digest), long>? newest = null, ImmutableList<PrivacyBudget>? reconciled = null,
         PrivacyFilter? spent = null, LedgerHead? contradiction = null, long? reconciledAt = null,
         PrivacyBudget? limit = null) => new(
-            Scope, Rule, limit ?? Limit, new LedgerHead(record.Sequence, record.Hash, spent?.Spent ?? Head.Spent),
+            Origin, Scope, Rule, limit ?? Limit, new LedgerHead(record.Sequence, record.Hash, spent?.Spent ?? Head.Spent),
             grants ?? _grants, newest ?? _newest, reconciled ?? _reconciled, spent ?? _spent,
             reconciledAt is null ? contradiction ?? Contradiction : null, reconciledAt ?? ReconciledAt);
 

@@ -30,7 +30,6 @@ namespace FedActors.Core.Rounds;
 /// <param name="AssumedColluders">If hospitals share the noise: the least number of hospitals whose share the bound
 /// must not rely on.</param>
 /// <param name="SecureAggregationRequired">Whether the hospital refuses plain sums.</param>
-/// <param name="AllowedJobs">The hashes of the allowed plans; null if the other rules alone decide.</param>
 public sealed record HospitalPolicy(
     string Scope,
     WithoutNoise WithoutNoise,
@@ -46,8 +45,7 @@ public sealed record HospitalPolicy(
     long MaximumRounds,
     int MinimumSurvivors,
     int AssumedColluders,
-    bool SecureAggregationRequired,
-    ImmutableArray<Digest>? AllowedJobs)
+    bool SecureAggregationRequired)
 {
     /// <summary>Limits on the settings that shape an update; null in a simulation, which has no limits.</summary>
     public UpdateLimits? Updates { get; init; }

@@ -1,4 +1,5 @@
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 
@@ -8,8 +9,9 @@ namespace FedActors.Core.Rounds;
 public interface IHospitalData : IAsyncDisposable
 {
     /// <summary>Opens the patients that a job asks for. Several jobs may be open, each on its own thread.</summary>
+    /// <param name="snapshot">The rows of the job's study. A simulation's hospitals have only one set of rows.</param>
     /// <exception cref="FaultException">The hospital cannot take part. The hub reads this fault.</exception>
-    ValueTask<IJobData> OpenAsync(JobPlan job, CancellationToken stop);
+    ValueTask<IJobData> OpenAsync(JobPlan job, Digest snapshot, CancellationToken stop);
 }
 
 /// <summary>One job's view of a hospital's patients. Patients stay behind it.</summary>
@@ -40,7 +42,7 @@ public sealed class TrainerData(ITrainer trainer) : IHospitalData, IJobData
 
     public ITrainer Trainer => trainer;
 
-    public ValueTask<IJobData> OpenAsync(JobPlan job, CancellationToken stop) => new(this);
+    public ValueTask<IJobData> OpenAsync(JobPlan job, Digest snapshot, CancellationToken stop) => new(this);
 
     public Readiness Check(IQuestion question) => new(OnlyTrains, 0);
 

@@ -28,7 +28,7 @@ public static class JobEnd
                     + "this hub's journal is older than what they remember.", "",
                 plan.IsExactFit ? "Submit the job under another name."
                 : failed.Id.Round == 1 ? "Submit the job under another name. This hub has no model of it."
-                : $"Submit the job under another name with start-from = {plan.Name}: it goes on from the newest model "
+                : $"Submit the job under another name with start-from = {plan.ShortName}: it goes on from the newest model "
                     + "that this hub has.");
         if (failed.Number != FaultNumber.JournalFailed && attempts < plan.Cohort.Attempts)
             return null;
@@ -55,12 +55,15 @@ public static class JobEnd
         JobPlan plan, ImmutableArray<Dropout> refused, SupervisionProtocol.RoundFailed failed, string round)
     {
         var first = refused.FirstOrDefault(drop => drop.Reason == DropReason.PrivacyRefused) ?? refused[0];
-        var fix = first.Reason == DropReason.PrivacyRefused
-            ? "The policy and the ledger of each hospital decide, not the hub. Ask the data officers of these "
+        var fix = first.Reason switch
+        {
+            DropReason.PrivacyRefused =>
+                "The policy and the ledger of each hospital decide, not the hub. Ask the data officers of these "
                 + "hospitals. When they have changed the policy, submit the same file again. "
-                + "If a limit is the cause, ask for less in a job of another name."
-            : $"{Again} A corrected job file needs another job.name. To go without a hospital, suspend it and submit "
-                + "the job under another name.";
+                + "If a limit is the cause, ask for less in a job of another name.",
+            DropReason.NotApproved => Consent.WithoutThem,
+            _ => $"{Again} A corrected job file needs another job.name.",
+        };
         // A hospital chooses its number. It must not make the hub start the job again and again.
         var number = first.Number is { } told && !FederationState.IsInterruption(told) ? told : failed.Number;
         var lack = refused.Any(drop => plan.Cohort.Require.Contains(drop.Hospital))

@@ -40,9 +40,8 @@ public static class JobProtocol
         /// now.</summary>
         public DateTimeOffset? SubmittedAt { get; init; }
 
-        /// <summary>Which sums without noise the hospitals take part in. Null if the job need not ask: it has noise,
-        /// its sums are plain, or its hospitals are simulated.</summary>
-        public ImmutableDictionary<HospitalId, WitnessProtocol.SurvivorsRemembered>? Remembered { get; init; }
+        /// <summary>The hospitals' answers when the job was started. Null in a simulation, which has no studies.</summary>
+        public Consent? Consent { get; init; }
 
         /// <summary>Whether hospitals say that they are ready before they compute or pay. A simulation's hospitals all
         /// have the same policy, so they need not.</summary>
@@ -136,10 +135,6 @@ public static class JobProtocol
         /// <summary>The hospitals of an exact job that has a sum. Else empty.</summary>
         public ImmutableArray<HospitalId> Required { get; init; } = [];
     }
-
-    /// <summary>Coordinator → submitter, at every change. Which connected hospitals are not invited.</summary>
-    /// <param name="Reason">Whole sentences for an operator, with what to do; empty if all of them are invited.</param>
-    public sealed record HospitalsLeftOut(string Job, string Reason) : IJobMessage;
 
     /// <summary>Coordinator → evaluator.</summary>
     public sealed record EvaluateModel(RoundId Id, JobPlan Plan, ImmutableArray<double> Parameters) : IJobMessage;

@@ -22,11 +22,10 @@ public sealed record RuleVerdict(string Rule, string Asked, string Allowed, Priv
 public static class PolicyRules
 {
     /// <summary>One verdict for each rule, in a fixed order. The job may run if there is no refusal.</summary>
-    /// <param name="planHash">The hash of <paramref name="plan"/>.</param>
     /// <param name="terms">The privacy cost of the plan; null for a plan without noise.</param>
     /// <param name="cohort">Hospitals invited; null before a round is opened.</param>
     public static ImmutableArray<RuleVerdict> Check(
-        HospitalPolicy policy, JobPlan plan, Digest planHash, PrivacyTerms? terms, int? cohort = null)
+        HospitalPolicy policy, JobPlan plan, PrivacyTerms? terms, int? cohort = null)
     {
         var privacy = plan.Privacy;
         var rules = ImmutableArray.CreateBuilder<RuleVerdict>();
@@ -88,9 +87,6 @@ public static class PolicyRules
         Rule("secure-aggregation-required", isSecure || !policy.SecureAggregationRequired,
             FaultNumber.SecureSumsRequired, isSecure ? "secure sums" : "plain sums",
             policy.SecureAggregationRequired ? "secure sums" : "nothing");
-        Rule("allowed-jobs", policy.AllowedJobs is not { } allowed || allowed.Contains(planHash),
-            FaultNumber.JobNotAllowed, $"plan {planHash}",
-            policy.AllowedJobs is { } listed ? $"one of {listed.Length} plans" : "nothing");
         if (policy.Updates is { } limits)
             rules.AddRange(Check(limits, plan));
         return rules.ToImmutable();
@@ -122,7 +118,7 @@ public static class PolicyRules
             {
                 WithoutNoise.Refuse => "noise",
                 WithoutNoise.SameHospitals when keepsState => "hospitals that keep no state",
-                WithoutNoise.SameHospitals => "the same hospitals in every sum",
+                WithoutNoise.SameHospitals => "all hospitals of the study in every sum",
                 WithoutNoise.AnyHospitals => "nothing",
                 _ => throw new ArgumentOutOfRangeException(nameof(rule), rule, "Unknown rule for jobs without noise."),
             });

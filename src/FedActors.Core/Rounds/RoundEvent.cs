@@ -40,10 +40,16 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
     public FaultNumber? Number { get; init; }
 
     /// <summary>Whether the hospital's own rules or data do not allow the job.</summary>
-    public bool IsRefusal => Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap;
+    public bool IsRefusal =>
+        Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap or DropReason.NotApproved;
 
-    /// <summary>Whether policy or ledger refused. Only a person at the hospital can change that answer, so later rounds
-    /// do not ask. Data and programs are checked again in each round.</summary>
-    public bool IsLasting => IsRefusal && Number != FaultNumber.LedgerUnavailable
-        && (Reason != DropReason.Refused || Number == FaultNumber.SecureSumsRequired);
+    /// <summary>Whether officer, policy or ledger refused. Only a person at the hospital can change that answer, so later
+    /// rounds do not ask. Data, programs and pending approvals are checked again in each round.</summary>
+    public bool IsLasting => Reason switch
+    {
+        DropReason.Refused => Number == FaultNumber.SecureSumsRequired,
+        DropReason.NotApproved =>
+            Number is FaultNumber.ApprovalRefused or FaultNumber.StudyEnded or FaultNumber.JobRunsOnce,
+        _ => IsRefusal && Number != FaultNumber.LedgerUnavailable,
+    };
 }

@@ -229,4 +229,7 @@ public enum DropReason
 
     /// <summary>The hospital keeps the rest of its privacy budget for another job that is about to begin.</summary>
     BudgetReserved = 13,
+
+    /// <summary>The hospital has not approved the job or its study, or has withdrawn.</summary>
+    NotApproved = 20,
 }

@@ -14,7 +14,7 @@ public static class RoundSummary
 
     /// <summary>The result before an analysis adds its findings.</summary>
     public static JobResult Begin(JobPlan job, IReadOnlyList<RoundRecord> rounds) =>
-        new(job.Name, job.Analysis, ListHospitals(rounds)) { MinimumCount = job.MinimumCount, Plan = job };
+        new(job.ShortName, job.Analysis, ListHospitals(rounds)) { MinimumCount = job.MinimumCount, Plan = job };
 
     /// <summary>Adds the hospitals of each step, the privacy, the training curve and their warnings.</summary>
     public static JobResult Complete(JobResult result, IReadOnlyList<RoundRecord> rounds)
@@ -45,8 +45,9 @@ public static class RoundSummary
         // A job that draws a share of the hospitals does not expect all of them.
         if (uninvited.Count == 0 || result.Plan!.Cohort.Fraction < 1)
             return result;
-        return result.Warn(FaultNumber.HospitalsAbsent, "The result has no patient of these members: "
-            + $"{NameSome(uninvited)}. They were suspended, away, or not members yet when the job chose its hospitals.");
+        return result.Warn(FaultNumber.HospitalsAbsent, "The result has no patient of these hospitals: "
+            + $"{NameSome(uninvited)}. When the job chose its hospitals, they were suspended, away or revoked, or had not "
+            + "approved it.");
     }
 
     private static string NameSome(HashSet<string> hospitals)

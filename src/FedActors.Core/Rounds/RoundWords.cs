@@ -46,6 +46,8 @@ public static class RoundWords
                 + "there is nothing to do: the next round asks it again."),
         DropReason.PrivacyRefused => ("Its privacy policy or its ledger does not allow the job.",
             "Ask its data officer. 'fedactors policy test' and 'privacy status --ledger' there show the reason. " + AskAgain),
+        DropReason.NotApproved => ("It has not approved this job, or it has left the study.",
+            "'study show' gives each hospital's answer. Ask its data officer."),
         DropReason.StateNotKept => ("It could not save its state for this round, so it sent no update.",
             "Check the free space and the permissions of its data folder."),
         DropReason.Failed => ("An unexpected error happened at the hospital.",

@@ -204,12 +204,10 @@ public sealed class HospitalMasking : IDisposable
             : Ignore(AbortCode.BadSignature, "the request is not signed by the coordinator"));
 
     /// <summary>
-    /// Signs the survivor set: only one in each session. Without noise, the hospital's own rule may allow only the same
-    /// set as last time.
+    /// Signs the survivor set: only one in each session. Without noise, the hospital's own rule may allow only the whole
+    /// cohort.
     /// </summary>
-    /// <param name="lastSigned">The hospital's <see cref="MaskingLedger.LastSurvivors"/> at this moment. A session of
-    /// another job may have changed it since this session began.</param>
-    public MaskingDecision Receive(Survivors message, ImmutableArray<HospitalId> lastSigned)
+    public MaskingDecision Receive(Survivors message)
     {
         if (Unfit(message) is { } unfit)
             return unfit;
@@ -227,7 +225,7 @@ public sealed class HospitalMasking : IDisposable
                 "the survivors must be sorted, must all have sent shares, and must include this hospital");
         if (u3.Length < _spec!.Thresholds.MinSurvivors)
             return End(AbortCode.TooFew, $"{u3.Length} survivors, {_spec.Thresholds.MinSurvivors} are needed");
-        if (LedgerConflict(u3, lastSigned) is { } conflict)
+        if (FindOtherHospitals(u3) is { } conflict)
             return End(conflict);
 
         _u3 = u3;
@@ -344,16 +342,17 @@ public sealed class HospitalMasking : IDisposable
 
     // The difference of two sums without noise reveals the update of the hospitals that are in only one of them. With
     // noise, each sum has its own noise, which the hospital charged.
-    private Refusal? LedgerConflict(ImmutableArray<HospitalId> u3, ImmutableArray<HospitalId> before)
+    private Refusal? FindOtherHospitals(ImmutableArray<HospitalId> u3)
     {
-        if (_spec!.Noise.Kind != NoiseKind.None || _policy.WithoutNoise == WithoutNoise.AnyHospitals
-            || _policy.WithoutNoise == WithoutNoise.SameHospitals && (before.IsEmpty || before.SequenceEqual(u3)))
+        if (_spec!.Noise.Kind != NoiseKind.None || _policy.WithoutNoise == WithoutNoise.AnyHospitals)
             return null;
-        var differ = before.Except(u3).Union(u3.Except(before)).Order().ToImmutableArray();
-        return new Refusal(AbortCode.LedgerConflict, differ, differ.IsEmpty
-            ? "this hospital takes part in no sum without noise"
-            : "without noise, this hospital signs only the survivor set that it signed last; the sets differ by "
-                + string.Join(", ", differ));
+        if (_policy.WithoutNoise != WithoutNoise.SameHospitals)
+            return new Refusal(AbortCode.LedgerConflict, [], "this hospital takes part in no sum without noise");
+        var missing = _spec.Cohort.RemoveRange(u3);
+        if (missing.IsEmpty)
+            return null;
+        return new Refusal(AbortCode.LedgerConflict, missing,
+            $"without noise, this hospital signs only a sum of all invited hospitals; missing: {string.Join(", ", missing)}");
     }
 
     private MaskingDecision.Rejected? Unfit(FromCoordinator message)

@@ -57,9 +57,6 @@ public abstract record MaskingEvent(Digest Session)
     public sealed record ModelKnown(Digest Training, long Round, Digest Model, Digest Parameters, bool IsComputed)
         : MaskingEvent(default(Digest));
 
-    /// <summary>The data officer cleared the remembered survivor set. Belongs to no session.</summary>
-    public sealed record SurvivorsCleared() : MaskingEvent(default(Digest));
-
     /// <summary>
     /// New heads of other hospitals' privacy ledgers, from a round with plain sums. Belongs to no session.
     /// </summary>
@@ -72,8 +69,7 @@ public abstract record MaskingEvent(Digest Session)
     /// <param name="Parameters">The hashes of all models that this hospital has computed.</param>
     public sealed record Snapshot(
         ImmutableArray<SignedLedgerHead> Ledgers, ImmutableArray<ModelKnown> Models, ImmutableArray<Digest> Parameters,
-        ImmutableArray<HospitalId> LastSurvivors, ImmutableArray<LastMasked> Attempts,
-        ImmutableArray<MaskedReady> Masked, ImmutableArray<SurvivorSetSigned> Signed,
+        ImmutableArray<LastMasked> Attempts, ImmutableArray<MaskedReady> Masked, ImmutableArray<SurvivorSetSigned> Signed,
         ImmutableArray<SharesReleased> Released) : MaskingEvent(default(Digest));
 }
 

@@ -7,8 +7,8 @@ namespace FedActors.Core.SecureAggregation;
 
 //  Masking ledger
 //      What a hospital must remember over restarts. Its journal holds the rounds that it masked for, the only vector
-//      and the only survivor set of each session, the last survivor set without noise, the models that it may train on,
-//      and the heads of other hospitals' privacy ledgers.
+//      and the only survivor set of each session, the models that it may train on, and the heads of other hospitals'
+//      privacy ledgers.
 
 /// <summary>A hospital's memory of its sessions. Immutable. Equal journals give equal ledgers.</summary>
 public sealed record MaskingLedger
@@ -23,12 +23,6 @@ public sealed record MaskingLedger
 
     /// <summary>The models that this hospital may train on.</summary>
     public ModelChain Models { get; private init; } = ModelChain.Empty;
-
-    /// <summary>
-    /// The last survivor set without noise that this hospital signed, in any round, attempt or job; sorted. Empty if it
-    /// signed none, or if its data officer cleared the set.
-    /// </summary>
-    public ImmutableArray<HospitalId> LastSurvivors { get; private init; } = [];
 
     private ImmutableDictionary<Digest, (long Round, int Attempt)> Last { get; init; } =
         ImmutableDictionary<Digest, (long, int)>.Empty;
@@ -72,7 +66,7 @@ public sealed record MaskingLedger
     {
         var attempts = Last.Select(pair => new LastMasked(pair.Key, pair.Value.Round, pair.Value.Attempt));
         return new MaskingEvent.Snapshot(
-            Witness.ListAll(), Models.ListNewest(), Models.ListParameters(), LastSurvivors, [.. attempts],
+            Witness.ListAll(), Models.ListNewest(), Models.ListParameters(), [.. attempts],
             [.. Open.Values.Select(entry => entry.Masked)],
             [.. Open.Values.Select(entry => entry.Signed).OfType<MaskingEvent.SurvivorSetSigned>()],
             [.. Open.Values.Select(entry => entry.Released).OfType<MaskingEvent.SharesReleased>()]);
@@ -90,16 +84,12 @@ public sealed record MaskingLedger
             Open = Open.RemoveRange(ListSessions(e.Job)).Add(e.Session, new Entry(e, null, null)),
             Witness = Witness.Remember(e.Ledgers),
         },
-        (MaskingEvent.SurvivorSetSigned e, { Signed: null } entry) => this with
-        {
-            Open = Open.SetItem(e.Session, entry with { Signed = e }),
-            LastSurvivors = entry.Masked.Spec.Noise.Kind == NoiseKind.None ? e.Hospitals : LastSurvivors,
-        },
+        (MaskingEvent.SurvivorSetSigned e, { Signed: null } entry) =>
+            this with { Open = Open.SetItem(e.Session, entry with { Signed = e }) },
         (MaskingEvent.SharesReleased e, { Signed: { } signed, Released: null } entry)
             when signed.Hospitals.SequenceEqual(e.Hospitals) =>
             this with { Open = Open.SetItem(e.Session, entry with { Released = e }) },
         (MaskingEvent.ModelKnown e, _) => this with { Models = Models.Add(e) },
-        (MaskingEvent.SurvivorsCleared, _) => this with { LastSurvivors = [] },
         (MaskingEvent.LedgersWitnessed e, _) => this with { Witness = Witness.Remember(e.Ledgers) },
         (MaskingEvent.SessionsClosed e, _) => this with { Open = Open.RemoveRange(ListSessions(e.Job)) },
         (MaskingEvent.Snapshot e, _) when ReferenceEquals(this, Empty) => Restore(e),
@@ -114,7 +104,6 @@ public sealed record MaskingLedger
     {
         Witness = LedgerWitness.Empty.Remember(snapshot.Ledgers),
         Models = ModelChain.Restore(snapshot.Models, snapshot.Parameters),
-        LastSurvivors = snapshot.LastSurvivors,
         Last = snapshot.Attempts.ToImmutableDictionary(last => last.Training, last => (last.Round, last.Attempt)),
         Open = snapshot.Masked.ToImmutableDictionary(masked => masked.Session, masked => new Entry(masked,
             snapshot.Signed.FirstOrDefault(signed => signed.Session == masked.Session),

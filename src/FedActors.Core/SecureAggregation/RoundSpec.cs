@@ -139,17 +139,6 @@ public sealed record MaskingPolicy(
     int DropoutPercent = GraphSpec.DefaultDropoutPercent,
     WithoutNoise WithoutNoise = WithoutNoise.AnyHospitals)
 {
-    /// <summary>
-    /// The hospitals that must be in a survivor set without noise, or this hospital does not sign it. Empty if there
-    /// are none.
-    /// </summary>
-    /// <param name="last">The last survivor set that the hospital signed, as <see cref="MaskingLedger.LastSurvivors"/>
-    /// says.</param>
-    /// <param name="cohort">The invited hospitals.</param>
-    public ImmutableArray<HospitalId> MissingFrom(
-        ImmutableArray<HospitalId> cohort, ImmutableArray<HospitalId> last) =>
-        WithoutNoise == WithoutNoise.SameHospitals ? [.. last.Except(cohort)] : [];
-
     /// <summary>The first requirement that <paramref name="spec"/> does not meet; null if it meets all.</summary>
     public Refusal? Refuses(RoundSpec spec)
     {

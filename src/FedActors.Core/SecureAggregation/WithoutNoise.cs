@@ -7,8 +7,7 @@ public enum WithoutNoise
     Refuse = 1,
 
     /// <summary>
-    /// The hospital signs a survivor set only if that set equals the last one it signed, in any round, attempt or job.
-    /// One absent hospital stops the job.
+    /// Every sum holds exactly the hospitals of the job's study. One absent hospital stops the job.
     /// </summary>
     SameHospitals = 2,
 

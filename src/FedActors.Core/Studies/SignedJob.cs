@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FedActors.Core.Identity;
 
 namespace FedActors.Core.Studies;
@@ -9,6 +10,11 @@ namespace FedActors.Core.Studies;
 /// <param name="Signature">Of <see cref="ComputeHash"/>.</param>
 public sealed record SignedJob(Digest Study, string Text, string Author, Signature Signature)
 {
+    private static readonly ConditionalWeakTable<SignedJob, StrongBox<Digest>> Hashes = [];
+
+    /// <summary>As <see cref="ComputeHash"/>, but computed only once.</summary>
+    public Digest Hash => Hashes.GetValue(this, job => new(job.ComputeHash())).Value;
+
     public static SignedJob Sign(Digest study, string text, string author, SiteKey key)
     {
         var unsigned = new SignedJob(study, text, author, default);
@@ -20,5 +26,5 @@ public sealed record SignedJob(Digest Study, string Text, string Author, Signatu
 
     /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
     public bool IsGenuine(Roster roster) => roster.FindPerson(Author) is { Role: Role.Researcher } author
-        && author.Key.Verifies(ComputeHash(), Signature);
+        && author.Key.Verifies(Hash, Signature);
 }

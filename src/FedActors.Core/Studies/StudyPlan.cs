@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.IO.Enumeration;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
 
@@ -18,5 +19,9 @@ public sealed record StudyPlan(
     ImmutableArray<HospitalId> Hospitals, string Dataset, ImmutableArray<string> Columns, ImmutableArray<string> Jobs,
     PrivacyBudget? Budget = null)
 {
+    /// <summary>Whether jobs of the study may read this column, or all columns of this pattern.</summary>
+    public bool Covers(string column) =>
+        Columns.Any(own => FileSystemName.MatchesSimpleExpression(own, column, ignoreCase: true));
+
     public bool HasEnded(DateTimeOffset now) => DateOnly.FromDateTime(now.UtcDateTime) > Ends;
 }

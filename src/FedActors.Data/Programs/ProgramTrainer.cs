@@ -438,7 +438,7 @@ public sealed partial class ProgramTrainer : ITrainer
         {
             type = "task",
             task = id,
-            job = task.Job.Name,
+            job = task.Job.ShortName,
             round = task.Round,
             seed = (uint)task.Seed,
             folder = $"{ProgramProcess.Tasks}/{id}",

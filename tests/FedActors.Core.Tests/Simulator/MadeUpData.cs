@@ -17,7 +17,7 @@ internal sealed class MadeUpData(HospitalId hospital) : IHospitalData, IJobData,
 
     public int Patients => PatientsEach;
 
-    public ValueTask<IJobData> OpenAsync(JobPlan job, CancellationToken stop) => new(this);
+    public ValueTask<IJobData> OpenAsync(JobPlan job, Digest snapshot, CancellationToken stop) => new(this);
 
     public Readiness Check(IQuestion question) => new(null, PatientsEach);
 

@@ -1,0 +1,20 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.SecureAggregation;
+
+namespace FedActors.Core.Approvals;
+
+/// <summary>What a hospital knows about itself when it judges a study or a job.</summary>
+/// <param name="Roster">The members at this moment.</param>
+/// <param name="WithoutNoise">The hospital's rule for jobs without noise.</param>
+public sealed record SiteFacts(HospitalId Hospital, Roster Roster, WithoutNoise WithoutNoise, DateTimeOffset Now)
+{
+    /// <summary>Why the policy file cannot be used; null if it can.</summary>
+    public Fault? PolicyFault { get; init; }
+
+    /// <summary>That of the open ledger; null if the hospital has none.</summary>
+    public Population? Population { get; init; }
+
+    /// <summary>The most patients for whom the policy's public number keeps noise sound.</summary>
+    public long MostPatients { get; init; } = long.MaxValue;
+}

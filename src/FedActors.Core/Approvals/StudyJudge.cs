@@ -1,0 +1,167 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+using static FedActors.Core.Studies.StudyProtocol;
+
+namespace FedActors.Core.Approvals;
+
+/// <summary>
+/// Decides whether a hospital answers a job: invariant 10. A researcher who is a member now has signed the job. The job
+/// lies within a study that the officer has approved. And it was planned, or it is an allowed amendment. The judge sees
+/// no patient, so its answers may leave the hospital. The policy and the ledger then check each round as well.
+/// </summary>
+public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts site)
+{
+    /// <summary>The answer about a study or a job, by its hash.</summary>
+    public Answer Judge(Digest request)
+    {
+        if (book.Damage is not null)
+            return new Answer(request, Verdict.Pending,
+                "This hospital cannot read its decisions, so it releases nothing.", FaultNumber.StudyBookUnusable);
+        if (book.FindStudy(request) is { } study)
+            return JudgeStudy(study);
+        // The hub may have the same job with the signature of a newer key.
+        if (book.FindJob(request) is { } job && job.Signed.IsGenuine(site.Roster))
+            return JudgeJob(job);
+        return new Answer(request, Verdict.Unknown,
+            "This hospital has no such request from a current researcher.", FaultNumber.SignerUnknown);
+    }
+
+    /// <summary>The answer to an offer. It also checks that the hub has changed nothing.</summary>
+    /// <exception cref="System.Text.Json.JsonException">The offered plan is malformed.</exception>
+    public Answer Judge(RoundProtocol.RoundOffered offer)
+    {
+        var job = book.FindJob(offer.Id.Job);
+        var answer = Judge(job?.Hash ?? default);
+        if (job is null || answer.Verdict != Verdict.Approved)
+            return answer;
+        var study = book.GetStudy(job).Plan;
+        if (!Read(job).Explains(offer.Plan))
+            return Refuse(job, FaultNumber.OfferNotSigned, $"The offered plan is not the job that {job.Signed.Author} signed.");
+        if (offer.Cohort.Except(study.Hospitals).Any())
+            return Refuse(job, FaultNumber.OfferNotSigned, "The offer invites hospitals that are not in the study.");
+        if (job.Begun is { } begun && begun.Plan != offer.PlanHash)
+            return Refuse(job, FaultNumber.JobRunsOnce, "The job has begun with another plan. Give it another name.");
+        if (answer.NeedsAll && !offer.Cohort.SequenceEqual(study.Hospitals))
+            return Refuse(job, FaultNumber.SameHospitalsOnly,
+                "Without noise, this hospital takes part only with all hospitals of the study.");
+        return answer;
+    }
+
+    /// <summary>The permit of a job that <see cref="Judge(Digest)"/> has approved.</summary>
+    public Permit GrantPermit(JobEntry job)
+    {
+        var study = book.GetStudy(job);
+        return new Permit(study.Signed, job.Signed, study.Approval!.Snapshot);
+    }
+
+    /// <summary>The event that begins an approved job.</summary>
+    /// <param name="plan">The hash of the offered plan.</param>
+    public StudyEvent.JobBegun Begin(JobEntry job, Digest plan)
+    {
+        var cost = IsPlanned(job) ? default : Read(job).Cost;
+        return new StudyEvent.JobBegun(site.Now, job.Name, plan, GrantPermit(job).Snapshot, cost, NeedsAllowance(job));
+    }
+
+    /// <summary>Whether the study has planned exactly this job. Comments and layout do not matter.</summary>
+    public bool IsPlanned(JobEntry job)
+    {
+        var hash = PlanHash.Of(Read(job).Plan);
+        return reader.ReadPlanned(book.GetStudy(job).Signed).Any(planned => PlanHash.Of(planned.Plan) == hash);
+    }
+
+    private StudyJob Read(JobEntry job) => reader.ReadJob(book.GetStudy(job).Signed, job.Signed.Text, job.Name);
+
+    private Answer JudgeStudy(StudyEntry study)
+    {
+        var hash = study.Signed.Hash;
+        var verdict = study.FindVerdict(site.Now);
+        var reason = (study.Decisions.LastOrDefault() as StudyEvent.StudyRefused)?.Reason;
+        return verdict switch
+        {
+            Verdict.Approved => new Answer(hash, verdict),
+            Verdict.Pending =>
+                new Answer(hash, verdict, "The study waits for the data officer.", FaultNumber.ApprovalPending),
+            Verdict.Refused =>
+                new Answer(hash, verdict, $"The data officer has refused the study. {reason}", FaultNumber.ApprovalRefused),
+            Verdict.Withdrawn =>
+                new Answer(hash, verdict, $"The hospital has left the study. {reason}", FaultNumber.ApprovalRefused),
+            _ => new Answer(hash, verdict, $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", FaultNumber.StudyEnded),
+        };
+    }
+
+    private Answer JudgeJob(JobEntry job)
+    {
+        var study = book.GetStudy(job);
+        if (JudgeStudy(study) is { Verdict: not Verdict.Approved } unapproved)
+            return unapproved with { Request = job.Hash };
+        if (job.Decision is { IsApproved: false } refusal)
+            return Refuse(job, FaultNumber.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
+        if (job.Begun is { } begun && begun.Snapshot != study.Approval!.Snapshot)
+            return Refuse(job, FaultNumber.JobRunsOnce, "The job has begun with patients that the hospital has since "
+                + "replaced. A job of another name gets the new ones.");
+        if (site.PolicyFault is not null)
+            return Wait(job, FaultNumber.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
+        try
+        {
+            return JudgeNoise(job, study) ?? JudgeAmendment(job, study) ?? Approve(job);
+        }
+        // A newer version may refuse a text that an older one has accepted.
+        catch (FaultException e)
+        {
+            return Refuse(job, e.Faults[0].Number, e.Faults[0].What);
+        }
+    }
+
+    private Answer? JudgeNoise(JobEntry job, StudyEntry study)
+    {
+        if (!Read(job).HasNoise)
+            return site.WithoutNoise == WithoutNoise.Refuse
+                ? Refuse(job, FaultNumber.ModeNotAllowed, "This hospital's policy refuses jobs without noise.")
+                : null;
+        if (site.Population is not null && site.Population != book.Population?.Population)
+            return Wait(job, FaultNumber.PopulationChanged,
+                "This hospital has a new privacy ledger, and its data officer has not recorded why.");
+        if (study.Approval!.Patients > site.MostPatients)
+            return Wait(job, FaultNumber.NominalPatientsFarOff, "This hospital must correct nominal-patients in its policy.");
+        return null;
+    }
+
+    private Answer? JudgeAmendment(JobEntry job, StudyEntry study)
+    {
+        if (job.Begun is not null || IsPlanned(job))
+            return null;
+        var amendment = Read(job);
+        var begun = study.Jobs.Select(other => other.Begun).OfType<StudyEvent.JobBegun>().ToList();
+        // The planned jobs keep their share, whether they have run or not.
+        var planned = reader.ReadPlanned(study.Signed).Select(other => other.Cost);
+        List<PrivacyBudget> costs = [.. planned, .. begun.Select(other => other.Cost), amendment.Cost];
+        if (!StudyReader.CanPay(study.Plan, costs))
+            return Refuse(job, FaultNumber.StudyBudgetSpent,
+                $"With its planned and earlier jobs, the study would exceed its budget of {study.Plan.Budget}.");
+        var hasAllowance = begun.Count(other => other.IsAllowance) < study.Approval!.UnplannedJobs;
+        var mustWait = amendment.Limits.HasArithmetic || NeedsAllowance(job) && !hasAllowance;
+        return mustWait && job.Decision is null
+            ? Wait(job, FaultNumber.ApprovalPending, "The study has not planned this job, so it waits for the data officer.")
+            : null;
+    }
+
+    private bool NeedsAllowance(JobEntry job) => job.Decision is null && !Read(job).HasNoise && !IsPlanned(job);
+
+    // With plain sums, the hub sees each update anyway.
+    private Answer Approve(JobEntry job) => new(job.Hash, Verdict.Approved)
+    {
+        NeedsAll = site.WithoutNoise == WithoutNoise.SameHospitals
+            && Read(job) is { HasNoise: false, Plan.SecureAggregation.Enabled: true },
+    };
+
+    private static Answer Wait(JobEntry job, FaultNumber number, string reason) =>
+        new(job.Hash, Verdict.Pending, reason, number);
+
+    private static Answer Refuse(JobEntry job, FaultNumber number, string reason) =>
+        new(job.Hash, Verdict.Refused, reason.TrimEnd(), number);
+}
