@@ -29,7 +29,10 @@ public static class AnalysisCatalog
         var inputs = new PrepareInputs(job);
         yield return inputs;
         yield return new DescribeModel(inputs.PlanIn);
-        yield return job.IsExactFit ? new ExactFit(job, inputs.PlanIn) : new TrainingRounds(job, inputs.PlanIn);
+        if (job.IsExactFit)
+            yield return new ExactFit(job, inputs.PlanIn);
+        else
+            yield return new TrainingRounds(job, inputs.PlanIn) { Weights = DescribeWeights(job.Model) };
         // With local layers, each hospital has other coefficients.
         if (ModelTraits.Of(job.Model.Kind).HasHessian && job.Training.LocalLayers.IsEmpty)
             yield return new EstimateTerms(job, inputs.PlanIn);
@@ -39,6 +42,17 @@ public static class AnalysisCatalog
         yield return job.Privacy.Mode == PrivacyMode.Off
             ? new Sequence(ListExactTests(job, inputs.PlanIn))
             : new EvaluateWithNoise(job, inputs.PlanIn);
+    }
+
+    // Sums decide which inputs an open model has. Each of its columns may get an input that marks missing values.
+    private static string DescribeWeights(ModelPlan model)
+    {
+        if (model.IsDecided)
+            return FormattableString.Invariant($"the model's {model.Layout.Length:#,0} weights");
+        var (inputs, target) = Preparation.Of(model);
+        var widest = new Preparation([.. inputs.Select(input => input with { MarksMissing = true })], target);
+        var most = UpdateLimits.WeightsOf(widest.In(model));
+        return FormattableString.Invariant($"the model's weights (at most {most:#,0})");
     }
 
     private static IEnumerable<IAnalysis> ListExactTests(JobPlan job, Func<State, JobPlan> planIn)

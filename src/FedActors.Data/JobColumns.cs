@@ -13,12 +13,8 @@ public static class JobColumns
     public static DataDictionary ListUsed(JobPlan job)
     {
         var dictionary = new DataDictionary(job.Dictionary);
-        var used = AnalysisCatalog.Create(job).Limits.Columns.Remove(InputPlan.AllColumns)
-            .Select(column => dictionary.Require(column, "job.dictionary"));
-        if (job.Model.Kind != ModelKind.External)
-            return new DataDictionary(used);
-        var takesAll = Preparation.Of(job.Model).TakesAllColumns;
-        return new DataDictionary(used.Union(job.Dictionary.Where(entry => takesAll || entry.Type == ColumnType.File)));
+        var columns = AnalysisCatalog.Create(job).Limits.Columns;
+        return new DataDictionary(columns.Select(column => dictionary.Require(column, "job.dictionary")));
     }
 
     /// <summary>As <see cref="ListUsed"/>, if the hospital declares each of these columns as the job does.</summary>
@@ -33,6 +29,11 @@ public static class JobColumns
             if (column.ListDifferences(declared).ToList() is [_, ..] keys)
                 throw Refuse(column.Name, string.Join(", ", keys));
         }
+        // Otherwise the pattern f* would reach a column fever that the hospital declares, and the job does not name.
+        var unnamed = own.Entries.ExceptBy(
+            used.Entries.Select(entry => entry.Name), entry => entry.Name, StringComparer.OrdinalIgnoreCase);
+        if (unnamed.FirstOrDefault(entry => used.Find(entry.Name) is not null) is { } covered)
+            throw Refuse(covered.Name, "a pattern in the job, and an entry of its own at the hospital");
         if (job.Model.Kind == ModelKind.External)
             return used;
         var (inputs, target) = Preparation.Of(job.Model);

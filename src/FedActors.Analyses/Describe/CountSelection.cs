@@ -1,4 +1,3 @@
-using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -12,9 +11,11 @@ namespace FedActors.Analyses.Describe;
 /// </summary>
 public sealed class CountSelection(JobPlan job) : IAnalysis
 {
+    internal const string Sums = "counts of patients in each group";
+
     public Disclosure Limits { get; } = new(job.Where.Length > 0 && job.Privacy.Mode == PrivacyMode.Off ? 1 : 0)
     {
-        Columns = RowFilter.Parse(job).Columns,
+        Columns = ReachedColumns.List(job),
     };
 
     public Step? NextStep(State state) =>

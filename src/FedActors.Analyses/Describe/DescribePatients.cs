@@ -14,9 +14,12 @@ public sealed class DescribePatients(JobPlan job) : IAnalysis
 {
     public const string Name = "describe";
 
+    private const string Histograms = "counts of patients for each value or range of a column, also by outcome";
+
     public Disclosure Limits => new(HasNoise ? 1 : 2)
     {
-        Columns = [.. Preparation.Of(job.Model).ListColumns()],
+        Sums = HasNoise ? [$"{Histograms}, with noise"] : [PreparationStatistics.Sums, Histograms],
+        MostCells = PublishedStatistics.CountMostCells(Preparation.Of(job.Model)),
         IsExact = !HasNoise,
     };
 

@@ -18,6 +18,9 @@ public static class PreparationStatistics
     /// <summary>An input marks the missing values of a column only if at least this many patients have one.</summary>
     public const int EnoughPatients = 10;
 
+    /// <inheritdoc cref="Core.Studies.Disclosure.Sums"/>
+    internal const string Sums = "sums and sums of squares of each column";
+
     // Numbers that differ by less than this share of their size are the same number with rounding errors.
     private const double Rounding = 1e-13;
 

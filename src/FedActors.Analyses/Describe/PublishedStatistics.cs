@@ -40,6 +40,25 @@ public static class PublishedStatistics
     /// <summary>The statistics of a result. A hidden count is -1.</summary>
     public static PatientStatistics Read(JobResult result) => result.Description.Deserialize<PatientStatistics>(Json)!;
 
+    /// <summary>The most numbers in the table of these columns, whatever the patients are.</summary>
+    internal static long CountMostCells(Preparation preparation)
+    {
+        var target = preparation.Target;
+        var rows = 1 + preparation.Inputs.Sum(CountMostRows);
+        if (target.Column.Length == 0)
+            return rows;
+        // A target that does not divide the patients is described like an input.
+        var undivided = rows + CountMostRows(PreparationStatistics.AsInput(target));
+        if (target.Classes.Length > PatientStatistics.MostClasses)
+            return undivided;
+        var groups = Math.Max(2, target.Classes.Length);
+        return Math.Max(undivided, rows * (1 + groups));
+    }
+
+    // A number has five statistics. Each column also has a row for its missing values.
+    private static long CountMostRows(InputPlan input) =>
+        1 + (input.Kind == ColumnKind.Category ? input.Values.Length : 5);
+
     private static ResultTable Tabulate(PatientStatistics shown)
     {
         var rows = new List<ResultRow>();

@@ -13,7 +13,7 @@ public sealed class EstimateTerms(JobPlan job, Func<State, JobPlan> planIn) : IA
     // Epsilon does not cover exact sums. A robust rule expects faulty hospitals, which could forge them.
     private readonly bool _mayAsk = job is { Privacy.Mode: PrivacyMode.Off, Training.Robust: null };
 
-    public Disclosure Limits => new(_mayAsk ? Checks + 1 : 0);
+    public Disclosure Limits => _mayAsk ? new(Checks + 1) { Sums = [FitQuestion.Sums] } : new(MostRounds: 0);
 
     private int Checks => job.IsExactFit ? 0 : 1;
 

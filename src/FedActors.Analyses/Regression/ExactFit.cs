@@ -15,7 +15,7 @@ public sealed class ExactFit(JobPlan job, Func<State, JobPlan> planIn) : IAnalys
     // From this round on, the model knows enough to show a hospital that it has swapped yes and no.
     private const int RoundOfAdvice = 2;
 
-    public Disclosure Limits { get; } = new(job.Training.Rounds) { IsExact = true };
+    public Disclosure Limits { get; } = new(job.Training.Rounds) { IsExact = true, Sums = [FitQuestion.Sums] };
 
     public State Start(State before) => Keep(before, Search.Begin(planIn(before).Model.Layout.Length));
 

@@ -15,6 +15,9 @@ namespace FedActors.Analyses.Regression;
 /// <param name="Point">The model's parameters.</param>
 public sealed record FitQuestion(JobPlan Plan, double[] Point) : ITableQuestion
 {
+    /// <inheritdoc cref="Disclosure.Sums"/>
+    internal const string Sums = "weighted sums of the inputs, and of their products with each other and the outcome";
+
     /// <summary>Whether the answer also has the sums for cluster-robust errors.</summary>
     public bool AsksForClusters { get; init; }
 

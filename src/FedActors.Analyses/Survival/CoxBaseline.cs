@@ -8,7 +8,10 @@ namespace FedActors.Analyses.Survival;
 /// <param name="planIn">The job with its inputs decided.</param>
 public sealed class CoxBaseline(Func<State, JobPlan> planIn) : IAnalysis
 {
-    public Disclosure Limits { get; } = new(MostRounds: 1);
+    public Disclosure Limits { get; } = new(MostRounds: 1)
+    {
+        Sums = ["counts of events and sums of times at risk, in intervals of time"],
+    };
 
     public Step? NextStep(State state)
     {

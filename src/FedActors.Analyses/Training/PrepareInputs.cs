@@ -20,7 +20,7 @@ public sealed class PrepareInputs(JobPlan job) : IAnalysis
 
     private readonly ConditionalWeakTable<PreparedInputs, JobPlan> _plans = [];
 
-    public Disclosure Limits => new(_isNeeded ? 1 : 0) { Columns = [.. Preparation.Of(job.Model).ListColumns()] };
+    public Disclosure Limits => new(_isNeeded ? 1 : 0) { Sums = _isNeeded ? [PreparationStatistics.Sums] : [] };
 
     /// <summary>The job with its inputs decided. The same findings give the same object.</summary>
     public JobPlan PlanIn(State state) => _isNeeded ? _plans.GetValue(state.Find<PreparedInputs>()!, Complete) : job;

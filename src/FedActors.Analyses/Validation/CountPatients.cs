@@ -13,7 +13,10 @@ public sealed class CountPatients(JobPlan job, Func<State, JobPlan> planIn) : IA
 {
     private readonly ConditionalWeakTable<JobPlan, CensusQuestion> _questions = [];
 
-    public Disclosure Limits { get; } = new(MostRounds: 1);
+    public Disclosure Limits { get; } = new(MostRounds: 1)
+    {
+        Sums = [CountSelection.Sums, PreparationStatistics.Sums, "counts of hospitals whose values look doubtful"],
+    };
 
     public Step? NextStep(State state) => state.Sums > 0 ? null : new SumStep("patients", planIn(state), Ask(state));
 

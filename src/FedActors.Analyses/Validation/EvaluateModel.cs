@@ -15,7 +15,10 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
 {
     internal const string TestedOnTraining = "The hospitals' own test uses training patients, so it looks too good.";
 
-    public Disclosure Limits { get; } = new(MostRounds: 2);
+    public Disclosure Limits { get; } = new(MostRounds: 2)
+    {
+        Sums = ["counts of test patients by outcome and by range of prediction", "sums of the errors in the test"],
+    };
 
     public Step? NextStep(State state) => state.Sums < Limits.MostRounds && FindObstacle(state) is null
         ? new SumStep("evaluate", planIn(state), Ask(state))

@@ -13,7 +13,7 @@ namespace FedActors.Analyses.Validation;
 /// <param name="planIn">The job with its inputs decided.</param>
 public sealed class EvaluateOwnMetrics(Func<State, JobPlan> planIn) : IAnalysis
 {
-    public Disclosure Limits { get; } = new(MostRounds: 1);
+    public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["sums of the metrics that the program computes"] };
 
     public Step? NextStep(State state)
     {

@@ -18,7 +18,9 @@ public sealed class EvaluateWithNoise(JobPlan job, Func<State, JobPlan> planIn) 
 
     private static readonly int Bins = NoisyTestQuestion.Bins;
 
-    public Disclosure Limits { get; } = new(job.Privacy.EvaluationShare > 0 ? 1 : 0);
+    public Disclosure Limits { get; } = job.Privacy.EvaluationShare > 0
+        ? new(MostRounds: 1) { Sums = ["counts of test patients by outcome and by range of prediction, with noise"] }
+        : new(MostRounds: 0);
 
     public Step? NextStep(State state) => state.Sums < Limits.MostRounds ? PlanStep(state) : null;
 

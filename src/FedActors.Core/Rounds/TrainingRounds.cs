@@ -13,7 +13,10 @@ namespace FedActors.Core.Rounds;
 /// <param name="planIn">The job with its inputs decided. It returns the same object for the same findings.</param>
 public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : IAnalysis
 {
-    public Disclosure Limits { get; } = new(job.LastRound);
+    public Disclosure Limits => field ??= new Disclosure(job.LastRound) { Sums = [.. ListSums()] };
+
+    /// <summary>The weights in words, for <see cref="Disclosure.Sums"/>.</summary>
+    public string Weights { get; init; } = "the model's weights";
 
     /// <summary>Only the training, for a job that leaves nothing open.</summary>
     public static IAnalysis Alone(JobPlan job) => new TrainingRounds(job, _ => job);
@@ -63,6 +66,19 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
         ModelSha256 = $"{state.Weights.Hash}",
         KeptRound = state.Find<ModelSelection>() is { KeepsBest: true } best ? best.Round : null,
     };
+
+    private IEnumerable<string> ListSums()
+    {
+        if (job.Privacy.Mode != PrivacyMode.Off)
+        {
+            yield return $"changes of {Weights}, with noise";
+            yield break;
+        }
+        yield return $"changes of {Weights}";
+        yield return "the model's mean error on the training patients";
+        if (job.HospitalsEvaluate)
+            yield return "counts of test patients by outcome and by range of prediction";
+    }
 
     private JobResult WarnOfSelection(State state, JobResult result)
     {

@@ -39,8 +39,19 @@ public delegate IAnalysis AnalysisFactory(JobPlan job);
 /// <param name="MostRounds">The most sums. Repeated attempts do not count.</param>
 public sealed record Disclosure(int MostRounds)
 {
-    /// <summary>The columns that the questions read.</summary>
+    /// <summary>All columns that the job reaches: inputs, target, filter and files. A hospital gives the job no other
+    /// column. The job of a program can have a pattern of its dictionary here, such as <c>f*</c>.</summary>
     public ImmutableArray<string> Columns { get; init; } = [];
+
+    /// <summary>One plain phrase for each kind of sum that may leave a hospital, for its data officer.</summary>
+    public ImmutableArray<string> Sums { get; init; } = [];
+
+    /// <summary>Whether the filter computes with columns. Today's filters only compare, so this is false.</summary>
+    public bool HasArithmetic { get; init; }
+
+    /// <summary>The most cells in a published table; 0 for a job that trains a model, which has no such limit.
+    /// </summary>
+    public long MostCells { get; init; }
 
     /// <summary>
     /// Whether every sum of the job must hold the same hospitals. The difference of two such sums over other hospitals

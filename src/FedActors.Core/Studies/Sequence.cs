@@ -16,6 +16,9 @@ public sealed class Sequence : IAnalysis
         Limits = new Disclosure(_parts.Sum(part => part.Limits.MostRounds))
         {
             Columns = [.. _parts.SelectMany(part => part.Limits.Columns).Distinct()],
+            Sums = [.. _parts.SelectMany(part => part.Limits.Sums).Distinct()],
+            HasArithmetic = _parts.Any(part => part.Limits.HasArithmetic),
+            MostCells = _parts.Select(part => part.Limits.MostCells).DefaultIfEmpty().Max(),
             IsExact = _parts.Any(part => part.Limits.IsExact),
         };
     }

@@ -1,0 +1,29 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Formulas;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Tables;
+
+/// <summary>Lists the columns that a job reaches. The list follows from the job alone.</summary>
+internal static class ReachedColumns
+{
+    /// <summary>The columns of the filter, the inputs and the target, as the job's dictionary spells them. A program
+    /// also gets all files.</summary>
+    public static ImmutableArray<string> List(JobPlan job)
+    {
+        var preparation = Preparation.Of(job.Model);
+        var dictionary = new DataDictionary(job.Dictionary);
+        var columns = RowFilter.Parse(job).Columns.ToList();
+        foreach (var column in preparation.ListColumns().Where(column => column != InputPlan.AllColumns))
+            columns.Add(dictionary.Find(column)?.Name ?? column);
+        foreach (var entry in job.Dictionary)
+        {
+            var isReached = entry.Type == ColumnType.File
+                ? job.Model.Kind == ModelKind.External
+                : preparation.TakesAllColumns;
+            if (isReached)
+                columns.Add(entry.Name);
+        }
+        return [.. columns.Distinct(StringComparer.OrdinalIgnoreCase)];
+    }
+}
