@@ -27,6 +27,7 @@ internal sealed class AllCommands
             PrivacyCommands.Create(terminal, json),
             ProvisionCommands.Create(terminal, json),
             PolicyCommands.Create(terminal, json),
+            ReleaseCommands.Create(terminal, json),
             ConfigCommands.Config(terminal, json),
             ConfigCommands.Doctor(terminal, json),
         };

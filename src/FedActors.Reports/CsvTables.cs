@@ -54,10 +54,10 @@ public static class CsvTables
     private static string Format(double value) =>
         double.IsFinite(value) ? value.ToString("R", CultureInfo.InvariantCulture) : "";
 
-    private static string Quote(string text)
+    /// <summary>A text as a cell that no spreadsheet runs as a formula.</summary>
+    public static string Quote(string text)
     {
-        // A spreadsheet would run such a text as a formula.
-        if (text is ['=' or '+' or '-' or '@', _, ..] && !double.TryParse(text, CultureInfo.InvariantCulture, out _))
+        if (text.TrimStart() is ['=' or '+' or '-' or '@', _, ..] && !double.TryParse(text, CultureInfo.InvariantCulture, out _))
             text = $"'{text}";
         return text.Any(letter => letter is ',' or '"' or '\n' or '\r') ? $"\"{text.Replace("\"", "\"\"")}\"" : text;
     }

@@ -309,6 +309,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             CheckPrivacy(privacy, patients, isRunning);
         else
             Add("privacy", "no policy and no ledger, so the hospital declines every job with noise");
+        Check("release record", () => $"intact, {new ReleaseFile(plan.Data, clock).Verify(_ => { }).Entries} entries");
         if (hospital.Cluster is { } cluster)
             CheckCluster(cluster, isRunning);
         if (hospital.Management is { } management)

@@ -13,10 +13,13 @@ public static class FolderLock
             PrivateFile.Make(file);
             return new FileStream(file, FileMode.Open, FileAccess.ReadWrite, FileShare.None);
         }
-        // These codes mean that another process holds the lock. Missing rights or a full disk have other codes.
-        catch (IOException e) when (e.HResult is 11 or 35 or unchecked((int)0x80070020))
+        catch (IOException e) when (IsHeldByOther(e))
         {
             return null;
         }
     }
+
+    /// <summary>Whether a file could not be opened because of a lock. Missing rights or a full disk have other codes.
+    /// </summary>
+    internal static bool IsHeldByOther(IOException failure) => failure.HResult is 11 or 35 or unchecked((int)0x80070020);
 }

@@ -249,6 +249,13 @@ public enum FaultNumber
     RehearsalTooLarge = 8002,
     NotForRehearsal = 8003,
 
+    ReleaseNotRecorded = 8200,
+    ReleaseRecordDamaged = 8201,
+    ResultDisputed = 8210,
+    ResultNotSigned = 8211,
+    ResultChanged = 8212,
+    SignatureWrong = 8213,
+
     Unexpected = 9001,
 }
 

@@ -72,6 +72,9 @@ public sealed record HospitalSite(
         return this with { Privacy = privacy, Security = Security with { Policy = masking } };
     }
 
+    /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>
+    public IReleaseRecord? Releases { get; init; }
+
     /// <summary>How many jobs may run a program of this hospital at the same time; at least 1.</summary>
     public int ProgramsAtOnce { get; init; } = 1;
 

@@ -51,6 +51,9 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     /// <summary>The hospital's own state of the round could not be written. No update may leave.</summary>
     public sealed record StateNotKept(RoundProtocol.RoundOffered Offer, string Reason) : Result(Offer);
 
+    /// <summary>The release record takes no entry. No update may leave.</summary>
+    public sealed record NotRecorded(RoundProtocol.RoundOffered Offer, Fault Fault) : Result(Offer);
+
     /// <summary>The round ended before the training finished.</summary>
     public sealed record Cancelled(RoundProtocol.RoundOffered Offer) : Result(Offer);
 
@@ -67,7 +70,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     /// <summary>Returns who hears how far the training of a round is; null for nobody.</summary>
     public Func<RoundId, IProgress<TrainingProgress>?> Watch { get; init; } = _ => null;
 
-    /// <summary>Checks the round, charges the ledger and makes the update.</summary>
+    /// <summary>Checks the round, charges the ledger, makes the update and records it.</summary>
     public async ValueTask<Result> RunAsync(Train task)
     {
         if (task.Stop.IsCancellationRequested)
@@ -78,6 +81,9 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             await CloseAsync();
             return new Unfit(task.Offer, fault);
         }
+        // A round that cannot be recorded must cost no privacy budget.
+        if (TryRecord(releases => releases.Check()) is { } unusable)
+            return new NotRecorded(task.Offer, unusable);
         RoundPrivacy? privacy = null;
         if (task.Round.Step.Plan.Privacy.Mode != PrivacyMode.Off)
         {
@@ -187,8 +193,35 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             UpdateBuffers.Return(update);
             return new StateNotKept(task.Offer, failure);
         }
+        return Release(task, update);
+    }
+
+    // This is the only way of an update to the machine, and so out of the hospital.
+    private Result Release(Train task, byte[] update)
+    {
+        var fault = TryRecord(
+            releases => releases.Append(ReleaseEntry.DescribeVector(site.Hospital, task, update.Length)));
+        if (fault is not null)
+        {
+            UpdateBuffers.Return(update);
+            return new NotRecorded(task.Offer, fault);
+        }
         UpdateBuffers.Settle(update.Length);
         return new Trained(task.Offer, update);
+    }
+
+    private Fault? TryRecord(Action<IReleaseRecord> use)
+    {
+        try
+        {
+            if (site.Releases is { } releases)
+                use(releases);
+            return null;
+        }
+        catch (FaultException e)
+        {
+            return e.Faults[0];
+        }
     }
 
     // The hospital's own values as of the last round that counted, and the state that contains them.

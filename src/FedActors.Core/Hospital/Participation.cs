@@ -179,6 +179,12 @@ internal sealed class Participation : IDisposable
                     _hospital.Id, request.Offer.Id, failed.Reason);
                 Decline(request, DropReason.StateNotKept, "The hospital's own state of the round cannot be written.");
                 break;
+            // The fault names a path. It stays in the hospital's log.
+            case JobTrainer.NotRecorded { Fault: var fault }:
+                Effects.Error("{Hospital} releases nothing for {RoundId}: {Fault}", _hospital.Id, request.Offer.Id, fault);
+                Decline(request, DropReason.StateNotKept, $"{fault.Code}: The hospital cannot write its release "
+                    + "record, so it releases nothing. Ask its data officer.", fault.Number);
+                break;
             case JobTrainer.Failed failed:
                 _hospital.LogUnexpected(failed.Reason);
                 Decline(request, DropReason.Failed, UnexpectedDetail);

@@ -215,7 +215,7 @@ public enum DropReason
     /// number of the reason.</summary>
     PrivacyRefused = 8,
 
-    /// <summary>The hospital could not write its state for this round, so it sends no update.</summary>
+    /// <summary>The hospital could not write its state or its release record, so it sends no update.</summary>
     StateNotKept = 9,
 
     /// <summary>An unexpected error in a step that does not see patients.</summary>

@@ -126,6 +126,7 @@ internal sealed class HospitalRole : IRole
                 Privacy?.Policy.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
             Updates = PolicyFile.DefaultUpdates,
             ProgramsAtOnce = _hospital.ProgramsAtOnce,
+            Releases = OpenReleases(),
         };
         // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.
         var restarts = Backoff.OnStop(
@@ -148,6 +149,21 @@ internal sealed class HospitalRole : IRole
         };
         var downloads = Path.Combine(_plan.Data, "models");
         return system.ActorOf(HubConnection.Props(settings, agent, models, downloads), "connection");
+    }
+
+    // The node starts anyway. It declines each round until the record can be written again.
+    private ReleaseFile OpenReleases()
+    {
+        var releases = new ReleaseFile(_plan.Data, _clock);
+        try
+        {
+            releases.Check();
+        }
+        catch (FaultException e)
+        {
+            _log.Error("Nothing can leave this hospital: {Fault}", e.Faults[0]);
+        }
+        return releases;
     }
 
     private FileSpool OpenSpool(string name) => new(Path.Combine(_plan.Data, name), isFlushed: true);

@@ -1,0 +1,81 @@
+using System.CommandLine;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using static FedActors.Cli.CommandOptions;
+
+namespace FedActors.Cli;
+
+/// <summary><c>fedactors releases list</c>: shows a data officer what has left the hospital.</summary>
+internal static class ReleaseCommands
+{
+    public static Command Create(Terminal terminal, Option<bool> json) =>
+        new("releases", "At a hospital: shows what has left it.") { List(terminal, json) };
+
+    private static CommandWithExample List(Terminal terminal, Option<bool> json)
+    {
+        var config = Required("--config", "NODE.conf", "The hospital's node file.");
+        var study = Optional<string?>("--study", "NAME", "Only the entries of this study.");
+        var job = Optional<string?>("--job", "NAME", "Only the entries of this job.");
+        var csv = Optional<string?>("--csv", "FILE", "Also writes the entries into this file, one in each row.");
+        var link = Optional<string?>("--link", "HASH",
+            "Checks that the record still has a link that this command printed earlier, or that a signed result holds.");
+        var command = new CommandWithExample(
+            "list",
+            "Checks the hospital's release record, and sums it up for each job. The node may be running. Exit code 6: "
+                + "the record was changed.",
+            "fedactors releases list --config node.conf --study heparin --csv releases.csv")
+        {
+            config, study, job, csv, link,
+        };
+        command.SetAction(parsed =>
+        {
+            var file = OpenRecord(parsed.GetValue(config)!, terminal.Clock);
+            var listing = new ReleaseListing(parsed.GetValue(study), parsed.GetValue(job))
+            {
+                KnownLink = ReadLink(parsed.GetValue(link)),
+                KeepsEntries = parsed.GetValue(json) || parsed.GetValue(csv) is not null,
+            };
+            listing.Read(file);
+            if (parsed.GetValue(csv) is { } path)
+                WriteCsv(path, listing, terminal);
+            terminal.Answer(parsed.GetValue(json), listing.ToDocument(), () => listing.Print(terminal.OutputText));
+        });
+        return command;
+    }
+
+    private static ReleaseFile OpenRecord(string config, TimeProvider clock)
+    {
+        var plan = NodeFile.Read(config);
+        if (plan.Hospital is null)
+            throw new FaultException(new Fault(FaultNumber.Usage, "Only a hospital has a release record.", config,
+                "Give the node file of a hospital."));
+        return new ReleaseFile(plan.Data, clock);
+    }
+
+    private static Digest? ReadLink(string? text)
+    {
+        if (text is null)
+            return null;
+        return Digest.TryParse(text, out var link)
+            ? link
+            : throw new FaultException(new Fault(FaultNumber.Usage, $"'{text}' is not a link.", "--link",
+                "Write the 64 hex digits that 'releases list' printed."));
+    }
+
+    private static void WriteCsv(string path, ReleaseListing listing, Terminal terminal)
+    {
+        try
+        {
+            using var file = new StreamWriter(path);
+            listing.WriteCsv(file);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+                $"The file cannot be written: {e.Message.TrimEnd('.')}.", path, "Give another file with --csv."));
+        }
+        terminal.Notes([$"The entries are in {path}."]);
+    }
+}
