@@ -265,6 +265,13 @@ public enum FaultNumber
     OptOutsUnusable = 8115,
     OfferNotSigned = 8116,
 
+    ReleaseNotRecorded = 8200,
+    ReleaseRecordDamaged = 8201,
+    ResultDisputed = 8210,
+    ResultNotSigned = 8211,
+    ResultChanged = 8212,
+    SignatureWrong = 8213,
+
     Unexpected = 9001,
 }
 
