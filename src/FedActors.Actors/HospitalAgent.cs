@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Storage;
+using FedActors.Core.Approvals;
 using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -10,14 +11,14 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors;
 
 /// <summary>
-/// One hospital: see <see cref="HospitalMachine"/>. Parent: the site. Children: a TrainingWorker for each job, and one
-/// MaskingWorker. Persistence id: <c>hospital-{id}</c>.
+/// One hospital: see <see cref="HospitalMachine"/>. Parent: the site. Children: a TrainingWorker for each job, one
+/// MaskingWorker, and one StudyWorker. Persistence id: <c>hospital-{id}</c>.
 /// </summary>
 public sealed class HospitalAgent : JournalingActor
 {
     private readonly HospitalSite _site;
     private SitePrivacy? _privacy;                                              // the rules that the machine has
-    private Digest? _declined;                                                  // the plan in the data officer's file
+    private StudyBook? _book;                                                   // the book that the machine has
 
     /// <param name="journalPlugin">The journal for the agent's events; empty for the configured one. Only that one has
     /// snapshots.</param>
@@ -34,12 +35,11 @@ public sealed class HospitalAgent : JournalingActor
     public static Props Props(HospitalSite site, ModelCaches models, string journalPlugin = "") =>
         Akka.Actor.Props.Create<HospitalAgent>(site, models, journalPlugin);
 
-    // The data officer writes files, so a decision also counts if the node is stopped. The agent looks for the clear mark
-    // before each offer and each question about its last sum. It reads the policy before every message.
+    // The data officer writes files, so a decision also counts if the node is stopped. The agent looks before every message.
     protected override object AddNews(object input)
     {
-        if (input is RoundProtocol.RoundOffered or WitnessProtocol.SurvivorsAsked && File.Exists(_site.ClearMark))
-            input = new HospitalMachine.ClearingOrdered(input);
+        if (_site.Studies?.Book.Read() is { } book && !ReferenceEquals(book, _book))
+            input = new HospitalMachine.BookChanged(_book = book, input);
         if (_site.ReadPrivacy?.Invoke() is not { } privacy || ReferenceEquals(privacy, _privacy))
             return input;
         _privacy = privacy;
@@ -56,6 +56,9 @@ public sealed class HospitalAgent : JournalingActor
             case HospitalMachine.StartMasker start:
                 Host.Start(start.Child, MaskingWorker.Props());
                 break;
+            case HospitalMachine.StartInbox start:
+                Host.Start(start.Child, StudyWorker.Props(_site));
+                break;
             case HospitalMachine.UploadMasked upload:
                 foreach (var chunk in HospitalMachine.ReadMasked(upload, _site))
                     Host.Find(upload.To).Tell(chunk);
@@ -63,31 +66,9 @@ public sealed class HospitalAgent : JournalingActor
             case HospitalMachine.DeleteMasked delete:
                 _site.Security?.Spool.Remove(delete.Session);
                 break;
-            case HospitalMachine.KeepForApproval keep:
-                WriteDeclined(keep.Offer);
-                break;
-            case HospitalMachine.DeleteClearMark:
-                File.Delete(_site.ClearMark!);
-                break;
             default:
                 base.CarryOut(effect);
                 break;
-        }
-    }
-
-    private void WriteDeclined(RoundProtocol.RoundOffered offer)
-    {
-        if (_site.DeclinedPlan is not { } file || _declined == offer.PlanHash && File.Exists(file))
-            return;
-        try
-        {
-            File.WriteAllLines(file, PlanFields.Lines(offer.Plan).Prepend($"plan hash {offer.PlanHash}"));
-            _declined = offer.PlanHash;
-            Log.Info("The data officer can read the plan of job {Job} in {File}", offer.Id.Job, file);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            Log.Warning("The declined plan cannot be written: {Reason}", e.Message);
         }
     }
 }

@@ -70,10 +70,9 @@ internal static class DictionaryCommands
         try
         {
             var notes = new List<string>();
-            var snapshot = Snapshot.Take(
-                dataset.Source with { MayQuote = true }, dataset.ReadDictionary(), new KeyedHoldout([]), notes);
-            var patients = snapshot.Records.Train.Count + snapshot.Records.Test.Count;
-            return new Finding(dataset.Name, snapshot.Table.Rows, patients, notes, []);
+            var rows = DatasetRows.Read(dataset.Source with { MayQuote = true }, dataset.ReadDictionary());
+            var patients = rows.Divide(new KeyedHoldout([]), notes).Patients;
+            return new Finding(dataset.Name, rows.Table.Rows, patients, notes, []);
         }
         catch (FaultException e)
         {

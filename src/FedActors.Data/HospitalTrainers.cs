@@ -44,10 +44,9 @@ public sealed class HospitalTrainers : IAsyncDisposable
     {
         var ofPrograms = CheckPrograms(programs);
         var trainers = new HospitalTrainers(programs, TimeProvider.System);
-        var store = new SnapshotStore(snapshots.Path, snapshots.Flush);
-        var data = new HospitalDatasets(datasets, trainers, holdoutKey, store, programs.Log);
+        var data = new HospitalDatasets(trainers, new SnapshotStore(snapshots), programs.Log);
         var notes = new List<string>();
-        var findings = datasets.Select(dataset => data.Check(dataset, notes)).ToImmutableArray();
+        var findings = datasets.Select(dataset => data.Check(dataset, holdoutKey, notes)).ToImmutableArray();
         return new LoadedTrainer(data, findings) { Notes = [.. notes, .. ofPrograms], HasStart = trainers.HasStart };
     }
 

@@ -37,16 +37,11 @@ internal sealed class OpenJobs : IAsyncDisposable
     }
 
     /// <summary>Records a job as open. The caller has the job's turn.</summary>
-    /// <param name="closed">Called once, after the job's trainer has ended.</param>
     /// <exception cref="OperationCanceledException">The node stops.</exception>
-    public async Task<OpenJob> AddAsync(JobPlan job, ChosenTrainer trainer, Action closed)
+    public async Task<OpenJob> AddAsync(JobPlan job, ChosenTrainer trainer)
     {
         var name = WorkFolder.Name(job);
-        var open = new OpenJob(trainer, () =>
-        {
-            closed();
-            _open.TryRemove(name, out _);
-        });
+        var open = new OpenJob(trainer, () => _open.TryRemove(name, out _));
         lock (_gate)
         {
             if (!_isStopped)

@@ -1,48 +1,80 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using System.Text.Json;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
-using FedActors.Data.Queries;
+using FedActors.Core.Studies;
 
 namespace FedActors.Data;
 
-/// <summary>The checked rows of a dataset at one time. They have only declared columns, and no patient ids.</summary>
-public sealed record Snapshot(HospitalRecords Records, bool HasPatientIds)
+/// <summary>The checked rows of a dataset at the time of a study's approval. They have only the study's columns, and no
+/// patient ids. All jobs of the study read them. Columns of the type file keep only the names of their files.</summary>
+public sealed class Snapshot
 {
-    /// <summary>The place of the only fault that is the job's, and that tells nothing about patients.</summary>
-    internal const string ShareKey = "job.evaluation.held-out";
+    private const string Format = "fedactors.snapshot/2";
 
-    private const string Format = "fedactors.snapshot/1";
+    private readonly Header _header;
+    private readonly HospitalRecords _usual;
+    private readonly Records _all;
+    private readonly double[] _places;                                          // empty if the column held_out decides
 
-    private static readonly HospitalId Own = new("own");
-
-    public Table Table => Records.Train.Table;
-
-    /// <summary>Runs the query, and checks its rows.</summary>
-    /// <param name="notes">Receives advice for the hospital; null if nobody reads it.</param>
-    /// <exception cref="FaultException">FA-20nn: the query fails, or a row breaks the dictionary.</exception>
-    public static Snapshot Take(
-        PatientSource source, DataDictionary dictionary, KeyedHoldout holdout, List<string>? notes = null)
+    private Snapshot(Header header, HospitalRecords usual, Records all, double[] places)
     {
-        var table = PatientQuery.Read(source, PatientRoles.IsName);
-        if (table.Find(PatientRoles.Hospital) is not null)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                "The query has a column 'hospital'. Only a simulation needs it, because all patients of a node "
-                    + "belong to one hospital.",
-                source.Where, "Leave the column out: SELECT * EXCLUDE (hospital)."));
-        var hasOwnShare = holdout.Share is > 0 and not EvaluationPlan.UsualHeldOut;
-        if (hasOwnShare && table.Find(PatientRoles.HeldOut) is not null)
+        _header = header;
+        _usual = usual;
+        _all = all;
+        _places = places;
+        Dictionary = new DataDictionary(header.Dictionary);
+        Source = new PatientSource(header.Query, header.Where) { Folders = header.Folders };
+    }
+
+    /// <summary>The dataset's dictionary at that time.</summary>
+    public DataDictionary Dictionary { get; }
+
+    /// <summary>Says where the patients' files are. It has no connection to a database.</summary>
+    public PatientSource Source { get; }
+
+    public bool HasPatientIds => _header.HasPatientIds;
+
+    public int Patients => _all.Count;
+
+    public Table Table => _all.Table;
+
+    /// <summary>Null if the snapshot was read from a file.</summary>
+    public PatientMarks? Marks { get; private init; }
+
+    /// <exception cref="FaultException">FA-20nn: a column with a special meaning is wrong.</exception>
+    public static Snapshot Take(StudyPlan study, DatasetRows rows, byte[] holdoutKey)
+    {
+        var usual = rows.Divide(new KeyedHoldout(holdoutKey) { Share = EvaluationPlan.UsualHeldOut });
+        var all = rows.Divide(new KeyedHoldout(holdoutKey) { Share = 0 }).Hospitals[0].Train;
+        var table = usual.Table with { Columns = usual.Table.Columns.RemoveAll(column => !study.Covers(column.Name)) };
+        var source = rows.Source;
+        var header = new Header(
+            study.Name, rows.Dictionary.Entries, source.Query, source.Where, source.Folders, usual.HasPatientIds);
+        var records = usual.Hospitals[0].Select(one => one, table);
+        return new Snapshot(header, records, all with { Table = table }, usual.Places?.Value ?? [])
+        {
+            Marks = PatientMarks.Compute(all),
+        };
+    }
+
+    /// <summary>Who trains and who tests in a job with this <see cref="EvaluationPlan.HeldOut"/>.</summary>
+    /// <exception cref="FaultException">The hospital's own column decides. This tells nothing about patients.</exception>
+    public HospitalRecords HoldOut(double share)
+    {
+        if (share == EvaluationPlan.UsualHeldOut)
+            return _usual;
+        if (share == 0)
+            return _usual with { Train = _all, Test = new Records(Table, [], []) };
+        if (_places.Length == 0)
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
                 "evaluation.held-out has no effect, because the hospital's column held_out decides who is held out.",
-                ShareKey, "Remove one of them."));
-        table = new DictionaryCheck(table, source).Apply(dictionary);
-        var cohort = Cohort.Of(table, Own, holdout, source.Where);
-        var snapshot = new Snapshot(cohort.Select(all => all, dictionary).Hospitals[0], cohort.HasPatientIds);
-        notes?.AddRange(snapshot.Advise(cohort));
-        return snapshot;
+                "job.evaluation.held-out", "Remove one of them."));
+        return _usual with { Train = _all.Where(row => _places[row] >= share), Test = _all.Where(row => _places[row] < share) };
     }
 
     /// <summary>Reads what <see cref="Write"/> has written on this machine.</summary>
@@ -51,11 +83,13 @@ public sealed record Snapshot(HospitalRecords Records, bool HasPatientIds)
     {
         if (reader.ReadString() != Format)
             throw new InvalidDataException("The snapshot has another format.");
-        var hasPatientIds = reader.ReadBoolean();
+        var header = JsonSerializer.Deserialize<Header>(reader.ReadString())!;
         var lots = ReadArray<ulong>(reader);
+        var places = ReadArray<double>(reader);
         var columns = ReadList(reader, () => ReadColumn(reader));
         var table = new Table(columns, lots.Length) { Lots = new Lazy<ulong[]>(lots) };
-        return new Snapshot(new HospitalRecords(Own, ReadRecords(), ReadRecords()), hasPatientIds);
+        var usual = new HospitalRecords(new HospitalId("own"), ReadRecords(), ReadRecords());
+        return new Snapshot(header, usual, ReadRecords(), places);
 
         Records ReadRecords() => new(table, ReadArray<int>(reader), ReadArray<int>(reader));
     }
@@ -63,29 +97,19 @@ public sealed record Snapshot(HospitalRecords Records, bool HasPatientIds)
     internal void Write(BinaryWriter writer)
     {
         writer.Write(Format);
-        writer.Write(HasPatientIds);
+        writer.Write(JsonSerializer.Serialize(_header));
         WriteArray(writer, Table.Lots!.Value);
+        WriteArray(writer, _places);
         writer.Write(Table.Columns.Length);
         int[] rows = [.. Enumerable.Range(0, Table.Rows)];
         var numbers = new double[Table.Rows];
         foreach (var column in Table.Columns)
             WriteColumn(writer, column, rows, numbers);
-        foreach (var records in (Records[])[Records.Train, Records.Test])
+        foreach (var records in (Records[])[_usual.Train, _usual.Test, _all])
         {
             WriteArray(writer, records.Rows);
             WriteArray(writer, records.Patients);
         }
-    }
-
-    private List<string> Advise(Cohort whole)
-    {
-        List<string> notes = [.. whole.Notes, .. ColumnChecks.Useless(Records.Train)];
-        notes.AddRange(Table.Columns.Select(column => NumberChecks.Doubt(column, Table.Rows)).OfType<string>());
-        if (!HasPatientIds)
-            notes.AddRange(HospitalChecks.RepeatedIds(whole.Table));
-        if (whole.Table.Columns.Except(Table.Columns).Select(column => column.Name).ToList() is [_, ..] hidden)
-            notes.Add($"No job can reach these columns, because they are not declared: {HospitalChecks.Some(hidden)}.");
-        return notes;
     }
 
     private static void WriteColumn(BinaryWriter writer, Column column, int[] rows, double[] numbers)
@@ -128,4 +152,9 @@ public sealed record Snapshot(HospitalRecords Records, bool HasPatientIds)
         reader.ReadExactly(MemoryMarshal.AsBytes(items.AsSpan()));
         return items;
     }
+
+    /// <param name="Study">Makes the file the study's own, even if another study has the same rows.</param>
+    private sealed record Header(
+        string Study, ImmutableArray<DeclaredColumn> Dictionary, string Query, string Where, ImmutableArray<string> Folders,
+        bool HasPatientIds);
 }

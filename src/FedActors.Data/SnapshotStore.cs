@@ -1,130 +1,107 @@
-//  The snapshots of a hospital's jobs
-//      SHA256.rows holds a snapshot. PLANHASH.job names the snapshot of one job. Jobs on equal rows share one file.
-//  Deletion: rows that no job has had open for 30 days are deleted when another job begins. The small file of each job
-//            stays. So a job whose rows are gone is refused, and never continues with other patients.
-
 using System.Security.Cryptography;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
 
 namespace FedActors.Data;
 
-/// <summary>Keeps the rows that each job has begun with. Different jobs may call at the same time.</summary>
-/// <param name="folder">Only the node's user can read it.</param>
-/// <param name="flushName">Makes the name of a new file survive a power cut.</param>
-internal sealed class SnapshotStore(string folder, Action<string> flushName)
+/// <summary>
+/// The snapshots of a hospital's studies. <c>HASH.rows</c> holds a snapshot until its study ends. <c>HASH.marks</c> holds
+/// its <see cref="PatientMarks"/> for good. Only the node's user can read them. Thread-safe.
+/// </summary>
+public sealed class SnapshotStore(SnapshotFolder folder)
 {
-    private static readonly TimeSpan KeptFor = TimeSpan.FromDays(30);
-    private static readonly TimeSpan PartKeptFor = TimeSpan.FromDays(1);
+    private const UnixFileMode PrivateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    private readonly Lock _gate = new();                                        // never held while rows are copied
-    private readonly Dictionary<Digest, Digest> _open = [];                     // the rows of each open job
+    // An approval takes far less time than this.
+    private static readonly TimeSpan LeftoverAge = TimeSpan.FromDays(1);
 
-    /// <summary>The snapshot of a job; null if the job is new. It stays until <see cref="Release"/>.</summary>
-    /// <exception cref="FaultException">FA-2074: the job had a snapshot, which is gone or damaged.</exception>
-    public Snapshot? Find(Digest job)
+    /// <exception cref="FaultException">FA-2074: the snapshot is gone or damaged. The hub may read this fault.</exception>
+    public Snapshot Open(Digest hash)
     {
-        if (!File.Exists(NameJob(job)))
-            return null;
         try
         {
-            var hash = new Digest(File.ReadAllBytes(NameJob(job)));
-            lock (_gate)
-                _open[job] = hash;
-            if (Hash(NameRows(hash)) != hash)
+            if (Hash(Name(hash, "rows")) != hash)
                 throw new InvalidDataException("The snapshot has changed.");
-            File.SetLastWriteTimeUtc(NameRows(hash), DateTime.UtcNow);
-            using var reader = new BinaryReader(File.OpenRead(NameRows(hash)));
+            using var reader = new BinaryReader(File.OpenRead(Name(hash, "rows")));
             return Snapshot.Read(reader);
         }
-        catch (Exception e) when (e is FileNotFoundException or InvalidDataException or ArgumentException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             throw new FaultException(new Fault(FaultNumber.SnapshotLost,
-                "The rows that this job began with are deleted or damaged at this hospital.", "job.name",
-                "Submit the job under a new name. It then begins again, with today's patients."));
+                "This hospital cannot read the study's snapshot.", "",
+                "Its data officer can restore the file, or take a new snapshot with 'fedactors study renew'."));
         }
     }
 
-    /// <summary>Writes the snapshot to the disk. Call this before any answer of the job leaves.</summary>
-    public void Keep(Digest job, Snapshot snapshot)
-    {
-        if (OperatingSystem.IsWindows())
-            Directory.CreateDirectory(folder);
-        else
-            Directory.CreateDirectory(folder, PrivateMode | UnixFileMode.UserExecute);
-        DeleteExpired();
-        var rows = WritePart(job, snapshot.Write);
-        var hash = Hash(rows);
-        lock (_gate)
-            _open[job] = hash;
-        Publish(rows, hash);
-        File.Move(WritePart(job, writer => writer.Write(hash.ToBytes())), NameJob(job));
-        flushName(NameJob(job));
-        flushName(folder);
-    }
+    public bool Holds(Digest hash) => File.Exists(Name(hash, "rows"));
 
-    /// <summary>The job is no longer open. Its rows stay for 30 more days.</summary>
-    public void Release(Digest job)
-    {
-        lock (_gate)
-        {
-            if (_open.Remove(job, out var hash))
-                Renew(hash);
-        }
-    }
-
-    private static UnixFileMode PrivateMode => UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
-    private static bool IsExpired(string file) => DateTime.UtcNow - File.GetLastWriteTimeUtc(file) > KeptFor;
-
-    private void DeleteExpired()
-    {
-        lock (_gate)
-        {
-            var open = _open.Values.Select(NameRows).ToHashSet();
-            var closed = Directory.GetFiles(folder, "*.rows").Where(file => !open.Contains(file));
-            foreach (var old in closed.Where(IsExpired))
-                File.Delete(old);
-            // A node that crashed has left these files.
-            var parts = new DirectoryInfo(folder).GetFiles("*.part").Where(part => part.Exists);
-            foreach (var old in parts.Where(part => DateTime.UtcNow - part.LastWriteTimeUtc > PartKeptFor))
-                old.Delete();
-        }
-    }
-
-    // Another job may be reading the same rows. Windows cannot replace an open file.
-    private void Publish(string part, Digest hash)
-    {
-        if (File.Exists(NameRows(hash)) && Hash(NameRows(hash)) == hash)
-        {
-            File.Delete(part);
-            Renew(hash);
-        }
-        else
-            File.Move(part, NameRows(hash), overwrite: true);
-    }
-
-    private void Renew(Digest hash)
+    /// <summary>Null if the marks are gone or damaged.</summary>
+    public PatientMarks? FindMarks(Digest hash)
     {
         try
         {
-            File.SetLastWriteTimeUtc(NameRows(hash), DateTime.UtcNow);
+            using var reader = new BinaryReader(File.OpenRead(Name(hash, "marks")));
+            return PatientMarks.Read(reader);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            // The hospital has deleted the rows. Find refuses the job.
+            return null;
         }
     }
 
-    private string WritePart(Digest job, Action<BinaryWriter> write)
+    /// <summary>Writes a new snapshot. No job can open it before <see cref="Draft.Publish"/>.</summary>
+    /// <exception cref="IOException">The folder cannot be written.</exception>
+    public Draft Write(Snapshot snapshot)
     {
-        using var file = File.Create(Path.Combine(folder, $"{job}.part"));
+        if (OperatingSystem.IsWindows())
+            Directory.CreateDirectory(folder.Path);
+        else
+            Directory.CreateDirectory(folder.Path, PrivateMode | UnixFileMode.UserExecute);
+        var draft = new Draft(this, Path.Combine(folder.Path, $"{Guid.NewGuid():N}.part"));
+        try
+        {
+            WriteFile(draft.Part, snapshot.Write);
+            draft.Hash = Hash(draft.Part);
+            WriteFile(Name(draft.Hash, "marks"), snapshot.Marks!.Write);
+            return draft;
+        }
+        catch
+        {
+            draft.Dispose();
+            throw;
+        }
+    }
+
+    /// <exception cref="IOException">The file cannot be deleted.</exception>
+    public void Delete(Digest hash)
+    {
+        if (Holds(hash))
+            File.Delete(Name(hash, "rows"));
+    }
+
+    /// <summary>Deletes the rows of approvals that were interrupted.</summary>
+    /// <param name="known">The snapshots that a study has.</param>
+    public void DeleteLeftovers(IEnumerable<Digest> known)
+    {
+        if (!Directory.Exists(folder.Path))
+            return;
+        var unknown = Directory.GetFiles(folder.Path, "*.rows").Except(known.Select(hash => Name(hash, "rows")));
+        foreach (var file in unknown.Concat(Directory.GetFiles(folder.Path, "*.part")))
+        {
+            if (DateTime.UtcNow - File.GetLastWriteTimeUtc(file) > LeftoverAge)
+                File.Delete(file);
+        }
+    }
+
+    private static void WriteFile(string path, Action<BinaryWriter> write)
+    {
+        using var file = File.Create(path);
         if (!OperatingSystem.IsWindows())
             File.SetUnixFileMode(file.SafeFileHandle, PrivateMode);
         using var writer = new BinaryWriter(file);
         write(writer);
         file.Flush(flushToDisk: true);
-        return file.Name;
     }
 
     private static Digest Hash(string path)
@@ -133,7 +110,25 @@ internal sealed class SnapshotStore(string folder, Action<string> flushName)
         return new Digest(SHA256.HashData(file));
     }
 
-    private string NameJob(Digest job) => Path.Combine(folder, $"{job}.job");
+    private string Name(Digest hash, string kind) => Path.Combine(folder.Path, $"{hash}.{kind}");
 
-    private string NameRows(Digest hash) => Path.Combine(folder, $"{hash}.rows");
+    private void Publish(Draft draft)
+    {
+        File.Move(draft.Part, Name(draft.Hash, "rows"), overwrite: true);
+        folder.Flush(draft.Part);
+        folder.Flush(folder.Path);
+    }
+
+    /// <summary>A written snapshot without its name. Disposing deletes it, unless it is published.</summary>
+    public sealed class Draft(SnapshotStore store, string part) : IDisposable
+    {
+        public Digest Hash { get; internal set; }
+
+        internal string Part => part;
+
+        /// <exception cref="IOException">The folder cannot be written.</exception>
+        public void Publish() => store.Publish(this);
+
+        public void Dispose() => File.Delete(part);
+    }
 }

@@ -1,21 +1,25 @@
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 
 namespace FedActors.Actors.Configuration;
 
-/// <summary>Checks a node, job or policy file. The file's only section tells which of them it is.</summary>
+/// <summary>Checks a node, job, study, policy or dictionary file. The file's only section tells which of them it is.</summary>
 public static class ConfigFile
 {
-    /// <summary>Checks the whole file. For a hub's node file, also checks the job file that it names.</summary>
-    /// <returns>The kind of file: <c>node</c>, <c>job</c>, <c>policy</c> or <c>dictionary</c>.</returns>
+    /// <summary>Checks the whole file.</summary>
+    /// <param name="versionOf">The SHA-256 of a program's files.</param>
+    /// <returns>The kind of file: <c>node</c>, <c>job</c>, <c>study</c>, <c>policy</c> or <c>dictionary</c>.</returns>
     /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
-    public static string Check(string path)
+    public static string Check(string path, Func<TrainerProgram, Digest> versionOf)
     {
         var kind = KindOf(path);
         if (kind == "policy")
             PolicyFile.Read(path);
         else if (kind == DictionaryFile.Key)
             DictionaryFile.Read(path);
+        else if (kind == StudyFile.Key)
+            StudyFile.Read(path, versionOf);
         else if (kind == "job")
             CheckJob(path);
         else
@@ -25,8 +29,6 @@ public static class ConfigFile
 
     private static void CheckNode(NodePlan node)
     {
-        if (node.Hub?.Job is { } job)
-            CheckJob(job);
         foreach (var dataset in node.Hospital?.Datasets ?? [])
             dataset.ReadDictionary();
     }
@@ -49,7 +51,7 @@ public static class ConfigFile
         var text = HoconStructure.ReadFile(
             path, FaultNumber.NodeFileMissing, "Give the path of a node, job or policy file.");
         var keys = HoconReader.Of(JobFile.Parse(text, path).Root.AtKey("root"), "root", path, []).Keys;
-        return keys.FirstOrDefault(key => key is "node" or "job" or "policy" or DictionaryFile.Key)
+        return keys.FirstOrDefault(key => key is "node" or "job" or "policy" or StudyFile.Key or DictionaryFile.Key)
             ?? throw new FaultException(new Fault(
             FaultNumber.ConfigOfNoKind, "The file has no section 'node', 'job' or 'policy'.", path,
             $"{(keys.Count == 0 ? "The file is empty" : $"The file has these keys: {string.Join(", ", keys)}")}. Start "

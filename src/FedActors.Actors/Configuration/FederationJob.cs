@@ -7,15 +7,10 @@ using FedActors.Core.Rounds;
 namespace FedActors.Actors.Configuration;
 
 /// <summary>
-/// Reads a job file at a hub. The hub ignores the data section: each hospital has a query of its own.
+/// Reads a job at a real node. The node ignores the data section: each hospital has a query of its own.
 /// </summary>
 public static class FederationJob
 {
-    /// <param name="members">The hospitals of the federation.</param>
-    /// <exception cref="FaultException">The job has faults. The exception holds all of them.</exception>
-    public static JobPlan Read(string path, ImmutableArray<HospitalId> members) =>
-        Read(JobFile.Open(path, []), members);
-
     /// <param name="text">The text of a job file.</param>
     /// <param name="path">The path that faults name.</param>
     /// <param name="members">The hospitals of the federation.</param>
@@ -23,8 +18,8 @@ public static class FederationJob
     public static JobPlan Parse(string text, string path, ImmutableArray<HospitalId> members) =>
         Read(OpenText(text, path), members);
 
-    /// <summary>Reads a job that was accepted earlier. The hospitals may have changed since.</summary>
-    /// <exception cref="FaultException">This version can no longer read the text.</exception>
+    /// <summary>Reads a job without asking whether its hospitals can carry it out.</summary>
+    /// <exception cref="FaultException">The job has faults. The exception holds all of them.</exception>
     public static JobPlan Parse(string text, string path) => Read(OpenText(text, path));
 
     private static JobPlan Read(JobFile file, ImmutableArray<HospitalId> members)
@@ -85,6 +80,6 @@ public static class FederationJob
         if (plan.Dictionary.IsEmpty)
             yield return new Fault(FaultNumber.JobNotForFederation, "The job has no dictionary.",
                 $"{path}: job.dictionary",
-                "Write dictionary = FILE, with the hospitals' dictionary. 'fedactors simulate' writes a draft.");
+                "Write dictionary = FILE. 'fedactors datasets show NAME --write FILE' fetches the hospitals' dictionary.");
     }
 }

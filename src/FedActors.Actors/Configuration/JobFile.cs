@@ -212,6 +212,9 @@ public sealed class JobFile
     /// <summary>Whether the job's dictionary is in another file.</summary>
     public bool NamesDictionary => TextAt(_config, $"job.{DictionaryFile.Key}").Length > 0;
 
+    /// <summary>The name of the dataset, before any check; empty if the job names none.</summary>
+    public string Dataset => TextAt(_config, "job.dataset");
+
     /// <summary>The name of the analysis, before any check.</summary>
     public string Analysis => TextAt(_config, "job.analysis");
 

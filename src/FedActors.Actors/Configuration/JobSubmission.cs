@@ -1,3 +1,4 @@
+using System.Text.Json;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -11,6 +12,27 @@ namespace FedActors.Actors.Configuration;
 /// <param name="Start">The weights that the job starts from; null if the text is enough.</param>
 public sealed record JobSubmission(string Text, GlobalModel? Start)
 {
+    /// <summary>Reads a job file on the researcher's machine.</summary>
+    /// <param name="dataset">The study's dataset. A job that names none reads this one.</param>
+    /// <inheritdoc cref="Of" path="/param[@name='versionOf']|/exception"/>
+    public static JobSubmission Read(string path, string dataset, Func<TrainerProgram, Digest> versionOf)
+    {
+        var text = HoconStructure.ReadFile(path, FaultNumber.JobFileMissing,
+            "Give the path of a job file, for example samples/breast-tumour/job.conf.");
+        return Of(text, path, versionOf).Reading(dataset, path);
+    }
+
+    /// <summary>The same job, with this dataset unless it names another.</summary>
+    /// <exception cref="FaultException">No hub would accept the job.</exception>
+    public JobSubmission Reading(string dataset, string path)
+    {
+        var text = Text;
+        if (JobFile.Of(text, path, []).Dataset.Length == 0)
+            text += $"\n# Added at submission.\njob.dataset = {JsonSerializer.Serialize(dataset)}\n";
+        FederationJob.Parse(text, path);
+        return this with { Text = text };
+    }
+
     /// <param name="text">The text of the job file.</param>
     /// <param name="path">Its path. The files that it names are looked for beside it.</param>
     /// <param name="versionOf">The SHA-256 of a program's files.</param>

@@ -58,10 +58,9 @@ public static class NodeFile
 
         HubPlan ReadHub(HoconReader reader)
         {
-            var job = reader.FilePath("job", "");
             var address = reader.Text("address", "");
             var hub = new HubPlan(
-                ReadListen(reader), job.Length == 0 ? null : job,
+                ReadListen(reader),
                 reader.Duration("patience", TimeSpan.FromSeconds(5), TimeSpan.FromDays(1)),
                 ReadManagement(reader.Section("management")),
                 address.Length > 0 ? HostPort.Read(reader, "address", address) : null,
@@ -162,6 +161,7 @@ public static class NodeFile
             {
                 Trainers = [.. reader.Section("trainers").Keys.Select(name =>
                     TrainerSection.ReadForNode(reader.Section("trainers").Section(name), name))],
+                OptedOut = reader.FilePath("opted-out", "") is { Length: > 0 } optedOut ? optedOut : null,
                 ProgramsAtOnce = (int)reader.Integer("programs-at-once", 1, 1_000),
                 Management = ReadManagement(reader.Section("management")),
             };

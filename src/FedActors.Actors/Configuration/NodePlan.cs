@@ -28,14 +28,13 @@ public sealed record NodePlan(
 }
 
 /// <param name="Listen">The address to listen on for hospitals. Empty for the host in the kit.</param>
-/// <param name="Job">The job file to train at once, or null.</param>
 /// <param name="Patience">How long a hospital may be away before rounds continue without it.</param>
 /// <param name="Management">The management endpoint; null if it is off.</param>
 /// <param name="Address">This node's address for hospitals; null for the address in the kit.</param>
 /// <param name="Cluster">The hub's cluster; null for a hub of one node without members.</param>
 /// <param name="PetabridgePort">The port for Petabridge.Cmd, in a node that was built with it.</param>
 public sealed record HubPlan(
-    string Listen, string? Job, TimeSpan Patience, ManagementPlan? Management, HostPort? Address, ClusterPlan? Cluster,
+    string Listen, TimeSpan Patience, ManagementPlan? Management, HostPort? Address, ClusterPlan? Cluster,
     int PetabridgePort)
 {
     // On Linux, only root may listen on ports below this one.
@@ -107,6 +106,9 @@ public sealed record HospitalPlan(
 {
     /// <summary>The hospital's own training programs.</summary>
     public ImmutableArray<TrainerProgram> Trainers { get; init; } = [];
+
+    /// <summary>The file with the ids of patients who have opted out; null if there is none.</summary>
+    public string? OptedOut { get; init; }
 
     /// <summary>How many jobs may compute with a training program at the same time. At least 1.</summary>
     public int ProgramsAtOnce { get; init; } = 1;

@@ -41,16 +41,6 @@ public static class PolicyFile
         return faults.Count == 0 ? policy : throw new FaultException(faults);
     }
 
-    /// <summary>Checks that a policy fits the hospital's number of patients.</summary>
-    /// <param name="path">The policy's file, which the fault names.</param>
-    /// <param name="patients">How many patients the node trains on; 0 if that is unknown.</param>
-    /// <exception cref="FaultException">The policy misjudges that number.</exception>
-    public static void CheckPatients(HospitalPolicy policy, string path, int patients)
-    {
-        if (patients > 0 && policy.Misjudges(patients) is { } fault)
-            throw new FaultException(fault with { Where = $"{path}: policy.{fault.Where}" });
-    }
-
     private static HospitalPolicy Read(HoconReader reader)
     {
         var scope = reader.Text("scope");

@@ -8,10 +8,12 @@ using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Operations;
@@ -68,6 +70,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             CheckExpiry(kit);
         CheckClock(kit);
         var isRunning = CheckFolder(plan);
+        if (isRunning)
+            Check("running node", () => CompareWithStart(plan));
         if (plan.Hub is not null && plan.Storage.Postgresql is null)
             Add("clock against others", "not compared: a hub without a database server has no other clock to ask");
         if (plan.Storage.Postgresql is { } server)
@@ -158,6 +162,12 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         return isRunning;
     }
 
+    private static string CompareWithStart(NodePlan plan) =>
+        string.Join(", ", StartedSettings.ListUnusedChanges(plan)) is { Length: > 0 } keys
+            ? throw new FaultException(new Fault(FaultNumber.RestartNeeded,
+                $"The running node still uses the former values of {keys}.", plan.File, "Restart the node."))
+            : "it uses this node file";
+
     private static string ExamineJournal(NodePlan plan, bool isRunning)
     {
         var file = Path.Combine(plan.Data, "state.db");
@@ -220,7 +230,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     {
         if (hub.Cluster is { } cluster)
             CheckCluster(cluster, isRunning);
-        // A node that is only an aggregator has no hospitals' port and no job, but it has a management port.
+        // A node that is only an aggregator has no hospitals' port, but it has a management port.
         var mayLead = hub.Cluster is null || hub.Cluster.Roles.Contains(ClusterRole.Coordinating);
         if (kit is not null)
         {
@@ -232,12 +242,6 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             if (hub.Management is { } management)
                 CheckManagement(management.Listen, hub.ManagementPortBeside(address), isRunning, "node.hub");
         }
-        if (mayLead && hub.Job is { } job)
-            Check("job", () => kit is null
-                ? throw new FaultException(new Fault(FaultNumber.KitUnreadable,
-                    "The job cannot be checked without a valid kit.",
-                    job, "Repair the kit first."))
-                : $"'{FederationJob.Read(job, kit.Roster.Hospitals).Name}' can run in this federation");
     }
 
     private void CheckCluster(ClusterPlan cluster, bool isRunning) => CheckPort("cluster port",
@@ -297,6 +301,9 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     private async Task CheckHospitalAsync(NodePlan plan, HospitalPlan hospital, Kit? kit, ECDsa? key, bool isRunning)
     {
         var patients = CheckDatasets(plan);
+        var book = Check("studies", new StudyBookFile(plan.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
+        foreach (var study in book?.Studies ?? [])
+            CheckStudy(plan, study);
         foreach (var note in patients?.Notes ?? [])
             Add("note", note);
         if (hospital.SecureSumsOnly)
@@ -306,7 +313,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
                 FaultNumber.SecureSumsRequired,
                 "Set node.hospital.secure-sums-only = on, unless all hospitals agreed to plain sums.");
         if (hospital.Privacy is { } privacy)
-            CheckPrivacy(privacy, patients, isRunning);
+            CheckPrivacy(privacy, patients, book, isRunning);
         else
             Add("privacy", "no policy and no ledger, so the hospital declines every job with noise");
         Check("release record", () => $"intact, {new ReleaseFile(plan.Data, clock).Verify(_ => { }).Entries} entries");
@@ -323,6 +330,22 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             await CheckHubAsync(hub, hospital.Proxy, kit, key);
     }
 
+    private void CheckStudy(NodePlan plan, StudyEntry study)
+    {
+        var check = $"study {study.Plan.Name}";
+        var verdict = study.FindVerdict(clock.GetUtcNow());
+        if (verdict == Verdict.Pending)
+            Add(check, "waits for the data officer");
+        if (verdict != Verdict.Approved)
+            return;
+        var approval = study.Approval!;
+        if (File.Exists(Path.Combine(HospitalPatients.LocateSnapshots(plan).Path, $"{approval.Snapshot}.rows")))
+            Add(check, $"its jobs use the {approval.Patients} patients of {approval.At:yyyy-MM-dd}");
+        else
+            Add(check, Health.Fail, "its snapshot is missing", FaultNumber.SnapshotLost,
+                "Restore the folder snapshots, or run 'fedactors study renew'.");
+    }
+
     private LoadedTrainer? CheckDatasets(NodePlan plan)
     {
         try
@@ -331,7 +354,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             foreach (var dataset in loaded.Datasets)
             {
                 if (dataset.Faults.IsEmpty)
-                    Add("patients", $"{dataset.Trained} available for training in dataset {dataset.Name}");
+                    Add("patients", $"{dataset.Trained} available for training in dataset {dataset.Name} today. A study "
+                        + "uses the snapshot of its approval");
                 else
                     Fail("patients", dataset.Faults);
             }
@@ -410,15 +434,13 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
                 FaultNumber.HubUnreachable, "The node keeps trying. Its log shows why the hub does not answer.");
     }
 
-    private void CheckPrivacy(PrivacyFiles files, LoadedTrainer? patients, bool isRunning)
+    private void CheckPrivacy(PrivacyFiles files, LoadedTrainer? patients, StudyBook? book, bool isRunning)
     {
-        var policy = Check("policy file", () => PolicyFile.Read(files.Policy), read =>
-        {
-            PolicyFile.CheckPatients(read, files.Policy, patients?.Trained ?? 0);
-            return $"for the patients of '{read.Scope}'";
-        });
+        var policy = Check("policy file", () => PolicyFile.Read(files.Policy), read => $"for the patients of '{read.Scope}'");
         if (policy is null)
             return;
+        if (patients is { Trained: > 0 } && policy.Misjudges(patients.Trained) is { } misjudged)
+            Add("policy file", Health.Warn, misjudged.What, misjudged.Number, misjudged.Fix);
         // A running node holds the ledger's lock, so the ledger is only read then.
         Check("privacy ledger", () =>
         {
@@ -426,6 +448,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             var refusal = reading.Damage;
             if (reading.Ledger is { Scope: var scope } && scope != policy.Scope)
                 refusal ??= new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, scope);
+            if (refusal is null && book?.Population?.Population.FindChange(reading.Ledger!) is { } change)
+                throw new FaultException(change);
             if (!isRunning && refusal is null)
                 PrivacyLedgerFile.Open(files.Ledger, policy.Scope, isFlushed: true, out refusal)?.Dispose();
             return refusal is null

@@ -48,10 +48,8 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
 
     /// <summary>The settings of a leader.</summary>
     /// <param name="Gateway">The gateway for hospitals.</param>
-    /// <param name="Job">The job to train, or null.</param>
     public sealed record Settings(
-        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, Scheduling.Submit? Job,
-        TimeProvider Clock)
+        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, TimeProvider Clock)
     {
         /// <inheritdoc cref="HubServices.Aggregator"/>
         public Func<RemoteNode?> Aggregator { get; init; } = () => null;
@@ -237,7 +235,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         // from its events.
         _scheduler = Context.ActorOf(
             BackoffSupervisor.Props(Backoff.OnStop(
-                JobScheduler.Props(services, hospitals, _settings.Job), "scheduler",
+                JobScheduler.Props(services, hospitals), "scheduler",
                 TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(15), 0.2, maxNrOfRetries: -1)),
             "scheduler");
         Stash.UnstashAll();

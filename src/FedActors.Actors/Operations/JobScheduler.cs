@@ -17,9 +17,8 @@ public sealed class JobScheduler : JournalingActor
     private readonly HubServices _hub;
     private readonly RemoteHospitals _hospitals;
 
-    /// <param name="own">The hub's own job, which the scheduler submits at every start. Null if there is none.</param>
-    public JobScheduler(HubServices hub, RemoteHospitals hospitals, Scheduling.Submit? own)
-        : base(new SchedulerMachine(hub.ToContext(), FederationJob.Parse, own), hub.Clock, hub)
+    public JobScheduler(HubServices hub, RemoteHospitals hospitals)
+        : base(new SchedulerMachine(hub.ToContext(), FederationJob.Parse), hub.Clock, hub)
     {
         _hub = hub;
         _hospitals = hospitals;
@@ -29,8 +28,8 @@ public sealed class JobScheduler : JournalingActor
 
     public override string PersistenceId => "scheduler";
 
-    public static Props Props(HubServices hub, RemoteHospitals hospitals, Scheduling.Submit? own) =>
-        Akka.Actor.Props.Create<JobScheduler>(hub, hospitals, own);
+    public static Props Props(HubServices hub, RemoteHospitals hospitals) =>
+        Akka.Actor.Props.Create<JobScheduler>(hub, hospitals);
 
     protected override void CarryOut(Effect effect)
     {

@@ -42,9 +42,17 @@ public sealed class HospitalPatients
             };
         var datasets = plan.Hospital.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });
-        var snapshots = new SnapshotFolder(Path.Combine(plan.Data, "snapshots"), FolderFlush.Of);
-        return new HospitalPatients(open([.. datasets], programs, key, snapshots), key, isNew);
+        return new HospitalPatients(open([.. datasets], programs, key, LocateSnapshots(plan)), key, isNew);
     }
+
+    public static SnapshotFolder LocateSnapshots(NodePlan plan) => new(Path.Combine(plan.Data, "snapshots"), FolderFlush.Of);
+
+    /// <summary>The key that decides which patients are held out.</summary>
+    /// <exception cref="FaultException">FA-2041: the key is missing, or is not the one of the node's last start.</exception>
+    public static byte[] ReadKey(NodePlan plan) => KeyOf(plan, out _);
+
+    /// <summary>Lets the node's next start accept another holdout key.</summary>
+    public static void ForgetKey(NodePlan plan) => File.Delete(Path.Combine(plan.Data, MemoryName));
 
     /// <summary>Saves the number of patients and the key's fingerprint for the next start.</summary>
     /// <param name="folder">The node's data folder, which this process holds.</param>
@@ -85,7 +93,7 @@ public sealed class HospitalPatients
     {
         var (ledger, memory) = (plan.Hospital!.Privacy?.Ledger, MemoryOf(plan.Data));
         var file = ledger is null ? Path.Combine(plan.Data, KeyName) : HoldoutKeyFile.BesideLedger(ledger);
-        var forget = memory?.Key is null ? "" : $", and delete {Path.Combine(plan.Data, MemoryName)}";
+        var forget = memory?.Key is null ? "" : ", and record this with 'fedactors privacy new-population'";
         isNew = false;
         if (File.Exists(file))
         {

@@ -36,8 +36,15 @@ internal static class CoreRecords
 
         Message<LedgersAsked>("ledgers-asked/1", "Of"),
         Message<LedgersRemembered>("ledgers-remembered/1", "Hospital", "Heads", "NominalPatients"),
-        Message<SurvivorsAsked>("survivors-asked/1"),
-        Message<SurvivorsRemembered>("survivors-remembered/1", "Hospital", "Rule", "Last"),
+
+        Message<StudyProtocol.AnswersWanted>("answers-wanted/1", "Number", "Requests"),
+        Message<StudyProtocol.Answered>("answered/1", "Hospital", "Number", "Answers"),
+        Message<StudyProtocol.StudyRelayed>("study-relayed/1", "Study"),
+        Message<StudyProtocol.JobRelayed>("job-relayed/1", "Job"),
+        Message<StudyProtocol.DatasetsWanted>("datasets-wanted/1"),
+        Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
+        Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "NeedsAll"),
+        Part<StudyProtocol.OfferedDataset>("Name", "Columns"),
 
         Message<RoundOpen>("round-open/1", "Spec", "Signature"),
         Message<Advertise>("advertise/1",

@@ -19,7 +19,8 @@ internal static class JournalSchema
         Message<FederationEvent.AttemptFailed>("attempt-failed/1",
             "At", "Id", "Number", "Reason", "Dropped", "Ledgers"),
 
-        Message<SchedulerEvent.JobSubmitted>("job-submitted/1", "At", "Job", "Text", "GivenStart"),
+        Message<SchedulerEvent.StudyProposed>("study-proposed/1", "At", "Study"),
+        Message<SchedulerEvent.JobSubmitted>("job-submitted/1", "At", "Job", "Signed", "GivenStart"),
         Message<SchedulerEvent.AbortAsked>("abort-asked/1", "At", "Job", "Reason"),
         Message<SchedulerEvent.JobPaused>("job-paused/1", "At", "Job", "Reason"),
         Message<SchedulerEvent.JobResumed>("job-resumed/1", "At", "Job"),
@@ -30,7 +31,8 @@ internal static class JournalSchema
             "job-prepared/1", "At", "Job", "Meaning", "Patients", "DistinctPatients"),
         Message<SchedulerEvent.JobEnded>("job-ended/1", "At", "Job", "Stage", "Reason", "Number", "Progress", "Result"),
         Message<SchedulerEvent.LedgersWitnessed>("ledgers-seen/1", "At", "Ledgers"),
-        Message<SchedulerEvent.Snapshot>("scheduler-snapshot/1", "At", "Jobs", "Suspended", "Ledgers", "LastEnded"),
+        Message<SchedulerEvent.Snapshot>("scheduler-snapshot/1",
+            "At", "Jobs", "Suspended", "Ledgers", "LastEnded", "Studies"),
 
         Message<RoundEvent.Opened>("round-opened/1", "At", "Id", "PlanHash", "Model", "Cohort", "Deadline"),
         Message<RoundEvent.KeysFixed>("keys-fixed/1", "At", "Keys"),
@@ -46,18 +48,17 @@ internal static class JournalSchema
         Message<MaskingEvent.LedgersWitnessed>("ledgers-witnessed/1", "Session", "Ledgers"),
         Message<MaskingEvent.ModelKnown>("model-known/1",
             "Session", "Training", "Round", "Model", "Parameters", "IsComputed"),
-        Message<MaskingEvent.SurvivorsCleared>("survivors-cleared/1", "Session"),
         Message<MaskingEvent.SessionsClosed>("sessions-closed/1", "Session", "Job"),
         Message<MaskingEvent.Snapshot>("hospital-snapshot/1",
-            "Session", "Ledgers", "Models", "Parameters", "LastSurvivors", "Attempts", "Masked", "Signed", "Released"),
+            "Session", "Ledgers", "Models", "Parameters", "Attempts", "Masked", "Signed", "Released"),
 
         Part<RoundRecord>(
             "Id", "Included", "Dropped", "Model", "Loss", "Metrics", "TotalWeight", "BytesUp", "BytesDown", "Duration",
             "Sum", "ByHospitals", "Shortened", "Failed", "Findings", "Step", "Iteration", "TensorsBeyond"),
         Part<Core.Rounds.Dropout>("Hospital", "Phase", "Reason", "Detail", "Number"),
         Part<ScheduledJob>(
-            "Name", "Text", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "Start", "Prepared", "Result",
-            "GivenStart", "Number", "Progress", "Signed"),
+            "Name", "Signed", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "Start", "Prepared", "Result",
+            "GivenStart", "Number", "Progress"),
         Part<JobProgress>("Committed", "Since", "PerRound"),
         Part<LastMasked>("Training", "Round", "Attempt"),
         Part<Metrics>(

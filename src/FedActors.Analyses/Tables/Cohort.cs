@@ -60,6 +60,10 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     /// <summary>The query's column patient; null if it has none.</summary>
     internal Column? PatientIds { get; private init; }
 
+    /// <summary>For each row, its patient's <see cref="KeyedHoldout.Place(IReadOnlyList{string})">place</see>. Null if the
+    /// column held_out decides.</summary>
+    public Lazy<double[]>? Places { get; private init; }
+
     /// <summary>What the user should know, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; private init; } = [];
 
@@ -197,8 +201,15 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             Patients = patients,
             PatientOf = patientOf,
             PatientIds = roles.PatientColumn,
+            Places = roles.HeldOutColumn is null ? new Lazy<double[]>(PlaceRows) : null,
             Notes = [.. notes],
         };
+
+        double[] PlaceRows()
+        {
+            var places = roles.PatientColumn is { } named ? holdout.Place(named.Words) : holdout.Place(rowKeys!);
+            return Array.ConvertAll(patientOf, patient => places[patient]);
+        }
 
         bool Stays(HospitalRecords one) => mayBeEmpty || one.Train.Rows.Length > 0;
 

@@ -63,15 +63,17 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     /// <param name="plan">The hash of the offered plan.</param>
     public StudyEvent.JobBegun Begin(JobEntry job, Digest plan)
     {
-        var cost = IsPlanned(job) ? default : Read(job).Cost;
-        return new StudyEvent.JobBegun(site.Now, job.Name, plan, GrantPermit(job).Snapshot, cost, NeedsAllowance(job));
+        var begun = new StudyEvent.JobBegun(site.Now, job.Name, plan, GrantPermit(job).Snapshot, Cost: default, IsAllowance: false);
+        return FindAmendment(job) is { } amendment
+            ? begun with { Cost = Read(job).Cost, IsAllowance = amendment.UsesAllowance }
+            : begun;
     }
 
-    /// <summary>Whether the study has planned exactly this job. Comments and layout do not matter.</summary>
-    public bool IsPlanned(JobEntry job)
+    // Null if the study has planned the job.
+    private Amendment? FindAmendment(JobEntry job)
     {
-        var hash = PlanHash.Of(Read(job).Plan);
-        return reader.ReadPlanned(book.GetStudy(job).Signed).Any(planned => PlanHash.Of(planned.Plan) == hash);
+        var study = book.GetStudy(job);
+        return reader.IsPlanned(study.Signed, Read(job)) ? null : new Amendment(reader, study, job);
     }
 
     private StudyJob Read(JobEntry job) => reader.ReadJob(book.GetStudy(job).Signed, job.Signed.Text, job.Name);
@@ -133,24 +135,15 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
 
     private Answer? JudgeAmendment(JobEntry job, StudyEntry study)
     {
-        if (job.Begun is not null || IsPlanned(job))
+        if (job.Begun is not null || FindAmendment(job) is not { } amendment)
             return null;
-        var amendment = Read(job);
-        var begun = study.Jobs.Select(other => other.Begun).OfType<StudyEvent.JobBegun>().ToList();
-        // The planned jobs keep their share, whether they have run or not.
-        var planned = reader.ReadPlanned(study.Signed).Select(other => other.Cost);
-        List<PrivacyBudget> costs = [.. planned, .. begun.Select(other => other.Cost), amendment.Cost];
-        if (!StudyReader.CanPay(study.Plan, costs))
+        if (!amendment.FitsBudget)
             return Refuse(job, FaultNumber.StudyBudgetSpent,
                 $"With its planned and earlier jobs, the study would exceed its budget of {study.Plan.Budget}.");
-        var hasAllowance = begun.Count(other => other.IsAllowance) < study.Approval!.UnplannedJobs;
-        var mustWait = amendment.Limits.HasArithmetic || NeedsAllowance(job) && !hasAllowance;
-        return mustWait && job.Decision is null
+        return amendment.NeedsDecision
             ? Wait(job, FaultNumber.ApprovalPending, "The study has not planned this job, so it waits for the data officer.")
             : null;
     }
-
-    private bool NeedsAllowance(JobEntry job) => job.Decision is null && !Read(job).HasNoise && !IsPlanned(job);
 
     // With plain sums, the hub sees each update anyway.
     private Answer Approve(JobEntry job) => new(job.Hash, Verdict.Approved)

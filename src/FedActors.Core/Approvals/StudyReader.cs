@@ -58,6 +58,11 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
         return jobs;
     }
 
+    /// <summary>Whether the study has planned exactly this job. Comments and layout of the text do not matter.</summary>
+    /// <inheritdoc cref="ReadPlanned" path="/exception"/>
+    public bool IsPlanned(SignedStudy study, StudyJob job) =>
+        ReadPlanned(study).Any(planned => PlanHash.Of(planned.Plan) == PlanHash.Of(job.Plan));
+
     private static IEnumerable<Fault> FindFaults(SignedStudy study)
     {
         var plan = study.Plan;

@@ -264,6 +264,7 @@ public enum FaultNumber
     DecisionImpossible = 8114,
     OptOutsUnusable = 8115,
     OfferNotSigned = 8116,
+    RestartNeeded = 8117,
 
     ReleaseNotRecorded = 8200,
     ReleaseRecordDamaged = 8201,

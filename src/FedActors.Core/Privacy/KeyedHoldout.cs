@@ -40,6 +40,14 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     /// <inheritdoc cref="HoldsOut(IReadOnlyList{string})"/>
     public bool[] HoldsOut(UInt128[] rows) => HoldsOut(Draw("holdout-row", rows));
 
+    /// <summary>A number from 0 to 1 for each patient. Every <see cref="Share"/> above it holds the patient out.</summary>
+    /// <inheritdoc cref="HoldsOut(IReadOnlyList{string})" path="/param"/>
+    public double[] Place(IReadOnlyList<string> patients) => Array.ConvertAll(Draw("holdout", patients), Place);
+
+    /// <inheritdoc cref="Place(IReadOnlyList{string})" path="/summary"/>
+    /// <inheritdoc cref="HoldsOut(UInt128[])" path="/param"/>
+    public double[] Place(UInt128[] rows) => Array.ConvertAll(Draw("holdout-row", rows), Place);
+
     /// <summary>A number for each patient, from which <see cref="PartOf"/> gives the patient's group. It says nothing
     /// about who is held out.</summary>
     /// <inheritdoc cref="HoldsOut(IReadOnlyList{string})" path="/param"/>
@@ -53,8 +61,10 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     /// rounding.</summary>
     public static int PartOf(ulong lot, int parts) => (int)Math.BigMul(lot, (ulong)parts, out _);
 
+    private static double Place(ulong lot) => Math.ScaleB(lot, -64);
+
     private bool[] HoldsOut(ulong[] lots) => Array.ConvertAll(
-        lots, lot => Share is { } share ? Math.ScaleB(lot, -64) < share : PartOf(lot, parts) == heldOut);
+        lots, lot => Share is { } share ? Place(lot) < share : PartOf(lot, parts) == heldOut);
 
     private ulong[] Draw(string label, IReadOnlyList<string> patients) =>
         Draw(label, patients.Count, (input, i) => input.Text(patients[i]));

@@ -63,9 +63,9 @@ public sealed record HospitalPolicy(
     public ImmutableArray<Digest> AllowedEncoders { get; init; } = [];
 
     /// <summary>
-    /// The public number of patients may differ from the true number by at most this factor; else the hospital does not
-    /// start. If the public number is too small, the privacy bound does not cover rounding errors. If it is too large,
-    /// the noise drowns the patients.
+    /// The public number of patients may differ from the true number by at most this factor. If it is smaller,
+    /// the privacy bound does not cover rounding errors, so jobs with noise wait. If it is larger, the noise drowns the
+    /// patients, and the officer gets a warning.
     /// </summary>
     public const int MostPatientsPerNominal = 16;
 

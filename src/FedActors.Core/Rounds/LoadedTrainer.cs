@@ -11,7 +11,7 @@ namespace FedActors.Core.Rounds;
 public sealed record LoadedTrainer(IHospitalData Data, ImmutableArray<CheckedDataset> Datasets)
 {
     /// <summary>The training patients of the largest dataset; 0 if no dataset can be used.</summary>
-    public int Trained => Datasets.Max(dataset => dataset.Trained);
+    public int Trained => Datasets.Select(dataset => dataset.Trained).DefaultIfEmpty().Max();
 
     /// <summary>What the hospital should know of its data, one sentence each. No sentence contains a patient's
     /// value.</summary>
@@ -20,17 +20,12 @@ public sealed record LoadedTrainer(IHospitalData Data, ImmutableArray<CheckedDat
     /// <summary>Whether start weights with this SHA-256 came with one of the hospital's own programs. Each call reads
     /// the files again.</summary>
     public Func<Digest, bool> HasStart { get; init; } = _ => false;
-
-    /// <summary>The column that tells which rows belong to one patient. Null if no dataset has it.</summary>
-    public string? PatientId =>
-        Datasets.Any(dataset => dataset.HasPatientIds || !dataset.Faults.IsEmpty) ? PatientSource.PatientColumn : null;
 }
 
 /// <param name="Trained">Patients to train on.</param>
 /// <param name="HeldOut">Patients to evaluate on.</param>
 /// <param name="Faults">Why the dataset gives no snapshot now; empty if it gives one.</param>
-public sealed record CheckedDataset(
-    string Name, int Trained, int HeldOut, bool HasPatientIds, ImmutableArray<Fault> Faults);
+public sealed record CheckedDataset(string Name, int Trained, int HeldOut, ImmutableArray<Fault> Faults);
 
 /// <summary>What the program of a node adds to the federation, which itself only adds vectors.</summary>
 /// <param name="Open">Opens a hospital's patients.</param>
@@ -41,7 +36,7 @@ public sealed record TrainerKind(TrainerFactory Open, AnalysisFactory Analyses, 
 /// <summary>Opens a hospital's trainer. The program that hosts the node chooses the trainer.</summary>
 /// <param name="programs">The hospital's own programs, which train what the job asks them for.</param>
 /// <param name="holdoutKey">Decides which patients are held out.</param>
-/// <param name="snapshots">The folder for the rows that jobs have begun with.</param>
+/// <param name="snapshots">The folder of the studies' snapshots.</param>
 public delegate LoadedTrainer TrainerFactory(
     ImmutableArray<DatasetPlan> datasets, HospitalPrograms programs, byte[] holdoutKey, SnapshotFolder snapshots);
 

@@ -9,6 +9,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using FedActors.Management;
 using FedActors.Monitoring;
+using FedActors.Officer;
 using FedActors.Roles;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -131,7 +132,10 @@ public sealed class Node : IAsyncDisposable
         if (_plan.Role == NodeRole.Hub)
             AddRole<HubRole, HubCheck>(services);
         else
+        {
             AddRole<HospitalRole, HospitalCheck>(services);
+            services.AddHostedService<SnapshotSweep>();
+        }
         services.AddHostedService<CertificateReminder>();
     }
 

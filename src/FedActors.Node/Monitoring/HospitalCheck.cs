@@ -6,7 +6,7 @@ using FedActors.Roles;
 
 namespace FedActors.Monitoring;
 
-/// <summary>Checks a hospital's contact with the hub, its database, its policy and its ledger.</summary>
+/// <summary>Checks a hospital's contact with the hub, its database, its studies, its policy and its ledger.</summary>
 internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorSystem system, TimeProvider clock)
     : FaultCheck
 {
@@ -27,6 +27,11 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
             faults.Add(new Fault(
                 trouble.Number, "This hospital's database cannot be read or written.", "node.storage",
                 "Read the node's log. The hospital takes part again once the database can be written."));
+        var book = hospital.Book.Read();
+        if (book.Damage is { } damage)
+            faults.Add(damage);
+        if (hospital.Privacy?.Ledger is { Ledger: var ledger } && book.Population?.Population.FindChange(ledger) is { } change)
+            faults.Add(change);
         if (hospital.Privacy?.PolicyFault is { } faulty)
             faults.Add(faulty);
         if ((hospital.Privacy?.Unavailable ?? hospital.Privacy?.Ledger?.Refusal) is { } refusal)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
@@ -8,10 +9,13 @@ using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
+using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using FedActors.Core.Studies;
@@ -50,12 +54,15 @@ internal sealed class HospitalRole : IRole
         _patients = query.WaitAsync(lifetime.ApplicationStopping).GetAwaiter().GetResult();
         _analyses = trainers.Analyses;
         if (_hospital.Privacy is { } files)
-            _firstPolicy = PolicyWatch.ReadPolicy(files.Policy, _patients.Loaded.Trained);
+            _firstPolicy = PolicyFile.Read(files.Policy);
         folder.Claim();
         Database = StateDatabase.Open(plan.Storage, plan.Data);
+        Book = new StudyBookFile(plan.Data);
     }
 
     public StateDatabase Database { get; }
+
+    public StudyBookFile Book { get; }
 
     /// <summary>The hospital's policy as it is now, and its ledger. Null if it has none.</summary>
     public SitePrivacy? Privacy => _policy?.Read();
@@ -90,10 +97,12 @@ internal sealed class HospitalRole : IRole
         foreach (var dataset in _patients.Loaded.Datasets)
         {
             foreach (var fault in dataset.Faults)
-                _log.Error("New jobs cannot use dataset {Dataset}: {Fault}", dataset.Name, fault);
+                _log.Error("New studies cannot use dataset {Dataset}: {Fault}", dataset.Name, fault);
         }
+        if (Book.Read().Damage is { } damage)
+            _log.Error("{Fault}", damage);
         if (_hospital.Privacy is { } files)
-            _policy = new PolicyWatch(files.Policy, _patients.Loaded.Trained, OpenLedger(_firstPolicy!, files.Ledger), _log);
+            _policy = new PolicyWatch(files.Policy, OpenLedger(_firstPolicy!, files.Ledger), _log);
         var models = new ModelCaches();
         var agent = StartAgent(system, models);
         var connection = Connect(system, agent, models);
@@ -119,8 +128,10 @@ internal sealed class HospitalRole : IRole
         {
             Privacy = Privacy,
             ReadPrivacy = _policy is null ? null : _policy.Read,
-            ClearMark = HospitalSite.ClearMarkIn(_plan.Data),
-            DeclinedPlan = Path.Combine(_plan.Data, "declined-plan.txt"),
+            Studies = new SiteStudies(Book, new StudyReader(FederationJob.Parse, _analyses), _clock)
+            {
+                ListDatasets = ListDatasets,
+            },
             Analyses = _analyses,
             AllowsStart = start =>
                 Privacy?.Policy.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
@@ -175,7 +186,50 @@ internal sealed class HospitalRole : IRole
         if (refusal is not null)
             _log.Error("Every job with noise is declined: {Refusal} {Fix} The ledger is {Ledger}",
                 refusal, refusal.Fix, path);
-        return new SitePrivacy(
-            policy, ledger, refusal, SecureRandomSource.Instance, _clock, _patients.Loaded.PatientId);
+        if (ledger is not null)
+            NotePopulation(ledger.Ledger);
+        // Each snapshot says whether its dataset has this column.
+        return new SitePrivacy(policy, ledger, refusal, SecureRandomSource.Instance, _clock, PatientSource.PatientColumn);
+    }
+
+    // Only a hospital's first ledger needs no decision.
+    private void NotePopulation(PrivacyLedger ledger)
+    {
+        var first = new StudyEvent.PopulationRecorded(_clock.GetUtcNow(), Population.Identify(ledger), "", "");
+        try
+        {
+            Book.Write(book => book.Population is null ? first : null);
+            if (Book.Read().Population?.Population.FindChange(ledger) is { } change)
+                _log.Error("{Fault}", change);
+        }
+        catch (FaultException e)
+        {
+            _log.Error("{Fault}", e.Faults[0]);
+        }
+    }
+
+    // A new dataset needs no restart. Only the hospital's own log says why a file cannot be read.
+    private ImmutableArray<StudyProtocol.OfferedDataset> ListDatasets()
+    {
+        var offered = ImmutableArray.CreateBuilder<StudyProtocol.OfferedDataset>();
+        foreach (var dataset in TryRead(() => NodeFile.Read(_plan.File).Hospital)?.Datasets ?? _hospital.Datasets)
+        {
+            if (TryRead(dataset.ReadDictionary) is { } dictionary)
+                offered.Add(new StudyProtocol.OfferedDataset(dataset.Name, dictionary.Entries));
+        }
+        return offered.ToImmutable();
+    }
+
+    private T? TryRead<T>(Func<T?> read) where T : class
+    {
+        try
+        {
+            return read();
+        }
+        catch (FaultException e)
+        {
+            _log.Warning("The list of datasets may be incomplete: {Fault}", e.Faults[0]);
+            return null;
+        }
     }
 }

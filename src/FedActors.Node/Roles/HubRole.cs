@@ -26,10 +26,9 @@ internal sealed class HubRole : IRole
     private readonly NodeIdentity _identity;
     private readonly TrainerKind _trainers;
     private readonly TimeProvider _clock;
-    private readonly Scheduling.Submit? _job;
     private HospitalPort? _port;
 
-    /// <exception cref="FaultException">The job, the ports or the storage cannot be used.</exception>
+    /// <exception cref="FaultException">The ports or the storage cannot be used.</exception>
     public HubRole(
         NodePlan plan, NodeIdentity identity, DataFolder folder, TrainerKind trainers, TimeProvider clock,
         ILogger<HubRole> log)
@@ -39,9 +38,7 @@ internal sealed class HubRole : IRole
         _identity = identity;
         _trainers = trainers;
         _clock = clock;
-        if (_hub.Job is { } file)
-            _job = ReadJob(file, trainers);
-        var strangers = FindStrangers(plan, _hub, _job, Kit.Roster).ToList();
+        var strangers = FindStrangers(plan, _hub, Kit.Roster).ToList();
         // A revoked hospital must not prevent the hub's start. If no hospital was revoked, the file is wrong.
         if (strangers.Count > 0 && Kit.Manifest.Revoked.IsEmpty)
             throw new FaultException(strangers);
@@ -166,7 +163,7 @@ internal sealed class HubRole : IRole
     private IActorRef StartLeader(ActorSystem system, HubIdentity identity, IActorRef gateway)
     {
         var settings = new HubLeader.Settings(
-            Database!, gateway, identity, _hub.Patience, _job, _clock)
+            Database!, gateway, identity, _hub.Patience, _clock)
         {
             Aggregator = () => _hub.Cluster is null ? null : FindAggregator(system),
             Folder = _plan.Data,
@@ -199,28 +196,13 @@ internal sealed class HubRole : IRole
             && one.UniqueAddress.Equals(member.UniqueAddress)) && !cluster.State.Unreachable.Contains(member);
     }
 
-    // Finds hospitals that the hub's node file or job file names, but that are not in the kit.
-    private static IEnumerable<Fault> FindStrangers(
-        NodePlan plan, HubPlan hub, Scheduling.Submit? job, Roster roster)
+    // Finds hospitals that the hub's node file names, but that are not in the kit.
+    private static IEnumerable<Fault> FindStrangers(NodePlan plan, HubPlan hub, Roster roster)
     {
         foreach (var stranger in hub.Cluster?.Hospitals.Where(one => !roster.Contains(one)) ?? [])
             yield return new Fault(FaultNumber.UnknownHospital,
                 $"'{stranger}' is not a hospital of this federation.",
                 $"{plan.File}: node.hub.cluster.hospitals",
                 $"The hospitals are: {string.Join(", ", roster.Hospitals)}.");
-        if (job is null)
-            yield break;
-        foreach (var fault in PlanCheck.FindFaults(
-            FederationJob.Parse(job.Text, job.Where), roster.Hospitals, job.Where))
-            yield return fault;
-    }
-
-    private static Scheduling.Submit ReadJob(string file, TrainerKind trainers)
-    {
-        var submission = JobSubmission.Of(
-            HoconStructure.ReadFile(file, FaultNumber.JobFileMissing, "Check that this user may read the file."), file,
-            trainers.VersionOf);
-        FederationJob.Parse(submission.Text, file);
-        return new Scheduling.Submit(submission.Text, file, IsAtStart: true) { Start = submission.Start };
     }
 }

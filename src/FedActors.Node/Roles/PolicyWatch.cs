@@ -7,22 +7,13 @@ using FedActors.Core.Rounds;
 namespace FedActors.Roles;
 
 /// <summary>Follows a hospital's policy file while its node runs. Thread-safe.</summary>
-/// <param name="patients">How many patients the node trains on; 0 if that is unknown.</param>
 /// <param name="first">The policy that the node has started with, and its ledger.</param>
-internal sealed class PolicyWatch(string path, int patients, SitePrivacy first, ILoggingAdapter log)
+internal sealed class PolicyWatch(string path, SitePrivacy first, ILoggingAdapter log)
 {
     private readonly Lock _gate = new();
     private SitePrivacy _current = first;
     private string? _text;
     private bool _hasRead;
-
-    /// <exception cref="FaultException">The file has faults, or it does not fit the number of patients.</exception>
-    public static HospitalPolicy ReadPolicy(string path, int patients)
-    {
-        var policy = PolicyFile.Read(path);
-        PolicyFile.CheckPatients(policy, path, patients);
-        return policy;
-    }
 
     /// <summary>The rules that the file holds now. The result is the same object until the file's text changes.</summary>
     public SitePrivacy Read()
@@ -59,7 +50,7 @@ internal sealed class PolicyWatch(string path, int patients, SitePrivacy first, 
     {
         try
         {
-            var policy = ReadPolicy(path, patients);
+            var policy = PolicyFile.Read(path);
             if (policy.Scope == _current.Policy.Scope)
                 return _current with { Policy = policy, PolicyFault = null };
             throw new FaultException(new Fault(FaultNumber.PolicyUnusable,

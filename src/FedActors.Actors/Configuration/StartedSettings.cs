@@ -1,0 +1,43 @@
+using System.Text.Json.Nodes;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+
+namespace FedActors.Actors.Configuration;
+
+/// <summary>Remembers the node file that a node has started with. So <c>doctor</c> can tell which changes the running
+/// node does not use yet.</summary>
+public static class StartedSettings
+{
+    private const string FileName = "node.started.conf";
+
+    // A running hospital reads these again whenever it needs them.
+    private static readonly string[] Followed = ["node.hospital.datasets", "node.hospital.opted-out"];
+
+    /// <exception cref="IOException">The data folder cannot be written.</exception>
+    public static void Remember(NodePlan plan) =>
+        PrivateFile.WriteAllText(Path.Combine(plan.Data, FileName), File.Exists(plan.File) ? File.ReadAllText(plan.File) : "");
+
+    /// <summary>The keys whose new values count only after a restart, sorted.</summary>
+    /// <exception cref="FaultException">One of the two files cannot be read.</exception>
+    public static IEnumerable<string> ListUnusedChanges(NodePlan plan)
+    {
+        var started = ReadValues(Path.Combine(plan.Data, FileName));
+        var now = ReadValues(plan.File);
+        var changed = started.Except(now).Concat(now.Except(started)).Select(setting => setting.Key).Distinct();
+        return changed.Where(key => !IsFollowed(key)).Order(StringComparer.Ordinal);
+    }
+
+    private static bool IsFollowed(string key) => Followed.Any(followed => key.StartsWith(followed, StringComparison.Ordinal))
+        || key.Split('.') is ["node", "hospital", "trainers", _, "sha256" or "start"];
+
+    private static List<KeyValuePair<string, string>> ReadValues(string file)
+    {
+        var text = HoconStructure.ReadFile(file, FaultNumber.NodeFileUnreadable, "Run this as the user that runs the node.");
+        return [.. Flatten("node", HoconReader.Of(JobFile.Parse(text, file), "node", file, []).ToTree())];
+    }
+
+    private static IEnumerable<KeyValuePair<string, string>> Flatten(string key, JsonNode? value) =>
+        value is JsonObject section
+            ? section.SelectMany(inner => Flatten($"{key}.{inner.Key}", inner.Value))
+            : [KeyValuePair.Create(key, $"{value}")];
+}

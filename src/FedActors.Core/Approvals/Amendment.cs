@@ -1,0 +1,41 @@
+using FedActors.Core.Privacy;
+
+namespace FedActors.Core.Approvals;
+
+/// <summary>
+/// The rules for a job that its approved study has not planned. With noise, it runs within the study's budget. Without
+/// noise, it waits for the officer, unless the approval allows a number of such jobs. With arithmetic, it always waits.
+/// </summary>
+public sealed class Amendment(StudyReader reader, StudyEntry study, JobEntry entry)
+{
+    private readonly StudyJob _job = reader.ReadJob(study.Signed, entry.Signed.Text, entry.Name);
+
+    /// <summary>Whether the job takes one of the approval's unplanned jobs when it begins.</summary>
+    public bool UsesAllowance => entry.Decision is null && !_job.HasNoise;
+
+    /// <summary>Whether the job waits for the officer.</summary>
+    public bool NeedsDecision
+    {
+        get
+        {
+            if (entry.Decision is not null || entry.Begun is not null)
+                return false;
+            var hasAllowance = ListBegun().Count(other => other.IsAllowance) < study.Approval!.UnplannedJobs;
+            return _job.Limits.HasArithmetic || UsesAllowance && !hasAllowance;
+        }
+    }
+
+    /// <summary>Whether the study can pay for the job. The planned jobs keep their share, whether they have run or not.
+    /// </summary>
+    public bool FitsBudget
+    {
+        get
+        {
+            var planned = reader.ReadPlanned(study.Signed).Select(other => other.Cost);
+            List<PrivacyBudget> costs = [.. planned, .. ListBegun().Select(other => other.Cost), _job.Cost];
+            return entry.Begun is not null || StudyReader.CanPay(study.Plan, costs);
+        }
+    }
+
+    private IEnumerable<StudyEvent.JobBegun> ListBegun() => study.Jobs.Select(job => job.Begun).OfType<StudyEvent.JobBegun>();
+}

@@ -1,0 +1,261 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+
+namespace FedActors.Officer;
+
+/// <summary>One page about a study, in plain words, for the data officer who must decide.</summary>
+/// <param name="Verdict">Where the study stands at this hospital, as a word.</param>
+public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<ApprovalPage.Section> Sections)
+{
+    private const int Width = 100;
+
+    /// <param name="Paragraphs">A paragraph that begins with spaces belongs to the one before.</param>
+    public sealed record Section(string Heading, ImmutableArray<string> Paragraphs);
+
+    public static ApprovalPage Write(StudyReview review)
+    {
+        Section[] sections =
+        [
+            Collect("Read this first", review.ListWarnings()),
+            Collect("Who asks", DescribePeople(review)),
+            Collect("Why", DescribePurpose(review.Plan)),
+            Collect("Which patients and columns", DescribeData(review)),
+            Collect("What leaves the hospital", DescribeJobs(review)),
+            Collect("Who can read it", DescribeReaders(review)),
+            Collect("Privacy budget", DescribeBudget(review)),
+            Collect("Remaining risks", DescribeRisks(review)),
+            Collect("Decisions so far", review.Study.Decisions.Select(DescribeDecision)),
+            Collect("How to decide, and how to stop", DescribeCommands(review)),
+        ];
+        return new ApprovalPage(
+            review.Plan.Name, EnumText.Of(review.Verdict), [.. sections.Where(section => !section.Paragraphs.IsEmpty)]);
+    }
+
+    /// <summary>A researcher's text without characters that could hide or reorder words. Nothing is cut off.</summary>
+    public static string Clean(string text) => string.Concat(text.EnumerateRunes().Select(letter =>
+        Rune.GetUnicodeCategory(letter) is UnicodeCategory.Control or UnicodeCategory.Format
+            or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator ? new Rune(' ') : letter));
+
+    /// <summary>The page for a terminal or a printer.</summary>
+    public override string ToString()
+    {
+        var lines = new List<string> { $"Study {Study}: {Verdict}" };
+        foreach (var section in Sections)
+            lines.AddRange(["", section.Heading, .. section.Paragraphs.SelectMany(Wrap)]);
+        return string.Join('\n', lines);
+    }
+
+    // Only headings begin at the margin. So no text of a researcher can look like one.
+    private static IEnumerable<string> Wrap(string paragraph)
+    {
+        var indent = new string(' ', 2 + paragraph.Length - paragraph.TrimStart().Length);
+        var isCommand = paragraph.TrimStart().StartsWith("fedactors ", StringComparison.Ordinal);
+        var line = "";
+        foreach (var word in paragraph.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (!isCommand && line.Length > 0 && indent.Length + line.Length + word.Length >= Width)
+            {
+                yield return indent + line;
+                line = "";
+            }
+            line = line.Length == 0 ? word : $"{line} {word}";
+        }
+        yield return indent + line;
+    }
+
+    private static Section Collect(string heading, IEnumerable<string> paragraphs) => new(heading, [.. paragraphs.Select(Clean)]);
+
+    private static string Join<T>(IEnumerable<T> items) => string.Join(", ", items);
+
+    private static IEnumerable<string> DescribePeople(StudyReview review)
+    {
+        yield return $"{review.Study.Signed.Author} signed this study. This node checked the signature on "
+            + $"{review.Study.ReceivedAt:yyyy-MM-dd}.";
+        yield return $"These people may run its jobs: {Join(review.Plan.People)}.";
+        yield return $"These hospitals are asked: {Join(review.Plan.Hospitals)}.";
+        yield return $"The study's last day is {review.Plan.Ends:yyyy-MM-dd}.";
+    }
+
+    private static IEnumerable<string> DescribePurpose(StudyPlan plan)
+    {
+        yield return $"In the researcher's words: \"{plan.Purpose}\"";
+        yield return plan.Ethics.Length == 0
+            ? "The study names no ethics vote."
+            : $"Ethics vote: \"{plan.Ethics}\". FedActors cannot check this.";
+    }
+
+    private static IEnumerable<string> DescribeData(StudyReview review)
+    {
+        var dataset = $"Dataset {review.Plan.Dataset}";
+        if (review.Verdict == Core.Studies.Verdict.Approved && review.Study.Approval is { } approval)
+            yield return $"{dataset}: a copy of {approval.Patients:#,0} patients. Later changes do not reach the study.";
+        else if (review.Candidate is { } candidate)
+            yield return $"{dataset}: today {candidate.Snapshot.Patients:#,0} patients, without {candidate.OptedOut:#,0} who "
+                + "have opted out. An approval copies them. The copy stays here, and is deleted when the study ends.";
+        else
+            yield return $"{dataset}.";
+        yield return "Jobs can read only these columns:";
+        var dictionary = FindDictionary(review);
+        var declared = dictionary.Entries.Where(entry => review.Plan.Covers(entry.Name)).Select(entry => entry.Name);
+        foreach (var name in declared.Union(review.Plan.Columns, StringComparer.OrdinalIgnoreCase))
+            yield return dictionary.Find(name)?.Label is { Length: > 0 } label ? $"  {name}: {label}" : $"  {name}";
+    }
+
+    // The labels are the hospital's own.
+    private static DataDictionary FindDictionary(StudyReview review)
+    {
+        try
+        {
+            var dataset = review.Node.Hospital!.Datasets.FirstOrDefault(one => one.Name == review.Plan.Dataset);
+            return dataset?.ReadDictionary() ?? new DataDictionary();
+        }
+        catch (FaultException)
+        {
+            return new DataDictionary();
+        }
+    }
+
+    private static IEnumerable<string> DescribeJobs(StudyReview review)
+    {
+        yield return "No row leaves. For each job, the node sends sums over its patients, and records each one first.";
+        foreach (var job in review.Planned)
+        {
+            var hasBegun = review.Study.Jobs.Exists(known => known.Name == job.Plan.Name && known.Begun is not null
+                && review.Reader.IsPlanned(review.Study.Signed, review.Read(known)));
+            foreach (var paragraph in DescribeJob(job, hasBegun ? "planned, has begun" : "planned"))
+                yield return paragraph;
+        }
+        foreach (var job in review.Amendments)
+        {
+            foreach (var paragraph in DescribeJob(review.Read(job), $"not planned, by {job.Signed.Author}, {DescribeStage(review, job)}"))
+                yield return paragraph;
+        }
+        var allowed = review.Study.Approval?.UnplannedJobs ?? 0;
+        yield return allowed == 0
+            ? "Any other job without noise waits for your decision."
+            : $"You have allowed {allowed} other jobs without noise. Further ones wait for your decision.";
+    }
+
+    private static string DescribeStage(StudyReview review, JobEntry job) => job switch
+    {
+        { Decision.IsApproved: false } => $"refused by {job.Decision.Officer}",
+        { Begun: not null } => "has begun",
+        { Decision.IsApproved: true } => $"approved by {job.Decision.Officer}",
+        _ when review.Waiting.Contains(job) => "WAITS FOR YOUR DECISION",
+        _ => "has not begun",
+    };
+
+    private static IEnumerable<string> DescribeJob(StudyJob job, string stage)
+    {
+        var plan = job.Plan;
+        yield return $"Job {plan.ShortName} ({stage}) {DescribeWork(plan)}.";
+        yield return $"  Patients: {(plan.Where.Length == 0 ? "all" : $"those with {plan.Where}")}.";
+        yield return $"  Columns: {Join(job.Limits.Columns)}.";
+        yield return $"  It sends at most {job.Limits.MostRounds:#,0} rounds of: {string.Join("; ", job.Limits.Sums)}.";
+        yield return job.HasNoise
+            ? $"  With noise: {job.Cost}."
+            : $"  Without noise. Its result hides counts below {plan.MinimumCount}.";
+        if (plan.Privacy.Declared)
+            yield return "  The training program adds this noise itself. The node cannot check that.";
+        if (plan.Privacy.IsDistributed)
+            yield return $"  The hospitals share the noise. Its bound fails if more than {plan.Privacy.AssumedColluders} of them help the hub.";
+        if (!plan.SecureAggregation.Enabled)
+            yield return "  NOT MASKED: the hub can read this hospital's own sums.";
+    }
+
+    private static string DescribeWork(JobPlan plan) => plan.Model.Kind switch
+    {
+        ModelKind.None => "describes the patients in a table",
+        ModelKind.External => $"trains a model with your own program '{plan.Model.Trainer}'",
+        var kind => $"fits a model ({EnumText.Of(kind)}) that predicts {Join(Preparation.Of(plan.Model).Target.Columns)}",
+    };
+
+    private static IEnumerable<string> DescribeReaders(StudyReview review)
+    {
+        yield return $"The results: {Join(review.Plan.People)}, and whoever administers the hub's machine. They may publish "
+            + "them. Results have no figures of single hospitals.";
+        yield return "The totals of all hospitals, with small counts that results hide: the hub, and the nodes of the "
+            + "study's hospitals.";
+        yield return "This hospital's own sums: nobody, unless a job above says that it is not masked. But if most other "
+            + "hospitals help the hub, or if only this hospital has a value, the totals reveal them.";
+    }
+
+    private static IEnumerable<string> DescribeBudget(StudyReview review)
+    {
+        if (review.Plan.Budget is not { } budget)
+        {
+            yield return "The study has no budget, so it runs no job with noise.";
+            yield break;
+        }
+        yield return $"Its jobs with noise may together spend {budget}. Unplanned jobs with noise run within this budget, "
+            + "without asking you. Spent budget never comes back.";
+        yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly any.";
+        if (TryReadPolicy(review) is { } policy && review.ReadSpent() is { } spent)
+            yield return $"Your policy allows {policy.Lifetime} for all studies together. Spent so far: {spent}.";
+    }
+
+    private static IEnumerable<string> DescribeRisks(StudyReview review)
+    {
+        var rule = TryReadPolicy(review)?.WithoutNoise ?? review.Node.Hospital!.WithoutNoise;
+        if (rule == WithoutNoise.Refuse)
+        {
+            yield return "Your policy refuses jobs without noise. Epsilon bounds what the other jobs reveal about a patient.";
+            yield break;
+        }
+        yield return "Without noise, nothing bounds what a job reveals. One crafted filter, two similar jobs, or a hub that "
+            + "forges a sum can reveal a patient. No minimum count prevents this. So read each job above, and approve only "
+            + "people whom you trust.";
+        yield return "A model can reveal the patients that it was trained on. Epsilon does not cover jobs without noise.";
+        yield return rule == WithoutNoise.SameHospitals
+            ? "Your policy lets a sum without noise open only if it holds all hospitals of the study."
+            : "Your policy lets sums open without some hospitals. The hub can subtract two sums, and so learn this hospital's own.";
+    }
+
+    private static HospitalPolicy? TryReadPolicy(StudyReview review)
+    {
+        try
+        {
+            return review.ReadPolicy();
+        }
+        catch (FaultException)
+        {
+            return null;                                                        // the page's first section says why
+        }
+    }
+
+    private static string DescribeDecision(StudyEvent decision) => decision switch
+    {
+        StudyEvent.StudyApproved e => $"{e.At:u}: {e.Officer} approved it, with {e.Patients:#,0} patients. {e.Warnings}",
+        StudyEvent.StudyRefused e => $"{e.At:u}: {e.Officer} refused it, or withdrew. {e.Reason}",
+        _ => throw new ArgumentOutOfRangeException(nameof(decision), decision, "This is no decision about a study."),
+    };
+
+    private static IEnumerable<string> DescribeCommands(StudyReview review)
+    {
+        var target = $"{review.Plan.Name} --config {review.Node.File}";
+        if (review.Verdict == Core.Studies.Verdict.Ended)
+        {
+            yield return "The study has ended. Nothing more leaves for it.";
+            yield break;
+        }
+        if (review.Verdict != Core.Studies.Verdict.Approved)
+        {
+            yield return $"  fedactors study approve {target}";
+            yield return $"  fedactors study refuse {target} --reason TEXT";
+        }
+        foreach (var job in review.Waiting)
+            yield return $"  fedactors study approve {target} --job {review.Read(job).Plan.ShortName}";
+        yield return "You can withdraw at any time. The next sum then stays here. What has left cannot be called back.";
+        yield return $"  fedactors study withdraw {target}";
+        yield return "To read a job's whole file, and to see what has left:";
+        yield return $"  fedactors study show {target} --job NAME";
+        yield return $"  fedactors releases list --config {review.Node.File} --study {review.Plan.Name}";
+    }
+}

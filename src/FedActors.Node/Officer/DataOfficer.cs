@@ -1,0 +1,212 @@
+using System.Collections.Immutable;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Analyses;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Studies;
+using FedActors.Data;
+
+namespace FedActors.Officer;
+
+/// <summary>
+/// What a hospital's data officer can see and decide. Each decision is an entry in the node's book of studies. The node
+/// may be running or stopped, and the hub has no part in it.
+/// </summary>
+public sealed class DataOfficer
+{
+    private readonly NodePlan _node;
+    private readonly string _officer;
+    private readonly TimeProvider _clock;
+    private readonly StudyBookFile _book;
+    private readonly SnapshotStore _snapshots;
+    private readonly StudyReader _reader = new(FederationJob.Parse, AnalysisCatalog.Create);
+
+    /// <param name="officer">The name that the decisions carry.</param>
+    /// <exception cref="FaultException">The node is a hub.</exception>
+    public DataOfficer(NodePlan node, string officer, TimeProvider clock)
+    {
+        if (node.Hospital is null)
+            throw new FaultException(new Fault(FaultNumber.SettingOfAnotherRole, "Only a hospital approves studies.",
+                node.File, "Give the node file of a hospital."));
+        _node = node;
+        _officer = officer;
+        _clock = clock;
+        _book = new StudyBookFile(node.Data);
+        _snapshots = new SnapshotStore(HospitalPatients.LocateSnapshots(node));
+    }
+
+    private DateTimeOffset Now => _clock.GetUtcNow();
+
+    /// <summary>All studies that have arrived, oldest first.</summary>
+    /// <exception cref="FaultException">FA-8111: the book cannot be read. Every other method throws this too.</exception>
+    public ImmutableArray<StudyReview> ListStudies()
+    {
+        var book = _book.ReadOrThrow();
+        return [.. book.Studies.Select(study => new StudyReview(_node, _reader, book, study, Now))];
+    }
+
+    /// <summary>Everything about one study. If it is not approved, this runs the dataset's query.</summary>
+    /// <exception cref="FaultException">FA-8101: no such study has arrived.</exception>
+    public StudyReview Review(string name)
+    {
+        var book = _book.ReadOrThrow();
+        var review = new StudyReview(_node, _reader, book, Find(book, name), Now);
+        if (review.Verdict is Verdict.Approved or Verdict.Ended)
+            return review;
+        try
+        {
+            return review with { Candidate = SnapshotCandidate.Take(_node, book, review.Study, _snapshots) };
+        }
+        catch (FaultException e)
+        {
+            return review with { Obstacles = e.Faults };
+        }
+    }
+
+    /// <summary>Approves a study, and takes its snapshot. An approved study keeps its snapshot.</summary>
+    /// <param name="unplannedJobs">How many unplanned jobs without noise may run unasked. Null: as many as so far.</param>
+    /// <param name="acceptsDifference">Whether the snapshot may differ from an earlier one by only a few patients.</param>
+    /// <returns>The study as it is now. It has a candidate if a snapshot was taken.</returns>
+    /// <exception cref="FaultException">FA-8108: the study has ended. FA-8112: the snapshot differs too little. FA-20nn:
+    /// the dataset gives no snapshot.</exception>
+    public StudyReview Approve(string name, int? unplannedJobs = null, bool acceptsDifference = false)
+    {
+        var study = Find(_book.ReadOrThrow(), name);
+        if (study.FindVerdict(Now) != Verdict.Approved)
+            return TakeSnapshot(study, unplannedJobs ?? 0, acceptsDifference);
+        if (unplannedJobs is { } allowed && allowed != study.Approval!.UnplannedJobs)
+            Decide(study, () => study.Approval with { At = Now, Officer = _officer, UnplannedJobs = allowed, Warnings = "" });
+        return Review(name);
+    }
+
+    /// <summary>Gives an approved study today's patients. If they differ, the jobs that have begun end.</summary>
+    /// <inheritdoc cref="Approve" path="/param|/returns|/exception"/>
+    public StudyReview Renew(string name, bool acceptsDifference = false)
+    {
+        var study = RequireApproved(name);
+        return TakeSnapshot(study, study.Approval!.UnplannedJobs, acceptsDifference);
+    }
+
+    /// <summary>Refuses a study, or withdraws from it. It counts before the next release. The snapshot is deleted.</summary>
+    /// <param name="reason">The researchers read it.</param>
+    /// <returns>Refused or withdrawn.</returns>
+    public Verdict Refuse(string name, string reason)
+    {
+        _book.Write(book => Find(book, name).Decisions.LastOrDefault() is StudyEvent.StudyRefused
+            ? null
+            : new StudyEvent.StudyRefused(Now, name, _officer, reason));
+        DeleteUnusedSnapshots();
+        return Find(_book.Read(), name).FindVerdict(Now);
+    }
+
+    /// <summary>Approves or refuses one job that has arrived. A refusal also stops a running job.</summary>
+    /// <exception cref="FaultException">FA-8114: the study is not approved. FA-7093: no such job has arrived.</exception>
+    public void DecideJob(string name, string job, bool isApproved, string reason)
+    {
+        var study = RequireApproved(name);
+        var entry = study.Jobs.Find(known => known.Name == $"{name}.{job}") ?? throw new FaultException(new Fault(
+            FaultNumber.UnknownJob, $"No job '{job}' of this study has arrived.", name, "'study show' lists its jobs."));
+        _book.Write(_ => new StudyEvent.JobDecided(Now, entry.Name, _officer, isApproved, reason));
+    }
+
+    /// <summary>Records that the node's ledger and holdout key belong to other patients than the former ones.</summary>
+    /// <exception cref="FaultException">The ledger cannot be read.</exception>
+    public Population RecordPopulation(string reason)
+    {
+        var population = new Population(Scope: "", Ledger: default);
+        if (_node.Hospital!.Privacy is { Ledger: var path })
+        {
+            var reading = LedgerReading.Of(path);
+            population = Population.Identify(reading.Ledger ?? throw new FaultException(reading.Damage!.ToFault(path)));
+        }
+        _book.Write(_ => new StudyEvent.PopulationRecorded(Now, population, _officer, reason));
+        HospitalPatients.ForgetKey(_node);
+        return population;
+    }
+
+    /// <summary>Deletes the snapshots that were replaced, and those of studies that are over. The record of releases gets
+    /// an entry first. After a crash, the next call completes the work.</summary>
+    public void DeleteUnusedSnapshots()
+    {
+        foreach (var study in _book.ReadOrThrow().Studies)
+        {
+            foreach (var snapshot in study.ListUnusedSnapshots(Now))
+                _book.Write(book => Delete(Find(book, study.Plan.Name), snapshot));
+        }
+        _snapshots.DeleteLeftovers(_book.ReadOrThrow().Studies.SelectMany(study => study.Snapshots));
+    }
+
+    private StudyEvent.SnapshotDeleted? Delete(StudyEntry study, Digest snapshot)
+    {
+        if (!study.ListUnusedSnapshots(Now).Contains(snapshot))
+            return null;
+        var reason = study.FindVerdict(Now) switch
+        {
+            Verdict.Approved => "The study has a newer snapshot.",
+            Verdict.Ended => "The study has ended.",
+            _ => "The hospital has left the study.",
+        };
+        new ReleaseFile(_node.Data, _clock).RecordDeletion(study.Plan.Name, snapshot, reason, _officer);
+        _snapshots.Delete(snapshot);
+        return new StudyEvent.SnapshotDeleted(Now, study.Plan.Name, snapshot);
+    }
+
+    private StudyReview TakeSnapshot(StudyEntry study, int unplannedJobs, bool acceptsDifference)
+    {
+        var name = study.Plan.Name;
+        if (study.Plan.HasEnded(Now))
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.StudyEnded,
+                $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", name, "The researchers can propose a new one."));
+        var candidate = SnapshotCandidate.Take(_node, _book.ReadOrThrow(), study, _snapshots);
+        if (!acceptsDifference && !candidate.SmallDifferences.IsEmpty)
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.SnapshotsDiffer,
+                $"Nothing was changed. {string.Join(' ', candidate.SmallDifferences)}", name,
+                "Wait until more patients differ. If you accept the risk, repeat the command with --accept-difference."));
+        using var draft = Write(candidate.Snapshot);
+        Decide(study, () =>
+        {
+            draft.Publish();
+            return new StudyEvent.StudyApproved(Now, name, _officer, draft.Hash, candidate.Snapshot.Patients, unplannedJobs)
+            {
+                Warnings = string.Join(' ', candidate.Warnings),
+            };
+        });
+        DeleteUnusedSnapshots();
+        return Review(name) with { Candidate = candidate };
+    }
+
+    private SnapshotStore.Draft Write(Snapshot snapshot)
+    {
+        try
+        {
+            return _snapshots.Write(snapshot);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+                $"The snapshot cannot be written: {e.Message.TrimEnd('.')}.", "node.data",
+                "Run the command as the user that runs the node. Check the free space on this disk."));
+        }
+    }
+
+    // A query can take minutes. An approval must not undo a colleague's withdrawal from that time.
+    private void Decide(StudyEntry seen, Func<StudyEvent> decide) => _book.Write(book =>
+        Find(book, seen.Plan.Name).Decisions.Count == seen.Decisions.Count
+            ? decide()
+            : throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.DecisionImpossible,
+                "Somebody else has just decided about this study.", seen.Plan.Name, "Run 'study show', and decide again.")));
+
+    private StudyEntry RequireApproved(string name)
+    {
+        var study = Find(_book.ReadOrThrow(), name);
+        var verdict = study.FindVerdict(Now);
+        return verdict == Verdict.Approved ? study : throw new FaultException(new Fault(FaultNumber.DecisionImpossible,
+            $"The study is not approved. It is {EnumText.Of(verdict)}.", name, "Decide about the whole study first."));
+    }
+
+    private StudyEntry Find(StudyBook book, string name) => book.FindStudy(name) ?? throw new FaultException(new Fault(
+        FaultNumber.UnknownStudy, $"No study '{name}' has arrived at this hospital.", _node.File,
+        "'study list' shows the studies. A study arrives only while the node runs and reaches the hub."));
+}

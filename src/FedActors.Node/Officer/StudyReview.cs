@@ -1,0 +1,105 @@
+using System.Collections.Immutable;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+using FedActors.Data;
+
+namespace FedActors.Officer;
+
+/// <summary>What a hospital finds out about a study from the signed text and its own files. It trusts no word of the hub.
+/// </summary>
+public sealed record StudyReview(NodePlan Node, StudyReader Reader, StudyBook Book, StudyEntry Study, DateTimeOffset Now)
+{
+    /// <summary>The snapshot that an approval would take, or has just taken; else null.</summary>
+    public SnapshotCandidate? Candidate { get; init; }
+
+    /// <summary>Why the dataset gives no snapshot for this study.</summary>
+    public ImmutableArray<Fault> Obstacles { get; init; } = [];
+
+    public StudyPlan Plan => Study.Plan;
+
+    public Verdict Verdict => Study.FindVerdict(Now);
+
+    public ImmutableArray<StudyJob> Planned => Reader.ReadPlanned(Study.Signed);
+
+    /// <summary>The jobs that have arrived, and that the study has not planned.</summary>
+    public IEnumerable<JobEntry> Amendments => Study.Jobs.Where(job => !Reader.IsPlanned(Study.Signed, Read(job)));
+
+    /// <summary>The amendments that wait for the officer.</summary>
+    public IEnumerable<JobEntry> Waiting => Verdict == Verdict.Approved
+        ? Amendments.Where(job => new Amendment(Reader, Study, job).NeedsDecision)
+        : [];
+
+    public StudyJob Read(JobEntry job) => Reader.ReadJob(Study.Signed, job.Signed.Text, job.Name);
+
+    /// <summary>The policy as it is now; null if the hospital has none.</summary>
+    /// <exception cref="FaultException">The policy file has faults.</exception>
+    public HospitalPolicy? ReadPolicy() => Node.Hospital!.Privacy is { } files ? PolicyFile.Read(files.Policy) : null;
+
+    /// <summary>What all jobs with noise have spent at this hospital; null if there is no readable ledger.</summary>
+    public PrivacyBudget? ReadSpent() => Node.Hospital!.Privacy is { } files ? LedgerReading.Of(files.Ledger).Ledger?.Spent : null;
+
+    /// <summary>What the officer should know before deciding, in whole sentences.</summary>
+    public IEnumerable<string> ListWarnings()
+    {
+        var warnings = Obstacles.Select(fault => $"The study cannot be approved now. {fault}").ToList();
+        warnings.AddRange(Candidate?.Warnings ?? []);
+        try
+        {
+            var policy = ReadPolicy();
+            foreach (var job in Planned.Concat(Waiting.Select(Read)))
+                warnings.AddRange(FindObjections(job, policy).Select(why => $"The node will refuse job {job.Plan.ShortName}. {why}"));
+            if (Plan.Budget is not null && Candidate is not null && policy?.Misjudges(Candidate.Snapshot.Patients) is { } fault)
+                warnings.Add($"{fault}");
+            if (Plan.Budget is { } budget && policy is not null && ReadSpent()?.Epsilon + budget.Epsilon > policy.Lifetime.Epsilon
+                && Verdict == Verdict.Pending)
+                warnings.Add("The study's budget is more than your policy has left. The policy's limit counts.");
+        }
+        catch (FaultException e)
+        {
+            warnings.Add($"Nothing leaves this hospital until its policy file is corrected. {e.Faults[0]}");
+        }
+        return warnings;
+    }
+
+    private IEnumerable<string> FindObjections(StudyJob job, HospitalPolicy? policy)
+    {
+        var plan = job.Plan;
+        if (Node.Hospital!.SecureSumsOnly && !plan.SecureAggregation.Enabled)
+            yield return "It asks for plain sums, and node.hospital.secure-sums-only is on.";
+        if (FindMisfit(plan) is { } misfit)
+            yield return $"{misfit}";
+        if (policy is null && (job.HasNoise || Node.Hospital.WithoutNoise == WithoutNoise.Refuse))
+            yield return "This hospital has no policy file that allows it.";
+        if (policy is null)
+            yield break;
+        var terms = job.HasNoise ? JobPrivacy.Terms(plan) : null;
+        foreach (var rule in PolicyRules.Check(policy, plan, terms, Plan.Hospitals.Length))
+        {
+            // The job's first sum counts the patients. Only then can these rules be checked.
+            var needsCount = plan.Patients == 0 && rule.Rule is "minimum-patients" or "maximum-l2-per-patient";
+            if (rule.Refusal is not null && !needsCount)
+                yield return $"{rule.Refusal}";
+        }
+    }
+
+    private Fault? FindMisfit(JobPlan plan)
+    {
+        try
+        {
+            if (Candidate is not null)
+                JobColumns.Admit(plan, Candidate.Snapshot.Dictionary);
+            return null;
+        }
+        catch (FaultException e)
+        {
+            return e.Faults[0];
+        }
+    }
+}
