@@ -18,7 +18,7 @@ internal static class PolicyCommands
     public static Command Create(Terminal terminal, Option<bool> json) =>
         new("policy", "Checks jobs against a hospital's policy.")
         {
-            Test(terminal, json), ClearHospitals(terminal), ListEncoders(terminal, json),
+            Test(terminal, json), ListEncoders(terminal, json),
         };
 
     private static CommandWithExample ListEncoders(Terminal terminal, Option<bool> json)
@@ -32,40 +32,6 @@ internal static class PolicyCommands
         {
             var hashes = PolicyFile.Read(parsed.GetValue(policy)!).AllowedEncoders.Select(hash => $"{hash}").ToList();
             terminal.Answer(parsed.GetValue(json), new { AllowedEncoders = hashes }, string.Join(',', hashes));
-        });
-        return command;
-    }
-
-    private static CommandWithExample ClearHospitals(Terminal terminal)
-    {
-        var config = Required("--config", "FILE", "The hospital's node file.");
-        var command = new CommandWithExample(
-            "clear-hospitals",
-            "For without-noise = same-hospitals: allows the next sum without noise to include different hospitals than "
-                + "the last one. The difference of the two sums can reveal the update of a single hospital.",
-            "fedactors policy clear-hospitals --config hospital.conf") { config };
-        command.SetAction(parsed =>
-        {
-            var file = parsed.GetValue(config)!;
-            var node = NodeFile.Read(file);
-            if (node.Hospital is null)
-                throw new FaultException(new Fault(FaultNumber.SettingOfAnotherRole,
-                    "This is the node file of a hub. Only a hospital remembers the hospitals of its last sum.", file,
-                    "Give the node file of a hospital."));
-            var mark = HospitalSite.ClearMarkIn(node.Data);
-            try
-            {
-                PrivateFile.Make(mark);
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
-                    $"The node's folder cannot be written: {e.Message.TrimEnd('.')}.", mark,
-                    "Run this command as the user that runs the node."));
-            }
-            terminal.OutputText.WriteLine(
-                "At the hub's next request, the hospital will forget the hospitals of its last sum. It will write a "
-                    + "line to its log.");
         });
         return command;
     }
@@ -87,10 +53,9 @@ internal static class PolicyCommands
         {
             var rules = PolicyFile.Read(parsed.GetValue(policy)!);
             var (plan, size) = question.Read(parsed, parsed.GetValue(job)!, cancel);
-            var hash = PlanHash.Of(plan);
             var terms = plan.Privacy.Mode == PrivacyMode.Off ? null
                 : size is { } known ? JobPrivacy.Terms(plan, known.Hospitals) : JobPrivacy.Terms(plan);
-            var verdicts = PolicyRules.Check(rules, plan, hash, terms, size?.Hospitals)
+            var verdicts = PolicyRules.Check(rules, plan, terms, size?.Hospitals)
                 // The hub counts the patients before it offers the training.
                 .Select(verdict => plan.Patients == 0 && verdict.Rule == "maximum-l2-per-patient"
                     ? verdict with { Asked = "no number of patients (job.patients)", Refusal = null }
@@ -100,7 +65,7 @@ internal static class PolicyCommands
                 verdicts.Add(weight);
             var statistics = question.StatisticsBefore(parsed, parsed.GetValue(job)!);
             if (statistics is not null)
-                verdicts.AddRange(PolicyRules.Check(rules, statistics, PlanHash.Of(plan), null, size?.Hospitals)
+                verdicts.AddRange(PolicyRules.Check(rules, statistics, null, size?.Hospitals)
                     .Where(verdict => verdict.Refusal is not null && !verdicts.Contains(verdict))
                     .Select(verdict => verdict with { Asked = $"{verdict.Asked}, in the job's sums of counts" }).ToList());
             if (terms is not null)
@@ -109,9 +74,6 @@ internal static class PolicyCommands
             var isAllowed = verdicts.All(verdict => verdict.Refusal is null);
             terminal.Answer(parsed.GetValue(json), Document(rules, plan, isAllowed, verdicts),
                 () => Print(terminal.OutputText, rules, plan, plan.Patients > 0, isAllowed, verdicts));
-            if (rules.AllowedJobs is not null && (statistics is not null || plan.StartFrom is not null))
-                terminal.ProgressText.WriteLine("note: The submitted plan can differ from that of a simulation. It "
-                    + "then needs its own approval. The hospital declines it with FA-6019, which names its hash.");
             return Task.FromResult((int)(isAllowed ? ExitCode.Done : ExitCode.Refused));
         });
         return command;

@@ -38,6 +38,17 @@ public sealed record StudyReview(NodePlan Node, StudyReader Reader, StudyBook Bo
 
     public StudyJob Read(JobEntry job) => Reader.ReadJob(Study.Signed, job.Signed.Text, job.Name);
 
+    /// <summary>The signed text of a job. A job that has arrived wins over a planned job of the same name.</summary>
+    /// <exception cref="FaultException">FA-7093: the study has no such job.</exception>
+    public string FindText(string job)
+    {
+        var name = $"{Plan.Name}.{job}";
+        return Book.FindJob(name)?.Signed.Text
+            ?? Plan.Jobs.Where((_, index) => Planned[index].Plan.Name == name).FirstOrDefault()
+            ?? throw new FaultException(new Fault(
+                FaultNumber.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
+    }
+
     /// <summary>The policy as it is now; null if the hospital has none.</summary>
     /// <exception cref="FaultException">The policy file has faults.</exception>
     public HospitalPolicy? ReadPolicy() => Node.Hospital!.Privacy is { } files ? PolicyFile.Read(files.Policy) : null;

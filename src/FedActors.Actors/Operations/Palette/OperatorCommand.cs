@@ -39,8 +39,6 @@ public abstract record OperatorCommand(
     /// <exception cref="FaultException">A file cannot be read, or a number is malformed.</exception>
     public OperatorRequest Parse(Func<OperatorArgument, string?> read)
     {
-        if (Arguments is [{ Kind: ArgumentKind.File } file])
-            return OperatorRequest.SubmitJob.Read(read(file)!);
         var values = new JsonObject();
         foreach (var argument in Arguments)
         {

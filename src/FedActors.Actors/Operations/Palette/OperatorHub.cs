@@ -54,23 +54,34 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     public async Task<Scheduling.View> CurrentViewAsync(CancellationToken cancel) =>
         _view = await AskAsync<Scheduling.View>(new Scheduling.ViewWanted(), cancel);
 
-    /// <summary>The job with this name. Without a name: the job that trains, else the first job that has not ended,
-    /// else the last job.</summary>
+    /// <summary>The job with this name, among those that the caller may see. Without a name: the job that trains, else
+    /// the first job that has not ended, else the last job.</summary>
+    /// <param name="name">STUDY.JOB, or only the name in the job's file.</param>
     public async Task<Scheduling.JobView> JobAsync(string? name, CancellationToken cancel)
     {
         var jobs = (await ViewAsync(cancel)).Jobs;
         var found = name is not null
-            ? jobs.FirstOrDefault(job => job.Job.Name == name)
+            ? FindJob(jobs, name)
             : jobs.FirstOrDefault(job => job.Stage == JobStage.Running)
                 ?? jobs.FirstOrDefault(job => !job.Stage.IsOver()) ?? jobs.LastOrDefault();
         return found ?? throw new FaultException(new Fault(FaultNumber.UnknownJob,
             name is null ? "There is no job." : $"There is no job named '{name}'.", "",
-            jobs.IsEmpty ? "Submit a job first, with 'job submit'."
+            jobs.IsEmpty ? "A researcher submits jobs with 'job run'. She sees only the jobs of her own studies."
                 : $"The jobs are: {string.Join(", ", jobs.Select(job => job.Job.Name))}."));
     }
 
-    public Task<JobProtocol.JobRecords> RecordsAsync(string job, CancellationToken cancel) =>
-        AskAsync<JobProtocol.JobRecords>(new Scheduling.Ask(job, new JobProtocol.RecordsWanted()), cancel);
+    /// <summary>A job's rounds. Only a researcher gets their figures.</summary>
+    /// <param name="job">The name of a job that <see cref="JobAsync"/> has found.</param>
+    public async Task<JobProtocol.JobRecords> RecordsAsync(string job, CancellationToken cancel)
+    {
+        var question = new Scheduling.Ask(job, new JobProtocol.RecordsWanted());
+        var records = await AskAsync<JobProtocol.JobRecords>(question, cancel);
+        if (Caller.MayReadResults)
+            return records;
+        var hidden = records.Committed.Select(round =>
+            round with { Loss = double.NaN, Metrics = null, ByHospitals = null, TotalWeight = 0 });
+        return records with { Committed = [.. hidden] };
+    }
 
     /// <summary>The stored result; null unless the job is done.</summary>
     public async Task<JobResult?> ResultAsync(Scheduling.JobView job, CancellationToken cancel)
@@ -112,6 +123,23 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <exception cref="FaultException">The job scheduler refused the request or did not answer.</exception>
     public Task<T> AskAsync<T>(object question, CancellationToken cancel) => AskAsync<T>(question, Patience, cancel);
+
+    private static Scheduling.JobView? FindJob(ImmutableArray<Scheduling.JobView> jobs, string name)
+    {
+        if (jobs.FirstOrDefault(job => job.Job.Name == name) is { } named)
+            return named;
+        var alike = jobs.Where(job => job.Job.Name.Split('.', 2)[1] == name).ToList();
+        return alike.Count <= 1 ? alike.FirstOrDefault() : throw new FaultException(new Fault(FaultNumber.UnknownJob,
+            $"Several studies have a job '{name}'.", "", $"Write one of: {string.Join(", ", alike.Select(job => job.Job.Name))}."));
+    }
+
+    // Every command finds its jobs in this view. So none can reach a job of another person's study.
+    private Scheduling.View Restrict(Scheduling.View view)
+    {
+        var studies = view.Studies.RemoveAll(study => !Caller.MaySee(study));
+        var visible = studies.Select(study => study.Hash).ToHashSet();
+        return view with { Studies = studies, Jobs = view.Jobs.RemoveAll(job => !visible.Contains(job.Job.Signed.Study)) };
+    }
 
     private async Task<T> AskAsync<T>(object question, TimeSpan patience, CancellationToken cancel)
     {

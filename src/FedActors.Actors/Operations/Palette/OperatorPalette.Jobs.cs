@@ -20,8 +20,8 @@ public static partial class OperatorPalette
 
     private static async Task<OperatorReply> SubmitAsync(OperatorHub hub, SubmitJob request, CancellationToken cancel)
     {
-        var accepted = await hub.AskAsync<Scheduling.Accepted>(
-            new Scheduling.Submit(request.File, request.FilePath, false), cancel);
+        var signed = StudyCommands.ReadSigned<SignedJob>(hub, request.Signed, job => job.Author);
+        var accepted = await hub.AskAsync<Scheduling.Accepted>(new Scheduling.Submit(signed, request.FilePath), cancel);
         if (accepted is { WasNew: true, Notice: null })
             await ThrowIfFailedAsync(hub, accepted.Job, cancel);
         return new OperatorReply(
@@ -58,6 +58,15 @@ public static partial class OperatorPalette
         }
     }
 
+    // Finds the job among those that the caller may see, and then asks the scheduler to change it.
+    private static Answer<T> ChangingJob<T>(
+        Func<T, string> name, Func<T, string, object> change, Func<string, string> done, Func<string, string> known) =>
+        async (hub, request, cancel) =>
+        {
+            var job = await hub.JobAsync(name(request), cancel);
+            return await Asking<T>(_ => change(request, job.Job.Name), done, known)(hub, request, cancel);
+        };
+
     // Sends a change to the scheduler. The document names the changed job or hospital.
     private static Answer<T> Asking<T>(
         Func<T, object> change, Func<string, string> done, Func<string, string> known) =>
@@ -80,8 +89,11 @@ public static partial class OperatorPalette
     {
         var view = await hub.ViewAsync(cancel);
         var (jobs, storage, now) = (view.Jobs, hub.Storage(), hub.Clock.GetUtcNow());
-        var table = TextTable.Of(["JOB", "STAGE", "PROGRESS", "SUBMITTED", "REASON"], jobs.Select(job => (string[])
-            [job.Job.Name, Word(job.Stage), RoundReport.Progress(job, now), Time(job.Job.SubmittedAt), ReasonOf(job)]));
+        var table = TextTable.Of(["JOB", "STAGE", "PROGRESS", "SUBMITTED", "BY", "REASON"], jobs.Select(job => (string[])
+        [
+            job.Job.Name, Word(job.Stage), RoundReport.Progress(job, now), Time(job.Job.SubmittedAt),
+            job.Job.Signed.Author, ReasonOf(job),
+        ]));
         return ListOf("jobs", jobs.Select(job => Document(job, ReasonOf(job))),
             jobs.IsEmpty ? "There is no job." : table);
 
@@ -110,7 +122,7 @@ public static partial class OperatorPalette
         var lines = new List<string>
         {
             $"Job {job.Job.Name}: {Word(job.Stage)}",
-            $"Submitted {Time(job.Job.SubmittedAt)}",
+            $"Submitted {Time(job.Job.SubmittedAt)} by {job.Job.Signed.Author}",
         };
         if (reason.Length > 0)
             lines.Insert(1, reason);
@@ -155,6 +167,8 @@ public static partial class OperatorPalette
     private static async Task<JobResult?> DescribeAsync(
         OperatorHub hub, Scheduling.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
     {
+        if (!hub.Caller.MayReadResults)
+            return null;
         var result = await hub.ResultAsync(job, cancel);
         if (result is null && job.Plan is { } plan && rounds.Any(round => round.Iteration > 0))
             result = RoundSummary.Complete(RoundSummary.Begin(plan, rounds).WithModel(job.Job.Prepare(plan)), rounds);
@@ -171,6 +185,7 @@ public static partial class OperatorPalette
     public static async Task<ExportedModel> ExportModelAsync(OperatorHub hub, string name, CancellationToken cancel)
     {
         var job = await hub.JobAsync(name, cancel);
+        name = job.Job.Name;
         var result = await DescribeForExportAsync(hub, job, (await hub.RecordsAsync(name, cancel)).Committed, cancel);
         if (result is { Model: null, ModelSha256: null })
             throw new FaultException(new Fault(FaultNumber.NothingCommitted, $"Job '{name}' trains no model.", name,
@@ -306,9 +321,10 @@ public static partial class OperatorPalette
                 : "")
             + (plan.StartFrom is { } earlier ? $", plus all that the model of '{earlier}' reveals" : "");
 
-    private static JsonObject Document(Scheduling.JobView job, string reason) => new()
+    internal static JsonObject Document(Scheduling.JobView job, string reason) => new()
     {
         ["job"] = job.Job.Name,
+        ["submittedBy"] = job.Job.Signed.Author,
         ["stage"] = Word(job.Stage),
         ["reason"] = reason,
         ["code"] = job.Job.Number?.Code(),

@@ -14,7 +14,7 @@ public static partial class OperatorPalette
                 + "last job.", ArgumentKind.Option);
 
     private static readonly OperatorArgument NameOfJob =
-        new("name", "NAME", "The job's name.", ArgumentKind.Word, IsRequired: true);
+        new("name", "NAME", "The job's name. If two studies have it: STUDY.JOB.", ArgumentKind.Word, IsRequired: true);
 
     private static readonly OperatorArgument NameOfHospital =
         new("name", "NAME", "The hospital's name.", ArgumentKind.Word, IsRequired: true);
@@ -36,19 +36,19 @@ public static partial class OperatorPalette
         Watch<WatchJob>("job", "watch", "Shows a job's rounds live until the job ends.",
             "job watch breast-tumour", NameOfJob, request => request.Name),
         Change<AbortJob>("job", "abort", "Ends a job. Committed rounds are kept. The open round is discarded.",
-            "job abort breast-tumour --reason \"wrong scaling\"", [NameOfJob, Reason], Asking<AbortJob>(
-                request => new Scheduling.Abort(request.Name, ReasonOrDefault(request.Reason)),
+            "job abort breast-tumour --reason \"wrong scaling\"", [NameOfJob, Reason], ChangingJob<AbortJob>(
+                request => request.Name, (request, job) => new Scheduling.Abort(job, ReasonOrDefault(request.Reason)),
                 job => $"Job '{job}' will end. If a round is open, the hub closes this round first.",
                 job => $"Job '{job}' has already ended or is about to end. Nothing was changed.")),
         Change<PauseJob>("job", "pause",
             "Pauses a job. Committed rounds are kept. The open round is discarded. Other jobs continue.",
-            "job pause breast-tumour --reason \"maintenance on Sunday\"", [NameOfJob, Reason], Asking<PauseJob>(
-                request => new Scheduling.Pause(request.Name, ReasonOrDefault(request.Reason)),
+            "job pause breast-tumour --reason \"maintenance on Sunday\"", [NameOfJob, Reason], ChangingJob<PauseJob>(
+                request => request.Name, (request, job) => new Scheduling.Pause(job, ReasonOrDefault(request.Reason)),
                 job => $"Job '{job}' will pause. If a round is open, the hub closes this round first.",
                 job => $"Job '{job}' is already paused. Nothing was changed.")),
         Change<ResumeJob>("job", "resume", "Resumes a paused job from its last committed round.",
-            "job resume breast-tumour", [NameOfJob], Asking<ResumeJob>(
-                request => new Scheduling.Resume(request.Name),
+            "job resume breast-tumour", [NameOfJob], ChangingJob<ResumeJob>(
+                request => request.Name, (_, job) => new Scheduling.Resume(job),
                 job => $"Job '{job}' is resumed.", job => $"Job '{job}' is not paused. Nothing was changed.")),
         Query<ExportJob>("job", "export",
             "Prints a job's result as JSON, without the model's weights. If the job has not ended, the result "

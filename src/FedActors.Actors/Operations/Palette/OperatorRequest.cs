@@ -10,20 +10,21 @@ namespace FedActors.Actors.Operations.Palette;
 /// </summary>
 public abstract record OperatorRequest
 {
-    /// <param name="File">The text of the job file.</param>
-    /// <param name="FilePath">The file's path, for error messages.</param>
-    public sealed record SubmitJob(string File, [property: JsonPropertyName("file-path")] string FilePath = "job file")
-        : OperatorRequest
-    {
-        /// <summary>Reads a job file on the machine where its path was typed.</summary>
-        /// <exception cref="FaultException">The file cannot be read.</exception>
-        public static SubmitJob Read(string path)
-        {
-            var text = HoconStructure.ReadFile(path, FaultNumber.JobFileMissing,
-                "Give the path of a job file, for example samples/breast-tumour/job.conf.");
-            return new SubmitJob(text, path);
-        }
-    }
+    /// <param name="Signed">A <see cref="Core.Studies.SignedStudy"/> as <see cref="Storage.StudyJson"/>.</param>
+    public sealed record ProposeStudy(string Signed) : OperatorRequest;
+
+    public sealed record ListStudies : OperatorRequest;
+
+    public sealed record ShowStudy(string Name) : OperatorRequest;
+
+    public sealed record ListDatasets : OperatorRequest;
+
+    public sealed record ShowDataset(string Name) : OperatorRequest;
+
+    /// <param name="Signed">A <see cref="Core.Studies.SignedJob"/> as <see cref="Storage.StudyJson"/>.</param>
+    /// <param name="FilePath">The path of the job's file, for error messages.</param>
+    public sealed record SubmitJob(string Signed, [property: JsonPropertyName("file-path")] string FilePath = "job file")
+        : OperatorRequest;
 
     public sealed record ListJobs : OperatorRequest;
 

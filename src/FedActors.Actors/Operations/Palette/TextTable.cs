@@ -1,7 +1,7 @@
 namespace FedActors.Actors.Operations.Palette;
 
 /// <summary>Formats columns of text, two spaces apart. The last column has no trailing spaces.</summary>
-internal static class TextTable
+public static class TextTable
 {
     public static string Of(string[] head, IEnumerable<string[]> rows)
     {
