@@ -81,18 +81,22 @@ internal static class LedgerCommands
 
     public static Command Status(Terminal terminal, Option<bool> json)
     {
-        var (ledger, policy, node) = (Ledger, Policy, OperatorCommands.Node);
+        var (ledger, policy) = (Ledger, Policy);
         ledger.Required = false;
         var command = new CommandWithExample(
             "status",
             "Shows the privacy budget that each job has spent and what is left. The hospital's node may be running. "
                 + "Without --ledger, shows the privacy guarantee of each job at a hub.",
-            "fedactors privacy status --ledger stroke-unit.ledger") { ledger, policy, node };
+            "fedactors privacy status --ledger stroke-unit.ledger") { ledger, policy };
+        var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancel) =>
         {
             if (parsed.GetValue(ledger) is not { } path)
+            {
+                using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
                 return await OperatorCommands.RunAsync(
-                    new OperatorRequest.ShowPrivacy(), parsed.GetValue(node)!, terminal, parsed.GetValue(json), cancel);
+                    new OperatorRequest.ShowPrivacy(), endpoint, terminal, parsed.GetValue(json), cancel);
+            }
             var reading = LedgerReading.Of(path);
             var rules = parsed.GetValue(policy) is { } file ? PolicyFile.Read(file) : null;
             if (reading.Ledger is not { } read)

@@ -10,7 +10,7 @@ using FedActors.Core.Faults;
 
 namespace FedActors.Cli;
 
-/// <summary>Runs operator commands through a hub's management endpoint.</summary>
+/// <summary>Runs operator commands at a hub.</summary>
 internal static class OperatorClient
 {
     private const int PieceBytes = 1 << 18;
@@ -21,10 +21,10 @@ internal static class OperatorClient
     /// <summary>Runs a command at a node and returns its answers one by one.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
     public static async IAsyncEnumerable<OperatorReply> RunAsync(
-        OperatorRequest request, Uri node, [EnumeratorCancellation] CancellationToken cancel)
+        OperatorRequest request, HubEndpoint node, [EnumeratorCancellation] CancellationToken cancel)
     {
         var command = OperatorPalette.Find(request);
-        using var http = NewClient();
+        using var http = node.CreateClient();
         using var message = WriteMessage(command, node, request);
         using var response = await ReachAsync(node, () => WhileAliveAsync(
             http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancel), node, command.IsChange, cancel));
@@ -51,22 +51,23 @@ internal static class OperatorClient
     /// <summary>Stores the weights that a job will start from at a hub.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the weights.</exception>
     public static async Task SendWeightsAsync(
-        Uri node, GlobalModel weights, TransferProgress progress, CancellationToken cancel)
+        HubEndpoint node, GlobalModel weights, TransferProgress progress, CancellationToken cancel)
     {
-        using var http = NewClient();
+        using var http = node.CreateClient();
         using var content = new Upload(weights.ParameterBytes(), progress);
+        var address = new Uri(node.Address, $"weights/{weights.Hash}");
         using var response = await ReachAsync(node, () => WhileAliveAsync(
-            http.PutAsync(new Uri(node, $"weights/{weights.Hash}"), content, cancel), node, isChange: false, cancel));
+            http.PutAsync(address, content, cancel), node, isChange: false, cancel));
         await ThrowIfFailedAsync(node, response, cancel);
     }
 
     /// <summary>Downloads a job's newest model with its result.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or the job has no model.</exception>
     public static async Task<ExportedModel> FetchModelAsync(
-        Uri node, string job, TransferProgress progress, CancellationToken cancel)
+        HubEndpoint node, string job, TransferProgress progress, CancellationToken cancel)
     {
-        using var http = NewClient();
-        var address = new Uri(node, $"models/{Uri.EscapeDataString(job)}");
+        using var http = node.CreateClient();
+        var address = new Uri(node.Address, $"models/{Uri.EscapeDataString(job)}");
         using var response = await ReachAsync(node, () => WhileAliveAsync(
             http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, cancel), node, isChange: false, cancel));
         await ThrowIfFailedAsync(node, response, cancel);
@@ -100,7 +101,8 @@ internal static class OperatorClient
     }
 
     // A hub explains a failure in JSON. A server error without JSON means that the hub could not even do that.
-    private static async Task ThrowIfFailedAsync(Uri node, HttpResponseMessage response, CancellationToken cancel)
+    private static async Task ThrowIfFailedAsync(
+        HubEndpoint node, HttpResponseMessage response, CancellationToken cancel)
     {
         if (response.IsSuccessStatusCode)
             return;
@@ -108,24 +110,21 @@ internal static class OperatorClient
         if (!isJson && response.StatusCode >= HttpStatusCode.InternalServerError)
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.EndpointFailed,
                 $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
-                    + "reason.", node.Authority, "Read the hub's log. Check that --node names the hub."));
+                    + "reason.", node.Address.Authority, "Read the hub's log. Check that --node names the hub."));
         ReplyOf(node, await ReachAsync(node, () => response.Content.ReadAsStringAsync(cancel)));
         throw Unreachable(node, NotAnEndpoint);
     }
 
-    // A loopback address is never behind a proxy.
-    private static HttpClient NewClient() =>
-        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
-
     // A command can take long, for example the export of a large model. A frozen hub does not even answer /livez.
-    private static async Task<T> WhileAliveAsync<T>(Task<T> answer, Uri node, bool isChange, CancellationToken cancel)
+    private static async Task<T> WhileAliveAsync<T>(
+        Task<T> answer, HubEndpoint node, bool isChange, CancellationToken cancel)
     {
         while (await Task.WhenAny(answer, Task.Delay(Patience, cancel)) != answer)
         {
-            using var http = NewClient();
+            using var http = node.CreateClient();
             try
             {
-                (await http.GetAsync(new Uri(node, "livez"), cancel).WaitAsync(Patience, cancel)).Dispose();
+                (await http.GetAsync(new Uri(node.Address, "livez"), cancel).WaitAsync(Patience, cancel)).Dispose();
             }
             catch (TimeoutException) when (answer.IsCompleted)
             {
@@ -140,9 +139,9 @@ internal static class OperatorClient
         return await answer;
     }
 
-    private static HttpRequestMessage WriteMessage(OperatorCommand command, Uri node, OperatorRequest request)
+    private static HttpRequestMessage WriteMessage(OperatorCommand command, HubEndpoint node, OperatorRequest request)
     {
-        var address = new Uri(node, command.Path);
+        var address = new Uri(node.Address, command.Path);
         var values = JsonSerializer.SerializeToNode(request, command.RequestType, JsonSerializerOptions.Web)!;
         if (command.IsChange)
             return new HttpRequestMessage(HttpMethod.Post, address) { Content = JsonContent.Create(values) };
@@ -151,7 +150,7 @@ internal static class OperatorClient
         return new HttpRequestMessage(HttpMethod.Get, new UriBuilder(address) { Query = string.Join('&', query) }.Uri);
     }
 
-    private static OperatorReply ReplyOf(Uri node, string text)
+    private static OperatorReply ReplyOf(HubEndpoint node, string text)
     {
         try
         {
@@ -173,11 +172,16 @@ internal static class OperatorClient
 
     private static string Text(JsonNode? fault, string name) => fault![name]!.GetValue<string>();
 
-    private static async Task<T> ReachAsync<T>(Uri node, Func<Task<T>> work)
+    private static async Task<T> ReachAsync<T>(HubEndpoint node, Func<Task<T>> work)
     {
         try
         {
             return await work();
+        }
+        // This exception's message has the proxy's address with its password.
+        catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ProxyTunnelError)
+        {
+            throw Unreachable(node, "the proxy does not connect to it");
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
@@ -185,10 +189,12 @@ internal static class OperatorClient
         }
     }
 
-    private static FaultException Unreachable(Uri node, string reason) => new(ExitCode.CannotConnect, new Fault(
-        FaultNumber.EndpointUnreachable, $"The hub's management endpoint cannot be reached: {reason}.", node.Authority,
-        "Run this on the hub's machine, or through 'ssh -L 7072:127.0.0.1:7072 HUB'. Name the endpoint with --node or "
-            + $"in the environment variable {OperatorCommands.NodeVariable}. The hub's log shows the port."));
+    private static FaultException Unreachable(HubEndpoint node, string reason)
+    {
+        var endpoint = node.Person is null ? "The hub's management endpoint" : "The hub";
+        return new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.EndpointUnreachable,
+            $"{endpoint} cannot be reached: {reason}.", node.Address.Authority, node.Advice));
+    }
 
     /// <summary>Sends bytes piece by piece, and reports each piece.</summary>
     private sealed class Upload(ReadOnlyMemory<byte> bytes, TransferProgress progress) : HttpContent

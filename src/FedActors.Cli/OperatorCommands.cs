@@ -22,16 +22,8 @@ namespace FedActors.Cli;
 /// </summary>
 internal static class OperatorCommands
 {
-    /// <summary>The environment variable that names the management endpoint.</summary>
-    public const string NodeVariable = "FEDACTORS_NODE";
-
-    public static Option<string> Node => WithDefault("--node", "HOST:PORT",
-        $"The hub's management endpoint. Default: the environment variable {NodeVariable}, or "
-            + "127.0.0.1:7072 if the variable is not set.",
-        Environment.GetEnvironmentVariable(NodeVariable) is { Length: > 0 } named ? named : "127.0.0.1:7072");
-
     public static IEnumerable<Command> Create(Terminal terminal, Option<bool> json) =>
-        OperatorPalette.All.Where(command => command.Group != "privacy").GroupBy(command =>
+        OperatorPalette.All.Where(command => command.Group is not ("privacy" or "members")).GroupBy(command =>
             command.Group).Select(group =>
         {
             var commands = new Command(group.Key, group.Key switch
@@ -39,7 +31,7 @@ internal static class OperatorCommands
                 "job" => "At a hub: submits and manages jobs.",
                 "rounds" => "At a hub: shows a job's rounds.",
                 "hospitals" => "At a hub: shows, suspends and resumes hospitals.",
-                "audit" => "At a hub: checks whether a job's journal was altered.",
+                "audit" => "At a hub: shows who did what, and checks whether a job's journal was altered.",
                 "cluster" => "At a hub: shows the hub's own nodes.",
                 var other => throw new InvalidOperationException($"The command group {other} has no description."),
             });
@@ -51,13 +43,13 @@ internal static class OperatorCommands
     /// <summary>Runs a command and prints each of its answers as a line or a JSON document.</summary>
     /// <returns>The exit code. It is not 0 if a watched job has failed, so that a script can stop.</returns>
     public static async Task<int> RunAsync(
-        OperatorRequest request, string node, Terminal terminal, bool isJson, CancellationToken cancel)
+        OperatorRequest request, HubEndpoint node, Terminal terminal, bool isJson, CancellationToken cancel)
     {
         var command = OperatorPalette.Find(request);
         var exit = ExitCode.Done;
         try
         {
-            await foreach (var reply in OperatorClient.RunAsync(request, UriOf(node), cancel))
+            await foreach (var reply in OperatorClient.RunAsync(request, node, cancel))
             {
                 terminal.OutputText.WriteLine(
                     isJson ? reply.Document.ToJsonString(command.IsStream ? ResultJson.Compact : ResultJson.Indented)
@@ -75,28 +67,30 @@ internal static class OperatorCommands
     }
 
     /// <summary>Runs a command at a hub and returns its only answer.</summary>
-    public static async Task<JsonNode> AnswerAsync(string node, OperatorRequest request, CancellationToken cancel)
+    public static async Task<JsonNode> AnswerAsync(
+        HubEndpoint node, OperatorRequest request, CancellationToken cancel)
     {
-        await foreach (var reply in OperatorClient.RunAsync(request, UriOf(node), cancel))
+        await foreach (var reply in OperatorClient.RunAsync(request, node, cancel))
             return reply.Document;
         throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
     }
 
     /// <summary>Submits a job file, as <c>job submit</c> does.</summary>
-    public static async Task SubmitAsync(string node, string file, Terminal terminal, CancellationToken cancel)
+    public static async Task SubmitAsync(HubEndpoint node, string file, Terminal terminal, CancellationToken cancel)
     {
         var request = await PrepareAsync(node, OperatorRequest.SubmitJob.Read(file), terminal, cancel);
         await AnswerAsync(node, request, cancel);
     }
 
     /// <summary>The answers of <c>job watch</c>.</summary>
-    public static IAsyncEnumerable<OperatorReply> WatchAsync(string node, string job, CancellationToken cancel) =>
-        OperatorClient.RunAsync(new OperatorRequest.WatchJob(job), UriOf(node), cancel);
+    public static IAsyncEnumerable<OperatorReply> WatchAsync(
+        HubEndpoint node, string job, CancellationToken cancel) =>
+        OperatorClient.RunAsync(new OperatorRequest.WatchJob(job), node, cancel);
 
     /// <summary>Fetches a job's result from the hub, and writes its files into a folder.</summary>
     /// <param name="story">The words of the report.</param>
     public static async Task<JobResult> ExportAsync(
-        string node, string job, string folder, DataStory story, Terminal terminal, CancellationToken cancel)
+        HubEndpoint node, string job, string folder, DataStory story, Terminal terminal, CancellationToken cancel)
     {
         var answer = await AnswerAsync(node, new OperatorRequest.ExportJob(job), cancel);
         var result = answer.Deserialize<JobResult>(ResultJson.Indented)!;
@@ -104,7 +98,7 @@ internal static class OperatorCommands
         if (result.ModelSha256 is not null)
         {
             var progress = ShowProgress("Downloading the trained model", terminal);
-            exported = await OperatorClient.FetchModelAsync(UriOf(node), job, progress, cancel);
+            exported = await OperatorClient.FetchModelAsync(node, job, progress, cancel);
             result = exported.Result;
         }
         var files = new ResultFolder(folder);
@@ -120,20 +114,20 @@ internal static class OperatorCommands
         return result;
     }
 
-    private static CommandWithExample Create(OperatorCommand command, Terminal terminal, Option<bool> json)
+    /// <summary>The command line of one operator command.</summary>
+    public static CommandWithExample Create(OperatorCommand command, Terminal terminal, Option<bool> json)
     {
         var made = new CommandWithExample(command.Name, command.Description, $"fedactors {command.Example}");
         var readers = command.Arguments.ToDictionary(argument => argument, argument => Declare(made, argument));
-        var node = Node;
-        made.Add(node);
+        var hub = new HubOptions(made);
         var output = Optional<string?>("--out", "DIR",
             "Writes result.json, report.html, the tables and the model into this folder, as a simulation does.");
         if (command is { Group: "job", Name: "export" })
             made.Add(output);
         made.SetAction(async (parsed, cancel) =>
         {
-            var endpoint = parsed.GetValue(node)!;
             var request = command.Parse(argument => readers[argument](parsed));
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
             if (request is OperatorRequest.SubmitJob job)
             {
                 if (JobFile.Of(job.File, job.FilePath, []).QueryNotice is { } notice)
@@ -171,7 +165,7 @@ internal static class OperatorCommands
     }
 
     private static async Task<int> ExportAsync(
-        string node, string job, string folder, Terminal terminal, bool isJson, CancellationToken cancel)
+        HubEndpoint node, string job, string folder, Terminal terminal, bool isJson, CancellationToken cancel)
     {
         new ResultFolder(folder).ProtectSimulation();
         var result = await ExportAsync(node, job, folder, DataStory.None, terminal, cancel);
@@ -183,23 +177,15 @@ internal static class OperatorCommands
 
     // A job of the hospitals' own program starts from weights that only this machine has.
     private static async Task<OperatorRequest.SubmitJob> PrepareAsync(
-        string node, OperatorRequest.SubmitJob job, Terminal terminal, CancellationToken cancel)
+        HubEndpoint node, OperatorRequest.SubmitJob job, Terminal terminal, CancellationToken cancel)
     {
         var submission = JobSubmission.Of(job.File, job.FilePath, ProgramFiles.DigestOf);
         var progress = ShowProgress("Uploading the start weights", terminal);
         if (submission.Start is { } start)
-            await OperatorClient.SendWeightsAsync(UriOf(node), start, progress, cancel);
+            await OperatorClient.SendWeightsAsync(node, start, progress, cancel);
         return job with { File = submission.Text };
     }
 
     private static TransferProgress ShowProgress(string activity, Terminal terminal) =>
         new(activity, terminal.ProgressText.WriteLine, terminal.Clock);
-
-    private static Uri UriOf(string node) =>
-        Uri.TryCreate($"http://{node}/", UriKind.Absolute, out var uri) && uri.PathAndQuery == "/"
-            && uri.UserInfo.Length == 0 && !uri.IsDefaultPort
-            ? uri
-            : throw new FaultException(new Fault(FaultNumber.Usage, $"'{node}' is not of the form HOST:PORT.",
-                $"--node or {NodeVariable}",
-                "Write, for example, 127.0.0.1:7072."));
 }

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using static FedActors.Cli.CommandOptions;

@@ -52,6 +52,8 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private string Endpoint => $"127.0.0.1:{_managementPort}";
 
+    private HubEndpoint Loopback => HubEndpoint.AtLoopback(Endpoint);
+
     private IEnumerable<string> Sites => _job.Hospitals.Select(hospital => hospital.Site);
 
     /// <exception cref="FaultException">FA-8001: a node failed. FA-4003: the job failed.</exception>
@@ -77,7 +79,7 @@ internal sealed class Rehearsal : IAsyncDisposable
 
             The nodes run until you press Ctrl+C. In another terminal, try:
               fedactors job list --node {Endpoint}
-              fedactors hospitals list --node {Endpoint}
+              fedactors hospitals list --identity {_federation.IdentityOf(LocalFederation.Researcher)}
               fedactors doctor --config {_federation.PathOf(Sites.First(), "node.conf")}
             """);
         var ends = _federation.Nodes.Values.Select(async node =>
@@ -109,9 +111,9 @@ internal sealed class Rehearsal : IAsyncDisposable
         var result = await RepeatIfHubIsAwayAsync(async () =>
         {
             // A second submission of the same job changes nothing.
-            await OperatorCommands.SubmitAsync(Endpoint, file, _terminal, cancel);
+            await OperatorCommands.SubmitAsync(Loopback, file, _terminal, cancel);
             await WatchAsync(_job.Plan.Name, cancel);
-            return await OperatorCommands.ExportAsync(Endpoint, _job.Plan.Name, _folder, story, _terminal, cancel);
+            return await OperatorCommands.ExportAsync(Loopback, _job.Plan.Name, _folder, story, _terminal, cancel);
         }, cancel);
         var warnings = result.Warnings.Select(warning => $"{warning}").Concat(_dropouts.Values);
         var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
@@ -127,6 +129,7 @@ internal sealed class Rehearsal : IAsyncDisposable
     {
         Say($"Starting a hub and {_job.Hospitals.Length} hospitals. Their policies allow what a simulation allows.");
         _federation.Enrol([Hub, .. Sites]);
+        _federation.Enrol(Core.Identity.Role.Researcher, LocalFederation.Researcher);
         var hub = Start(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"));
         var files = _job.Hospitals.ToDictionary(
             hospital => hospital.Site,
@@ -209,7 +212,7 @@ internal sealed class Rehearsal : IAsyncDisposable
     {
         try
         {
-            var answer = await OperatorCommands.AnswerAsync(Endpoint, new OperatorRequest.ListHospitals(), cancel);
+            var answer = await OperatorCommands.AnswerAsync(Loopback, new OperatorRequest.ListHospitals(), cancel);
             return answer["hospitals"]!.AsArray()
                 .Where(hospital => (bool)hospital!["attached"]!)
                 .Select(hospital => $"{hospital!["hospital"]}");
@@ -222,7 +225,7 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private async Task WatchAsync(string job, CancellationToken cancel)
     {
-        await foreach (var reply in OperatorCommands.WatchAsync(Endpoint, job, cancel))
+        await foreach (var reply in OperatorCommands.WatchAsync(Loopback, job, cancel))
         {
             var news = reply.Document;
             if (news["stage"] is { } stage)

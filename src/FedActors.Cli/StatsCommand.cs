@@ -26,21 +26,21 @@ internal static class StatsCommand
         };
         var data = DataFolder();
         var output = Optional<string?>("--out", "DIR", "The folder for the page. Default: out/<job name>.patients.");
-        var node = Optional<string?>("--node", "HOST:PORT",
-            "Asks the hospitals of a federation, through the hub's management endpoint. "
-                + "Without this option, the job's own data are used.");
         var command = new CommandWithExample(
             "stats",
             "Describes the patients of all hospitals together: "
             + "counts, missing values, means, quantiles, shares and survival. "
-            + "Small counts are not shown, but the hub sees them. Also writes a page for doctors.",
-            "fedactors stats samples/breast-tumour/job.conf") { job, data, output, node };
+            + "Small counts are not shown, but the hub sees them. Also writes a page for doctors. "
+            + "With --identity or --node, asks the hospitals of a federation instead of the job's own data.",
+            "fedactors stats samples/breast-tumour/job.conf") { job, data, output };
+        var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancel) =>
         {
             var file = parsed.GetValue(job)!;
             var options = new SimulationOptions(file, parsed.GetValue(data), parsed.GetValue(output), [], Fresh: false);
-            var patients = parsed.GetValue(node) is { } hub
-                ? await AskAsync(terminal, hub, file, cancel)
+            using var endpoint = hub.AreGiven(parsed) ? await hub.ConnectAsync(parsed, terminal, cancel) : null;
+            var patients = endpoint is not null
+                ? await AskAsync(terminal, endpoint, file, cancel)
                 : SimulatedJob.Describe(options, cancel);
             Publish(patients, options.OutDirectory, terminal, parsed.GetValue(json));
         });
@@ -57,7 +57,7 @@ internal static class StatsCommand
 
     // Submits a statistics job with the same columns, and waits for its result.
     private static async Task<DescribedPatients> AskAsync(
-        Terminal terminal, string node, string file, CancellationToken cancel)
+        Terminal terminal, HubEndpoint node, string file, CancellationToken cancel)
     {
         var text = Actors.Configuration.JobSubmission.IncludeDictionary(OperatorRequest.SubmitJob.Read(file).File, file);
         var read = Actors.Configuration.JobFile.Open(file, []);

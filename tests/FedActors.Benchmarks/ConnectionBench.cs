@@ -8,7 +8,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using FedActors.Actors;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;

@@ -5,7 +5,7 @@ using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
@@ -122,7 +122,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var (office, berlin) = (_federation.Office, await _federation.StartHospital("berlin", Member()));
         await ClusterMember.IsUp(berlin);
 
-        office.Federation.Sign(Actors.Provisioning.CertificateAuthority.Request(office.PathOf("new-hub"), "hub"),
+        office.Federation.Sign(Actors.Membership.CertificateAuthority.Request(office.PathOf("new-hub"), "hub"),
             isRotation: true, TimeSpan.FromDays(30));
         office.Federation.Package("berlin", office.KitOf("berlin"));
 

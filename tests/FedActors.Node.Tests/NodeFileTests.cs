@@ -1,5 +1,5 @@
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using FedActors.Core.SecureAggregation;

@@ -3,8 +3,9 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
+using FedActors.Core.Identity;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.TestKit;
@@ -21,6 +22,7 @@ public sealed class Office : IDisposable
         Port = FreePorts.Reserve();
         Local = new LocalFederation("demo", PathOf("office"), Folder, Port, clock);
         Local.Enrol([LocalFederation.Hub, .. hospitals]);
+        Enrol(Role.Researcher, LocalFederation.Researcher);
     }
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("fedactors-").FullName;
@@ -34,12 +36,49 @@ public sealed class Office : IDisposable
 
     public string PathOf(params string[] parts) => Path.Combine([Folder, .. parts]);
 
-    public string KitOf(string site) => PathOf(site, "kit");
+    /// <summary>The identity folder of <c>researcher-1</c>, who is always a member.</summary>
+    public string Researcher => IdentityOf(LocalFederation.Researcher);
 
-    public string KeyOf(string site) => PathOf(site, site + ".key");
+    public string IdentityOf(string member) => Local.IdentityOf(member);
+
+    public string KeyOf(string member) => new IdentityFolder(IdentityOf(member)).KeyFile;
+
+    /// <summary>Reads a member's key and its members file as they are now.</summary>
+    public MemberIdentity Open(string member) => MemberIdentity.Open(IdentityOf(member));
+
+    /// <summary>Enrols a person or a further hospital, and returns its identity folder. A running hub knows the new
+    /// member within a second.</summary>
+    public string Enrol(Role role, string name) => Local.Enrol(role, name);
+
+    /// <summary>Revokes a member, and gives only the hub the new members file.</summary>
+    public void Revoke(string member)
+    {
+        Federation.Revoke(member);
+        Local.Publish(LocalFederation.Hub);
+    }
+
+    /// <summary>Gives a member a new certificate for its key. Nobody has the new members file yet.</summary>
+    public void Renew(string member, TimeSpan lifetime)
+    {
+        using var key = PrivateFile.Read(KeyOf(member));
+        var serial = Federation.State.List.Find(member)!.Serial;
+        Federation.Admit([JoinRequest.Create(member, key, serial, Federation.Fingerprint)], lifetime);
+    }
+
+    /// <summary>Admits a new key of a member, which revokes its old key. Nobody has the new members file yet.</summary>
+    /// <param name="site">The site whose identity folder gets the key. An old key there is renamed to *.old.</param>
+    public void ReplaceKey(string member, string site)
+    {
+        if (File.Exists(KeyOf(site)))
+            File.Move(KeyOf(site), KeyOf(site) + ".old", overwrite: true);
+        var role = Federation.State.List.Find(member)!.Role;
+        var invitation = InvitationFile.Read(Federation.Invite(member, role, Folder, TimeSpan.FromDays(1)));
+        var request = new IdentityFolder(IdentityOf(site)).Join(invitation, TimeProvider.System.GetUtcNow());
+        Federation.Admit([request], TimeSpan.FromDays(CertificateAuthority.FileDays));
+    }
 
     /// <summary>Writes the site's node file.</summary>
-    /// <param name="section">The file's settings other than role and identity.</param>
+    /// <param name="section">The file's settings other than the role.</param>
     public string NodeFile(string site, string section) => Local.WriteNodeFile(site, section);
 
     /// <summary>
@@ -48,14 +87,13 @@ public sealed class Office : IDisposable
     /// </summary>
     public async Task<bool> IsLetInAsync(HostPort node, string site)
     {
-        var kit = Kit.Open(KitOf(site));
-        using var key = PrivateFile.Read(KeyOf(site));
+        using var identity = Open(site);
         // The platform needs the certificate and its key in one PKCS #12 bundle.
         using var certificate = X509CertificateLoader.LoadPkcs12(
-            kit.Certificate.CopyWithPrivateKey(key).Export(X509ContentType.Pkcs12), null);
+            identity.Certificate.CopyWithPrivateKey(identity.TlsKey).Export(X509ContentType.Pkcs12), null);
         using var client = new TcpClient(node.Host, node.Port);
         await using var stream = new SslStream(client.GetStream(), false, (_, shown, _, _) =>
-            kit.FaultOf((X509Certificate2)shown!, isHub: true, TimeProvider.System.GetUtcNow(), "") is null);
+            Certificates.KeyOf((X509Certificate2)shown!).Equals(identity.Roster.Coordinator));
         try
         {
             await stream.AuthenticateAsClientAsync(

@@ -27,9 +27,8 @@ public static class NodeFile
         // If the role is misspelled, the file's sections show which role to check.
         if (node.IsFaulty("role"))
             role = own.HasPath("node.hospital") ? NodeRole.Hospital : NodeRole.Hub;
-        var identity = node.Section("identity");
         var plan = new NodePlan(
-            path, role, PathOf(node, "data"), PathOf(identity, "kit"), PathOf(identity, "key"),
+            path, role, PathOf(node, "data"), PathOf(node, "identity"),
             StorageSection.Read(node.Section("storage")),
             role == NodeRole.Hub ? ReadHub(node.Section("hub")) : null,
             role == NodeRole.Hospital ? ReadHospital(node.Section("hospital")) : null)
@@ -37,7 +36,6 @@ public static class NodeFile
             Log = Names.Read<LogFormat>(node, "log"),
         };
         logsAs?.Invoke(plan.Log);
-        identity.Done();
         if (plan is { Hub.Cluster.Nodes.Length: > 1, Storage.Provider: StorageProvider.Sqlite }
             && plan.Hub.Cluster.Roles.Contains(ClusterRole.Coordinating))
             node.Report(FaultNumber.HubNeedsServer,
@@ -103,7 +101,7 @@ public static class NodeFile
                 isHub ? ReadRoles(reader) : [ClusterRole.Hospital], isHub ? reader.Hospitals("hospitals") : []);
             foreach (var member in plan.Hospitals.Where(member => !HospitalId.IsPlain(member.ToString())))
                 reader.Report(FaultNumber.ValueOutOfRange, $"'{member}' is not a valid name for a site.",
-                    "hospitals", "Write the name in the hospital's kit: 1 to 64 letters, digits, '-', '_' or '.'.");
+                    "hospitals", "Write the name in the members file: 1 to 64 letters, digits, '-', '_' or '.'.");
             reader.Done();
             if (nodes.IsEmpty && self is null)
                 return null;

@@ -15,23 +15,22 @@ public enum LogFormat { Text = 1, Json = 2 }
 /// <summary>The checked content of a node file. All paths are absolute.</summary>
 /// <param name="File">The path that faults name.</param>
 /// <param name="Data">The folder of the journal, the models and the spool.</param>
-/// <param name="Kit">The folder of the kit.</param>
-/// <param name="Key">The file of the private key.</param>
+/// <param name="Identity">The folder of the private key and the members file.</param>
 /// <param name="Storage">The database for the journal and the models.</param>
 /// <param name="Hub">Null for a hospital.</param>
 /// <param name="Hospital">Null for a hub.</param>
 public sealed record NodePlan(
-    string File, NodeRole Role, string Data, string Kit, string Key, StoragePlan Storage, HubPlan? Hub,
+    string File, NodeRole Role, string Data, string Identity, StoragePlan Storage, HubPlan? Hub,
     HospitalPlan? Hospital)
 {
     public LogFormat Log { get; init; } = LogFormat.Text;
 }
 
-/// <param name="Listen">The address to listen on for hospitals. Empty for the host in the kit.</param>
+/// <param name="Listen">The address to listen on for hospitals. Empty for the host in the members file.</param>
 /// <param name="Job">The job file to train at once, or null.</param>
 /// <param name="Patience">How long a hospital may be away before rounds continue without it.</param>
 /// <param name="Management">The management endpoint; null if it is off.</param>
-/// <param name="Address">This node's address for hospitals; null for the address in the kit.</param>
+/// <param name="Address">This node's address for hospitals; null for the address in the members file.</param>
 /// <param name="Cluster">The hub's cluster; null for a hub of one node without members.</param>
 /// <param name="PetabridgePort">The port for Petabridge.Cmd, in a node that was built with it.</param>
 public sealed record HubPlan(
@@ -94,7 +93,7 @@ public enum Attachment
     Member = 2,
 }
 
-/// <param name="Hubs">The addresses of the hub's nodes, tried in turn. Empty for the address in the kit.</param>
+/// <param name="Hubs">The addresses of the hub's nodes, tried in turn. Empty for the address in the members file.</param>
 /// <param name="Proxy">The proxy between the hospital and the hub.</param>
 /// <param name="SecureSumsOnly">Whether updates leave the hospital only in secure sums.</param>
 /// <param name="WithoutNoise">The rule for jobs without noise, if the hospital has no policy.</param>
@@ -105,6 +104,9 @@ public sealed record HospitalPlan(
     ImmutableArray<HostPort> Hubs, ProxyPlan Proxy, bool SecureSumsOnly, WithoutNoise WithoutNoise,
     ImmutableArray<DatasetPlan> Datasets, PrivacyFiles? Privacy = null, ClusterPlan? Cluster = null)
 {
+    /// <summary>The addresses to try: those in the node file, else those that the office has published.</summary>
+    public ImmutableArray<HostPort> ChooseHubs(ImmutableArray<HostPort> published) => Hubs.IsEmpty ? published : Hubs;
+
     /// <summary>The hospital's own training programs.</summary>
     public ImmutableArray<TrainerProgram> Trainers { get; init; } = [];
 

@@ -47,7 +47,8 @@ public static class PolicyFile
     /// <exception cref="FaultException">The policy misjudges that number.</exception>
     public static void CheckPatients(HospitalPolicy policy, string path, int patients)
     {
-        if (patients > 0 && policy.Misjudges(patients) is { } fault)
+        // Only jobs with noise use the nominal number.
+        if (patients > 0 && !policy.Modes.IsEmpty && policy.Misjudges(patients) is { } fault)
             throw new FaultException(fault with { Where = $"{path}: policy.{fault.Where}" });
     }
 

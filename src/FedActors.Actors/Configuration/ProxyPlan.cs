@@ -8,6 +8,9 @@ namespace FedActors.Actors.Configuration;
 /// <param name="PasswordFile">Empty if the user has no password.</param>
 public sealed record ProxyPlan(Uri? Address, string User, string PasswordFile)
 {
+    /// <summary>The proxy that the system names, such as in HTTPS_PROXY.</summary>
+    public static ProxyPlan OfSystem { get; } = new(null, "", "");
+
     /// <summary>Whether the hospital connects directly, even if the system names a proxy.</summary>
     public bool IsNone { get; init; }
 

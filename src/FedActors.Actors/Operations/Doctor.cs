@@ -2,9 +2,8 @@ using System.Data.Common;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
@@ -30,7 +29,7 @@ public enum Health
 }
 
 /// <summary>
-/// Checks a node before its start or while it runs: its file, kit, key, clock, folder, disk, journal or database
+/// Checks a node before its start or while it runs: its file, identity, clock, folder, disk, journal or database
 /// server, ports, patients, policy and ledger. The doctor changes no data. It may create the data folder, its lock file
 /// and a database's tables.
 /// </summary>
@@ -55,18 +54,16 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         var plan = Check("node file", () => NodeFile.Read(file), read => $"a valid {Names.Of(read.Role)} file");
         if (plan is null)
             return _findings;
-        var kit = Check("kit", () => Kit.Open(plan.Kit), read => read.FaultIfOlder(plan.Data) is { } older
-            ? throw new FaultException(older)
-            : $"'{read.Manifest.Site}' in '{read.Manifest.Federation}', version {read.Manifest.Version}, "
-                + $"{read.Manifest.Hospitals.Length} hospitals");
-        using var key = Check("key and certificate", () => PrivateFile.Read(plan.Key), read =>
-            kit is null ? "only the owner can read the key"
-            : NodeIdentity.Faults(plan, kit, read, clock.GetUtcNow()) is [_, ..] faults
-                ? throw new FaultException(faults)
-                : "the key matches the certificate, which the federation's office signed");
-        if (kit is not null)
-            CheckExpiry(kit);
-        CheckClock(kit);
+        using var identity = Check("identity", () => MemberIdentity.Open(plan.Identity), read =>
+        {
+            if (read.FindFaults(plan, clock.GetUtcNow()) is [_, ..] faults)
+                throw new FaultException(faults);
+            return $"'{read.Name}' in '{read.Members.List.Federation}', members file of version {read.Roster.Version} "
+                + $"with {read.Roster.Hospitals.Length} hospitals, fingerprint {read.Roster.Federation}";
+        });
+        if (identity is not null)
+            CheckExpiry(identity);
+        CheckClock(identity);
         var isRunning = CheckFolder(plan);
         if (plan.Hub is not null && plan.Storage.Postgresql is null)
             Add("clock against others", "not compared: a hub without a database server has no other clock to ask");
@@ -75,33 +72,45 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         else if (plan.Hub?.Cluster is not { } cluster || cluster.Roles.Contains(ClusterRole.Coordinating))
             Check("journal", () => ExamineJournal(plan, isRunning));
         if (plan.Hub is { } hub)
-            CheckHub(plan, hub, kit, isRunning);
+            CheckHub(plan, hub, identity, isRunning);
         if (plan.Hospital is { } hospital)
-            await CheckHospitalAsync(plan, hospital, kit, key, isRunning);
+            await CheckHospitalAsync(plan, hospital, identity, isRunning);
         return _findings;
     }
 
-    private void CheckExpiry(Kit kit)
+    private void CheckExpiry(MemberIdentity identity)
     {
-        var (until, now) = (new DateTimeOffset(kit.Certificate.NotAfter).ToUniversalTime(), clock.GetUtcNow());
-        var left = string.Create(CultureInfo.InvariantCulture,
-            $"expires on {until:u}, in {Math.Floor((until - now).TotalDays)} days");
-        if (until > now && kit.NoticeOf(now) is { } notice)
-            Add("certificate expiry", Health.Warn, left, notice.Number, notice.Fix);
-        else if (until > now)
-            Add("certificate expiry", left);
+        var now = clock.GetUtcNow();
+        var notices = identity.ListNotices(now).ToList();
+        var until = identity.Certificate.NotAfter.ToUniversalTime();
+        if (until > now)
+            Report("certificate expiry", until, notices.Find(one => one.Number == FaultNumber.CertificateExpiresSoon));
+        Report("members file expiry", identity.Members.List.Expires,
+            notices.Find(one => one.Number != FaultNumber.CertificateExpiresSoon));
+
+        void Report(string check, DateTimeOffset end, Fault? notice)
+        {
+            var left = string.Create(CultureInfo.InvariantCulture,
+                $"expires on {end:u}, in {Math.Floor((end - now).TotalDays)} days");
+            if (notice is null)
+                Add(check, left);
+            else if (end < now)
+                Fail(check, notice);
+            else
+                Add(check, Health.Warn, left, notice.Number, notice.Fix);
+        }
     }
 
     // Without another machine, two checks are possible: whether this clock is behind the office's, and whether a
     // service keeps it in step.
-    private void CheckClock(Kit? kit)
+    private void CheckClock(MemberIdentity? identity)
     {
         var now = clock.GetUtcNow();
-        if (kit is not null && now < kit.Manifest.Issued - ClocksApart)
+        if (identity is not null && now < identity.Members.List.Issued - ClocksApart)
             Add("clock", Health.Fail,
                 string.Create(CultureInfo.InvariantCulture,
-                $"this machine's time is {now:u}, but the kit was made later, at "
-                    + $"{kit.Manifest.Issued.ToUniversalTime():u}"),
+                $"this machine's time is {now:u}, but the members file was made later, at "
+                    + $"{identity.Members.List.Issued.ToUniversalTime():u}"),
                 FaultNumber.ClockOff, "Set this machine's clock. Certificates are checked against it.");
         else if (File.Exists(ClockMark))
             Add("clock", "synchronised by systemd-timesyncd");
@@ -216,15 +225,15 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
                 "Connect the node directly to the server. A connection pooler may drop start-up options."));
     });
 
-    private void CheckHub(NodePlan plan, HubPlan hub, Kit? kit, bool isRunning)
+    private void CheckHub(NodePlan plan, HubPlan hub, MemberIdentity? identity, bool isRunning)
     {
         if (hub.Cluster is { } cluster)
             CheckCluster(cluster, isRunning);
         // A node that is only an aggregator has no hospitals' port and no job, but it has a management port.
         var mayLead = hub.Cluster is null || hub.Cluster.Roles.Contains(ClusterRole.Coordinating);
-        if (kit is not null)
+        if (identity is not null)
         {
-            var address = hub.Address ?? kit.HubAddress;
+            var address = hub.Address ?? identity.HubAddress;
             if (mayLead && hub.PortTakenTwice(address, plan.File) is { } taken)
                 Fail("ports", taken);
             if (mayLead)
@@ -233,11 +242,11 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
                 CheckManagement(management.Listen, hub.ManagementPortBeside(address), isRunning, "node.hub");
         }
         if (mayLead && hub.Job is { } job)
-            Check("job", () => kit is null
-                ? throw new FaultException(new Fault(FaultNumber.KitUnreadable,
-                    "The job cannot be checked without a valid kit.",
-                    job, "Repair the kit first."))
-                : $"'{FederationJob.Read(job, kit.Roster.Hospitals).Name}' can run in this federation");
+            Check("job", () => identity is null
+                ? throw new FaultException(new Fault(FaultNumber.IdentityUnreadable,
+                    "The job cannot be checked without a valid identity.",
+                    job, "Repair the identity first."))
+                : $"'{FederationJob.Read(job, identity.Roster.Hospitals).Name}' can run in this federation");
     }
 
     private void CheckCluster(ClusterPlan cluster, bool isRunning) => CheckPort("cluster port",
@@ -294,7 +303,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             }
         });
 
-    private async Task CheckHospitalAsync(NodePlan plan, HospitalPlan hospital, Kit? kit, ECDsa? key, bool isRunning)
+    private async Task CheckHospitalAsync(NodePlan plan, HospitalPlan hospital, MemberIdentity? identity, bool isRunning)
     {
         var patients = CheckDatasets(plan);
         foreach (var note in patients?.Notes ?? [])
@@ -315,11 +324,11 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             CheckManagement(management.Listen, management.Port!.Value, isRunning, "node.hospital");
         if (isRunning)
             CheckLine(Path.Combine(plan.Data, HubConnection.HeardMark));
-        // Problems with the kit or the key were already reported above.
-        if (kit is null || kit.Faults(null, clock.GetUtcNow()).Any() || key is null)
+        // Problems with the identity were already reported above.
+        if (identity is null || identity.CheckCertificate(clock.GetUtcNow()) is not null)
             return;
-        foreach (var hub in hospital.Hubs.IsEmpty ? [kit.HubAddress] : hospital.Hubs)
-            await CheckHubAsync(hub, hospital.Proxy, kit, key);
+        foreach (var hub in hospital.Hubs.IsEmpty ? identity.Members.List.Hubs : hospital.Hubs)
+            await CheckHubAsync(hub, hospital.Proxy, identity);
     }
 
     private LoadedTrainer? CheckDatasets(NodePlan plan)
@@ -343,13 +352,13 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         }
     }
 
-    private async Task CheckHubAsync(HostPort hub, ProxyPlan proxy, Kit kit, ECDsa key)
+    private async Task CheckHubAsync(HostPort hub, ProxyPlan proxy, MemberIdentity identity)
     {
         try
         {
-            using var client = new HubClient(kit, key, [hub], proxy, clock);
+            using var client = new HubClient(identity, [hub], proxy, clock);
             var asked = clock.GetUtcNow();
-            var me = new HospitalId(kit.Manifest.Site);
+            var me = new HospitalId(identity.Name);
             var answer = await client.AskAsync(new SessionProtocol.Hello(me, Digest.Of(Guid.NewGuid().ToByteArray())),
                 Patience, CancellationToken.None);
             if (ProtocolVersion.CheckAnswer(answer) is { } mismatch)
@@ -360,11 +369,10 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             Add("access to the hub", $"{hub} is the hub and accepts this site");
             if (answer is SessionProtocol.Challenge { At: { } said })
                 Compare("the hub's", Ahead(asked, said, clock.GetUtcNow()));
-            if (answer is SessionProtocol.Challenge { Roster: { } roster, Kit: { } version })
-                Check("kit against the hub's", () =>
-                    Kit.Difference(me, (kit.Roster.Hash, kit.Roster.Version), (roster, version)) is { } difference
-                        ? throw new FaultException(difference)
-                        : "both have the same members");
+            if (answer is SessionProtocol.Challenge { MembersVersion: var version } && version < identity.Roster.Version)
+                Add("members file of the hub", Health.Warn,
+                    $"the hub has version {version}, and this hospital has version {identity.Roster.Version}",
+                    FaultNumber.MembersDiffer, "Ask the hub's operator to run 'fedactors members push'.");
         }
         catch (HubException trouble) when (trouble.Fault.Number == FaultNumber.HubNotReady)
         {

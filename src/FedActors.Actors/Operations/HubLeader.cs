@@ -218,10 +218,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         if (claimed.Epoch > 0)
             _log.Info("This node now leads the hub. Epoch: {Epoch}", claimed.Epoch);
         var (identity, clock, models) = (_settings.Identity, _settings.Clock, new ModelCaches());
-        var hospitals = new RemoteHospitals(() => identity.Roster.Hospitals, _settings.Patience, clock)
-        {
-            Identity = identity,
-        };
+        var hospitals = new RemoteHospitals(() => identity.Roster.Hospitals, _settings.Patience, clock);
         var nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
         hospitals.Open(_settings.Gateway);
         _settings.Gateway.Tell(new HospitalGateway.Open(hospitals, models, nonce, claimed.Epoch));

@@ -121,7 +121,7 @@ public static class PrivateFile
             throw new FaultException(new Fault(FaultNumber.KeyReadableByOthers,
                 "Other users of this machine can read the private key.",
                 path, $"Run 'chmod 600 {path}'. If others may have read the key, ask the federation's office to "
-                    + "rotate the certificate."));
+                    + "revoke it."));
         var key = ECDsa.Create();
         try
         {
@@ -137,8 +137,7 @@ public static class PrivateFile
                 : "The file does not hold a P-256 private key.";
             var fix = e is UnauthorizedAccessException
                 ? $"Make the user that runs the node the owner of the file: chown {Environment.UserName} {path}"
-                : "Give the path of the key that 'fedactors provision csr' made at this site. Only "
-                    + "this site has the key.";
+                : "Restore the key that 'fedactors join' made on this machine. Nobody else has the key.";
             throw new FaultException(new Fault(FaultNumber.KeyUnreadable, what, path, fix));
         }
     }

@@ -82,8 +82,9 @@ public sealed class StateDatabase
     /// <summary>
     /// Opens a connection. Creates the tables for the version, the blobs and the jobs' models if they are missing.
     /// </summary>
+    /// <param name="createOwn">SQL that creates the caller's own table if it is missing.</param>
     /// <exception cref="DbException">The database cannot be reached or written.</exception>
-    public DbConnection Connect()
+    public DbConnection Connect(string? createOwn = null)
     {
         var connection = _connect();
         try
@@ -92,6 +93,8 @@ public sealed class StateDatabase
             var create = $"{JournalFormat.CreateTable}; CREATE TABLE IF NOT EXISTS blobs {_blobTable}; "
                 + "CREATE TABLE IF NOT EXISTS models "
                 + "(journal TEXT NOT NULL, sha256 TEXT NOT NULL, PRIMARY KEY (journal, sha256))";
+            if (createOwn is not null)
+                create += $"; {createOwn}";
             try
             {
                 connection.Execute(create);

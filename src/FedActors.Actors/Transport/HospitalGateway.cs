@@ -48,7 +48,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     /// question costs few checks of signatures, and the other hospitals get their turn.</summary>
     public const int PiecesAtOnce = 8;
 
-    /// <summary>The log gets at most this many lines a minute about the sessions and the kit of one hospital.</summary>
+    /// <summary>The log gets at most this many lines a minute about the sessions of one hospital.</summary>
     public const int LinesPerMinute = 30;
 
     // The hub forgets the oldest messages to a hospital that stays away. Each running job has a few.
@@ -87,7 +87,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             (_open, _acceptor) = (null, null);
             Sender.Tell(new Closed());
         });
-        Receive<KitWatch.Changed>(OnMembersChanged);
+        Receive<MembersWatch.Changed>(OnMembersChanged);
         Receive<Disconnected>(OnDisconnected);
         Receive<Look>(_ => LookForSilent());
         Receive<Say>(say => Tell(say.Hospital, ConversationOf(Sender), say.Message));
@@ -145,13 +145,11 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             Sender.Tell(new SessionProtocol.VersionRefused(ProtocolVersion.Current));
             return;
         }
-        var roster = _identity.Roster;
         Sender.Tell(_acceptor!.Answer(hello) with
         {
             At = _clock.GetUtcNow(),
             Version = SoftwareVersion.Text,
-            Roster = roster.Hash,
-            Kit = roster.Version,
+            MembersVersion = _identity.Roster.Version,
         });
     }
 
@@ -177,7 +175,6 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             {
                 case SessionStep.Whole whole:
                     Hear(posted.Hospital, box);
-                    HearKit(posted.Hospital, box, posted);
                     Read(posted.Hospital, whole);
                     break;
                 case SessionStep.Known:
@@ -258,7 +255,6 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             return;
         }
         Hear(wanted.Hospital, box);
-        HearKit(wanted.Hospital, box, wanted);
         Hospitals.HearVersion(wanted.Hospital, wanted.Version);
         box.Outbox.Heard(wanted.Heard);
         // The newest question counts. An older one belongs to a connection that failed.
@@ -274,11 +270,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             SendMail(box, messages);
     }
 
-    private void SendMail(Mailbox box, ImmutableArray<SessionProtocol.Envelope> messages)
-    {
-        var roster = _identity.Roster;
-        box.Reply(new SessionProtocol.Mail(messages) { Roster = roster.Hash, Kit = roster.Version });
-    }
+    private void SendMail(Mailbox box, ImmutableArray<SessionProtocol.Envelope> messages) =>
+        box.Reply(new SessionProtocol.Mail(messages) { MembersVersion = _identity.Roster.Version });
 
     private void Tell(HospitalId hospital, long conversation, IWireMessage message)
     {
@@ -313,18 +306,6 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         (box.IsAway, box.LostAt) = (false, null);
     }
 
-    // A difference stays until one of the two kits is replaced. The log mentions each difference once.
-    private void HearKit(HospitalId hospital, Mailbox box, SessionProtocol.WithKit message)
-    {
-        if (message is not { Roster: { } roster, Kit: { } version })
-            return;
-        Hospitals.HearKit(hospital, roster, version);
-        var difference = Hospitals.OtherKitOf(hospital);
-        if (difference is not null && difference != box.KitLogged)
-            Log(box.Lines, LogLevel.WarningLevel, "{Difference}", difference);
-        box.KitLogged = difference;
-    }
-
     // A proxy may have cut a connection that was only waiting. The hospital then asks again at once.
     private void OnDisconnected(Disconnected ended)
     {
@@ -355,7 +336,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         }
     }
 
-    private void OnMembersChanged(KitWatch.Changed changed)
+    private void OnMembersChanged(MembersWatch.Changed changed)
     {
         foreach (var hospital in changed.Left)
         {
@@ -441,9 +422,6 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
         /// <summary>Whether the log says that the hospital is away.</summary>
         public bool IsAway { get; set; }
-
-        /// <summary>The last difference between the kits that the log mentions.</summary>
-        public string? KitLogged { get; set; }
 
         /// <summary>The last difference between the versions that the log mentions.</summary>
         public Fault? VersionLogged { get; set; }

@@ -1,13 +1,14 @@
 using System.Buffers;
+using System.Data.Common;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using Microsoft.AspNetCore.Builder;
@@ -24,11 +25,14 @@ using Microsoft.Extensions.Hosting;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// The hub's only port for hospitals: HTTPS, with certificates on both sides.
+/// The hub's only public port: HTTPS, with certificates on both sides. The certificate decides which paths exist.
 /// <code>
-///   POST /v1/messages               a question, answered by the hospital gateway
-///   GET  /v1/files/SHA256           a model or an open sum, from the byte that Range names
-///   PUT  /v1/files/SHA256?from=N    an update that the hub has requested, from byte N
+///   hospitals     POST /v1/messages               a question, answered by the hospital gateway
+///                 GET  /v1/files/SHA256           a model or an open sum, from the byte that Range names
+///                 PUT  /v1/files/SHA256?from=N    an update that the hub has requested, from byte N
+///   people        all paths outside /v1           commands, see PortServices
+///   all members   GET  /v1/members?after=N        the members file, if its version is above N
+///   also invited  POST /v1/join                   a request for the office
 /// </code>
 /// A node that does not lead the hub answers 421, or names the leader in its answer to a question.
 /// Strangers, slow clients and floods cannot disturb the hospitals: each has its own limits.
@@ -63,9 +67,10 @@ public sealed class HospitalPort : IAsyncDisposable
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(2);
 
     private readonly ConnectionLimit<IPAddress> _unproven = new(MostUnproven, MostUnproven);
-    private readonly ConnectionLimit<HospitalId> _proven = new(MostOfOneHospital, int.MaxValue);
+    private readonly ConnectionLimit<SitePublicKey> _proven = new(MostOfOneHospital, int.MaxValue);
     private readonly WebApplication _web;
-    private readonly Kit _kit;
+    private readonly MemberIdentity _identity;
+    private readonly WaitingRequests? _requests;
     private readonly Admission _admission;
     private readonly IActorRef _gateway;
     private readonly HospitalFiles _files;
@@ -74,11 +79,16 @@ public sealed class HospitalPort : IAsyncDisposable
     private long _refusalLogged;
 
     private HospitalPort(
-        IPEndPoint listen, Kit kit, ECDsa key, IActorRef gateway, HospitalFiles files, TimeProvider clock,
-        ILoggingAdapter log)
+        IPEndPoint listen, MemberIdentity identity, IActorRef gateway, HospitalFiles files, TimeProvider clock,
+        ILoggingAdapter log, PortServices? services)
     {
-        (_kit, _own, _gateway, _files, _log) = (kit, new OwnCertificate(kit, key), gateway, files, log);
-        _admission = new Admission(kit, IsHubWelcome: false, () => kit.Roster.Hospitals, clock);
+        _identity = identity;
+        _own = new OwnCertificate(identity);
+        _gateway = gateway;
+        _files = files;
+        _log = log;
+        _requests = services?.Requests;
+        _admission = new Admission(identity, _ => true, clock);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
@@ -100,7 +110,10 @@ public sealed class HospitalPort : IAsyncDisposable
         });
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>, LargeBlocks>();
         builder.Services.AddSingleton<IHostLifetime, WithoutSignals>();
+        services?.AddServices(builder.Services);
         _web = builder.Build();
+        if (services is not null)
+            _web.MapWhen(TryAdmitCommand, services.AnswerPeople);
         _web.Run(AnswerAsync);
 
         static Socket Bind(EndPoint endpoint)
@@ -124,15 +137,15 @@ public sealed class HospitalPort : IAsyncDisposable
     /// <exception cref="IOException">Another program uses the port, or the address does not belong to this
     /// machine.</exception>
     public static async Task<HospitalPort> OpenAsync(
-        string host, int port, Kit kit, ECDsa key, IActorRef gateway, HospitalFiles files, TimeProvider clock,
-        ILoggingAdapter log)
+        string host, int port, MemberIdentity identity, IActorRef gateway, HospitalFiles files, TimeProvider clock,
+        ILoggingAdapter log, PortServices? services = null)
     {
         var address = IPAddress.TryParse(host, out var known) ? known : (await Dns.GetHostAddressesAsync(host))[0];
         // Debian gives a machine's own name a loopback address, which no hospital can reach.
         if (known is null && IPAddress.IsLoopback(address)
             && !host.Contains("localhost", StringComparison.OrdinalIgnoreCase))
             address = IPAddress.Any;
-        var hospitals = new HospitalPort(new IPEndPoint(address, port), kit, key, gateway, files, clock, log);
+        var hospitals = new HospitalPort(new IPEndPoint(address, port), identity, gateway, files, clock, log, services);
         try
         {
             await hospitals._web.StartAsync();
@@ -167,7 +180,7 @@ public sealed class HospitalPort : IAsyncDisposable
                 AllowTlsResume = false,
                 ClientCertificateRequired = true,
                 ServerCertificateContext = _own.Newest,
-                CertificateChainPolicy = Certificates.PolicyOf(_kit.SiteRoot),
+                CertificateChainPolicy = Certificates.PolicyOf(_identity.Members.Root),
                 RemoteCertificateValidationCallback = (_, shown, _, _) =>
                     IsAdmitted(shown as X509Certificate2, context.Connection.RemoteEndPoint),
             }),
@@ -188,13 +201,33 @@ public sealed class HospitalPort : IAsyncDisposable
     {
         ((IDisposable)connection.Items[_unproven]!).Dispose();
         var shown = connection.Features.Get<ITlsConnectionFeature>()!.ClientCertificate!;
-        var member = new Member(new HospitalId(Certificates.NameOf(shown)), Certificates.KeyOf(shown), shown.NotAfter);
-        using var place = _proven.Enter(member.Hospital, () =>
-            Abort(connection, $"{member.Hospital} has more than {MostOfOneHospital} connections"));
-        connection.Items[typeof(Member)] = member;
-        connection.ConnectionClosed.Register(() =>
-            _gateway.Tell(new HospitalGateway.Disconnected(member.Hospital, null)));
-        await next(connection);
+        var peer = new Peer(Certificates.NameOf(shown), Certificates.KeyOf(shown), shown);
+        using var place = _proven.Enter(peer.Key, () =>
+            Abort(connection, $"{peer.Name} has more than {MostOfOneHospital} connections"));
+        connection.Items[typeof(Peer)] = peer;
+        if (FindRole(peer) == Role.Hospital)
+        {
+            connection.ConnectionClosed.Register(() =>
+                _gateway.Tell(new HospitalGateway.Disconnected(peer.Hospital, null)));
+            await next(connection);
+            return;
+        }
+        // A person's request can last for hours, such as watching a job. A revocation ends it.
+        _identity.Changed += EndIfRevoked;
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            _identity.Changed -= EndIfRevoked;
+        }
+
+        void EndIfRevoked()
+        {
+            if (_identity.Members.Revokes(peer.Key))
+                Abort(connection, $"{peer.Name} is not a member any more");
+        }
     }
 
     private void Abort(ConnectionContext connection, string reason)
@@ -205,10 +238,19 @@ public sealed class HospitalPort : IAsyncDisposable
 
     private bool IsAdmitted(X509Certificate2? shown, EndPoint? address)
     {
-        if (_admission.RefusalOf(shown) is not { } refusal)
+        var refusal = shown is not null && Certificates.IsInvitation(shown)
+            ? CheckInvitation(shown)
+            : _admission.RefusalOf(shown);
+        if (refusal is null)
             return true;
         LogRefusal(address, refusal);
         return false;
+    }
+
+    private string? CheckInvitation(X509Certificate2 shown)
+    {
+        var now = _admission.Clock.GetUtcNow();
+        return Certificates.FaultOf(shown, _identity.Members.Root, Certificates.ClientUsage, now, "")?.What;
     }
 
     private void LogRefusal(object? address, string reason)
@@ -219,23 +261,47 @@ public sealed class HospitalPort : IAsyncDisposable
             _log.Warning("A connection from {Address} is refused: {Reason}", address, PeerText.Safe(reason));
     }
 
+    private static Peer FindPeer(HttpContext context) =>
+        (Peer)context.Features.Get<IConnectionItemsFeature>()!.Items[typeof(Peer)]!;
+
+    private bool TryAdmitCommand(HttpContext context)
+    {
+        var peer = FindPeer(context);
+        if (context.Request.Path.StartsWithSegments("/v1"))
+            return false;
+        if (FindRole(peer) is not { } role || role is Role.Hub or Role.Hospital)
+            return false;
+        context.Features.Set(new Person(peer.Name, role, peer.Key));
+        return true;
+    }
+
+    private async Task<int> RouteAsync(HttpContext context, Peer peer)
+    {
+        var method = context.Request.Method;
+        var path = context.Request.Path.Value!.Split('/');
+        var role = FindRole(peer);
+        var isInvited = Certificates.IsInvitation(peer.Certificate) && CheckInvitation(peer.Certificate) is null;
+        return (method, path) switch
+        {
+            ("POST", ["", "v1", "join"]) when role is not null || isInvited => await TakeRequestAsync(context, peer),
+            ("GET", ["", "v1", "members"]) when role is not null => await SendNewerMembersAsync(context),
+            _ when role != Role.Hospital => StatusCodes.Status403Forbidden,
+            ("POST", ["", "v1", "messages"]) => await ExchangeAsync(context, peer),
+            (_, ["", "v1", "files", _]) when !_files.IsOpen => StatusCodes.Status421MisdirectedRequest,
+            ("GET", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
+                await SendFileAsync(context, peer, file),
+            ("PUT", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
+                await TakeFileAsync(context, peer, file),
+            _ => StatusCodes.Status404NotFound,
+        };
+    }
+
     private async Task AnswerAsync(HttpContext context)
     {
-        var member = (Member)context.Features.Get<IConnectionItemsFeature>()!.Items[typeof(Member)]!;
+        var peer = FindPeer(context);
         try
         {
-            var status = !IsStill(member)
-                ? StatusCodes.Status403Forbidden
-                : (context.Request.Method, context.Request.Path.Value!.Split('/')) switch
-                {
-                    ("POST", ["", "v1", "messages"]) => await ExchangeAsync(context, member),
-                    (_, ["", "v1", "files", _]) when !_files.IsOpen => StatusCodes.Status421MisdirectedRequest,
-                    ("GET", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
-                        await SendFileAsync(context, member, file),
-                    ("PUT", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
-                        await TakeFileAsync(context, member, file),
-                    _ => StatusCodes.Status404NotFound,
-                };
+            var status = await RouteAsync(context, peer);
             if (context.Response.HasStarted)
                 return;
             context.Response.StatusCode = status;
@@ -254,8 +320,8 @@ public sealed class HospitalPort : IAsyncDisposable
         // The web server would answer 500 and log nothing. The exception's message could quote data.
         catch (Exception e)
         {
-            _log.Error("{Number}: an unexpected error ended a {Method} request of {Hospital}: {Place}",
-                FaultNumber.Unexpected.Code(), context.Request.Method, member.Hospital, UnexpectedError.Locate(e));
+            _log.Error("{Number}: an unexpected error ended a {Method} request of {Member}: {Place}",
+                FaultNumber.Unexpected.Code(), context.Request.Method, peer.Name, UnexpectedError.Locate(e));
             if (context.Response.HasStarted)
                 context.Abort();
             else
@@ -266,11 +332,60 @@ public sealed class HospitalPort : IAsyncDisposable
         }
     }
 
-    // A new list of members, and the end of a certificate, also count for connections that are already open.
-    private bool IsStill(Member member) => member.Key.Equals(_kit.NewestRoster.KeyOf(member.Hospital))
-        && _admission.Clock.GetUtcNow() <= member.ValidUntil + ConnectionLifetime;
+    // Null if the peer is no member now. A new members file, and the end of a certificate, also count for connections
+    // that are already open.
+    private Role? FindRole(Peer peer)
+    {
+        if (_admission.Clock.GetUtcNow() > peer.ValidUntil + ConnectionLifetime)
+            return null;
+        return _identity.Members.Find(peer.Name, peer.Key)?.Role;
+    }
 
-    private async Task<int> ExchangeAsync(HttpContext context, Member member)
+    private async Task<int> SendNewerMembersAsync(HttpContext context)
+    {
+        if (!int.TryParse(context.Request.Query["after"], out var known))
+            return StatusCodes.Status400BadRequest;
+        return _identity.Roster.Version > known ? await SendMembersAsync(context) : StatusCodes.Status204NoContent;
+    }
+
+    private async Task<int> SendMembersAsync(HttpContext context)
+    {
+        var bytes = _identity.Members.Bytes;
+        context.Response.ContentLength = bytes.Length;
+        await context.Response.Body.WriteAsync(bytes, context.RequestAborted);
+        return StatusCodes.Status200OK;
+    }
+
+    private async Task<int> TakeRequestAsync(HttpContext context, Peer peer)
+    {
+        if (_requests is null)
+            return StatusCodes.Status404NotFound;
+        using var bytes = new MemoryStream();
+        await context.Request.Body.CopyToAsync(bytes, context.RequestAborted);
+        try
+        {
+            var answer = _requests.Take(MembershipJson.Parse<JoinRequest>(bytes.ToArray()), peer.Certificate);
+            if (answer == JoinAnswer.InvitationUsed)
+                LogRefusal(context.Connection.RemoteIpAddress, $"the invitation of {peer.Name} is used again");
+            return answer switch
+            {
+                JoinAnswer.Waiting => StatusCodes.Status202Accepted,
+                JoinAnswer.Admitted => await SendMembersAsync(context),
+                JoinAnswer.InvitationUsed => StatusCodes.Status409Conflict,
+                _ => StatusCodes.Status400BadRequest,
+            };
+        }
+        catch (JsonException)
+        {
+            return StatusCodes.Status400BadRequest;
+        }
+        catch (DbException)
+        {
+            return StatusCodes.Status503ServiceUnavailable;
+        }
+    }
+
+    private async Task<int> ExchangeAsync(HttpContext context, Peer member)
     {
         using var bytes = new MemoryStream();
         await context.Request.Body.CopyToAsync(bytes, context.RequestAborted);
@@ -297,7 +412,7 @@ public sealed class HospitalPort : IAsyncDisposable
         }
     }
 
-    private async Task<int> SendFileAsync(HttpContext context, Member member, Digest name)
+    private async Task<int> SendFileAsync(HttpContext context, Peer member, Digest name)
     {
         if (_files.Find(member.Hospital, name) is not { } file)
             return StatusCodes.Status404NotFound;
@@ -312,7 +427,7 @@ public sealed class HospitalPort : IAsyncDisposable
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         for (var next = (int)from; next < file.Length;)
         {
-            if (!IsStill(member))
+            if (FindRole(member) is null)
                 throw new IOException("The hospital is not a member any more.");
             var length = Math.Min(PieceBytes, file.Length - next);
             file.AsSpan(next, length).CopyTo(response.BodyWriter.GetSpan(length));
@@ -325,7 +440,7 @@ public sealed class HospitalPort : IAsyncDisposable
         return StatusCodes.Status206PartialContent;
     }
 
-    private async Task<int> TakeFileAsync(HttpContext context, Member member, Digest name)
+    private async Task<int> TakeFileAsync(HttpContext context, Peer member, Digest name)
     {
         if (!long.TryParse(context.Request.Query["from"], out var from) || from < 0)
             return StatusCodes.Status400BadRequest;
@@ -361,7 +476,12 @@ public sealed class HospitalPort : IAsyncDisposable
         }
     }
 
-    private sealed record Member(HospitalId Hospital, SitePublicKey Key, DateTimeOffset ValidUntil);
+    private sealed record Peer(string Name, SitePublicKey Key, X509Certificate2 Certificate)
+    {
+        public HospitalId Hospital { get; } = new(Name);
+
+        public DateTimeOffset ValidUntil { get; } = Certificate.NotAfter;
+    }
 
     // Signals belong to the node's host. The port must stay open until the hub has handed over its work.
     private sealed class WithoutSignals : IHostLifetime

@@ -3,10 +3,9 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Runtime.Serialization;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -36,13 +35,12 @@ public sealed class HubClient : IHubClient
     private volatile Fault? _stranger;
 
     /// <param name="hubs">The hub's nodes, in the order in which they are tried.</param>
-    /// <param name="key">The private key of the kit's certificate.</param>
     /// <exception cref="FaultException">FA-7136: the proxy's password cannot be read.</exception>
-    public HubClient(Kit kit, ECDsa key, ImmutableArray<HostPort> hubs, ProxyPlan proxy, TimeProvider clock)
+    public HubClient(MemberIdentity identity, ImmutableArray<HostPort> hubs, ProxyPlan proxy, TimeProvider clock)
     {
         (_hubs, _hub, _proxy) = (hubs, hubs[0], new HubProxy(proxy));
-        var own = new OwnCertificate(kit, key);
-        _admission = new Admission(kit, IsHubWelcome: true, () => [], clock);
+        var own = new OwnCertificate(identity);
+        _admission = new Admission(identity, member => member.Role == Role.Hub, clock);
         _open = () => new HttpClient(new SocketsHttpHandler
         {
             AllowAutoRedirect = false,
@@ -56,23 +54,23 @@ public sealed class HubClient : IHubClient
             SslOptions = new SslClientAuthenticationOptions
             {
                 AllowTlsResume = false,
-                CertificateChainPolicy = Certificates.PolicyOf(kit.HubRoot),
+                CertificateChainPolicy = Certificates.PolicyOf(identity.Members.Root),
                 LocalCertificateSelectionCallback = (_, _, _, _, _) => own.Newest.TargetCertificate,
                 RemoteCertificateValidationCallback = (_, shown, _, _) => IsHub(shown as X509Certificate2),
             },
         })
         { Timeout = Timeout.InfiniteTimeSpan };
-        _http = (_open(), kit.Roster.Coordinator);
+        _http = (_open(), identity.Roster.Coordinator);
     }
 
-    // TLS checks the hub's key only when a connection begins. So all connections end when the kit has another key.
+    // TLS checks the hub's key only when a connection begins. So all connections end when the hub gets another key.
     private HttpClient Http
     {
         get
         {
             lock (_gate)
             {
-                if (_admission.Kit.Roster.Coordinator is var key && !key.Equals(_http.HubKey))
+                if (_admission.Identity.Roster.Coordinator is var key && !key.Equals(_http.HubKey))
                 {
                     _http.Client.Dispose();
                     _http = (_open(), key);
@@ -196,7 +194,7 @@ public sealed class HubClient : IHubClient
         {
             HttpStatusCode.Forbidden => new HubException(new Fault(FaultNumber.HospitalNotAdmitted,
                 "The hub does not accept this hospital's certificate any more.", $"{_hub}",
-                "Ask the federation's office for the newest kit."), isFinal: true),
+                "Ask the federation's office whether it has revoked this hospital."), isFinal: true),
             HttpStatusCode.MisdirectedRequest => NotLeading(_hub),
             HttpStatusCode.NotFound or HttpStatusCode.RequestedRangeNotSatisfiable =>
                 new HubException(new Fault(FaultNumber.FileNotOffered,
@@ -231,16 +229,17 @@ public sealed class HubClient : IHubClient
 
     private Fault StrangerWith(X509Certificate2? shown)
     {
-        var kit = _admission.Kit;
+        var root = _admission.Identity.Members.Root;
+        var now = _admission.Clock.GetUtcNow();
         // Another federation can have the same name.
-        if (shown?.Issuer == kit.HubRoot.Subject && kit.FaultOf(shown, true, _admission.Clock.GetUtcNow(), "")
+        if (shown?.Issuer == root.Subject && Certificates.FaultOf(shown, root, Certificates.ServerUsage, now, "")
             is var fault and not { Number: FaultNumber.CertificateUntrusted })
             return new Fault(FaultNumber.HubNotGenuine,
-                $"The hub's certificate does not fit this kit. {fault?.What ?? "The kit has another key for the hub."}",
+                $"The hub's certificate does not fit the members file. {fault?.What ?? "The file has another key."}",
                 $"{_hub}", fault?.Number == FaultNumber.CertificateOutOfDate
                     ? "Check this machine's clock. If it is right, tell the hub's operator that the certificate "
                         + "has expired."
-                    : "Hub and hospital both need the newest kit. A hub with a new key must restart.");
+                    : "The hospital fetches a newer file by itself. A hub with a new key must restart.");
         return new Fault(FaultNumber.HubNotGenuine,
             $"Another server answers in place of the hub: its certificate is from '{shown?.Issuer}'.", $"{_hub}",
             "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
@@ -297,7 +296,7 @@ public sealed class HubClient : IHubClient
             HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
                 Trouble(FaultNumber.HubUnreachable, "The hub ended the connection without an answer.",
                     "If this does not end soon, the hub refuses this hospital's certificate, for example because it "
-                        + "is revoked. Ask the federation's office for the newest kit."),
+                        + "is revoked. Ask the federation's office."),
             HttpRequestException http => Trouble(FaultNumber.HubUnreachable, $"The hub does not answer: {Cause(http)}.",
                 $"Check that the hub runs, and that {firewall}."),
             OperationCanceledException => Trouble(FaultNumber.HubUnreachable, "The hub does not answer in time.",

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Cluster;
@@ -8,7 +7,9 @@ using Akka.Event;
 using Akka.Hosting;
 using Akka.Remote.Transport.DotNetty;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
+using FedActors.Core.Identity;
+using Member = Akka.Cluster.Member;
 
 namespace FedActors.Actors.Transport;
 
@@ -85,7 +86,8 @@ public static class HubCluster
     /// </summary>
     /// <param name="hospitalsAt">Where this node accepts hospitals; null if it does not.</param>
     public static void Join(
-        AkkaConfigurationBuilder akka, ClusterPlan plan, Kit kit, ECDsa key, HostPort? hospitalsAt, TimeProvider clock)
+        AkkaConfigurationBuilder akka, ClusterPlan plan, MemberIdentity identity, HostPort? hospitalsAt,
+        TimeProvider clock)
     {
         var seeds = string.Join(", ", plan.Nodes.Select(node => $"\"akka.ssl.tcp://{Name}@{node}\""));
         var roles = string.Join(", ", plan.Roles
@@ -126,15 +128,20 @@ public static class HubCluster
             }
             """).WithFallback(Refusing).WithFallback(Lively).WithFallback(ClusterSingleton.DefaultConfig());
         akka.AddHocon(config, HoconAddMode.Prepend);
-        // A hospital does not know which hospitals the hub admits. So it accepts all members of the federation.
-        var admission = new Admission(
-            kit, IsHubWelcome: true, () => kit.IsHub ? plan.Hospitals : kit.Roster.Hospitals, clock);
-        akka.AddSetup(Tls(key, admission));
+        akka.AddSetup(Tls(new Admission(identity, IsWelcome, clock)));
+
+        // A hospital does not know which hospitals the hub admits. So it accepts all hospitals of the federation.
+        bool IsWelcome(Membership.Member peer)
+        {
+            if (peer.Role != Role.Hospital)
+                return peer.Role == Role.Hub;
+            return identity.Role != Role.Hub || plan.Hospitals.Contains(new HospitalId(peer.Name));
+        }
     }
 
-    private static DotNettySslSetup Tls(ECDsa key, Admission admission) => new(
-        admission.Kit.Certificate.CopyWithPrivateKey(key), suppressValidation: false, requireMutualAuthentication: true,
-        validateCertificateHostname: false,
+    private static DotNettySslSetup Tls(Admission admission) => new(
+        admission.Identity.FirstCertificate.CopyWithPrivateKey(admission.Identity.TlsKey), suppressValidation: false,
+        requireMutualAuthentication: true, validateCertificateHostname: false,
         (certificate, _, peer, _, log) =>
         {
             var refusal = admission.RefusalOf(certificate);

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -26,8 +26,12 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         /// <summary>A file whose time of change says when the hub last answered; null if nobody asks for it.</summary>
         public string? Mark { get; init; }
 
-        /// <summary>Receives the difference between the two kits. Null means that they agree.</summary>
-        public Action<Fault?>? KitsCompared { get; init; }
+        /// <summary>Fetches and accepts the hub's members file. It throws <see cref="FaultException"/> if it cannot.
+        /// </summary>
+        public Func<CancellationToken, Task> FetchMembers { get; init; } = _ => Task.CompletedTask;
+
+        /// <summary>Returns a fault if the members file has expired. The hospital then takes no message.</summary>
+        public Func<Fault?> CheckExpiry { get; init; } = () => null;
     }
 
     /// <summary>The name of that file in a hospital's data folder.</summary>
@@ -52,12 +56,19 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     private static readonly TimeSpan LogEvery = TimeSpan.FromSeconds(10);
 
+    // A hub that announces a members file but sends none must not cause a request for each message.
+    private static readonly TimeSpan FetchEvery = TimeSpan.FromSeconds(10);
+
     // During a round, the hub answers many times a second.
     private static readonly TimeSpan MarkEvery = TimeSpan.FromSeconds(1);
 
     /// <param name="Reply">The hub's message, or the exception that ended the request.</param>
     private sealed record Answered(SessionProtocol.IQuestion Question, object Reply)
         : INoSerializationVerificationNeeded;
+
+    /// <param name="Waiting">The answer that is read after the fetch.</param>
+    /// <param name="Failure">Null if the fetch has succeeded.</param>
+    private sealed record Fetched(Answered Waiting, Exception? Failure) : INoSerializationVerificationNeeded;
 
     private sealed record AskAgain(SessionProtocol.IQuestion Question) : INoSerializationVerificationNeeded;
 
@@ -77,8 +88,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private TimeSpan _wait = LongestWait;
     private TimeSpan _pause = Pause;
     private (Fault Fault, DateTimeOffset At)? _logged;
-    private (Digest Roster, int Version)? _hubKit;
-    private Fault? _kitLogged;
+    private DateTimeOffset _nextFetch;
     private DateTimeOffset _marked;
 
     /// <param name="downloads">The folder for an unfinished <see cref="Download"/>.</param>
@@ -86,20 +96,15 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         (_settings, _inboxProps) = (settings, Akka.Actor.Props.Create<HubInbox>(settings, agent, models, downloads));
         _inbox = Context.ActorOf(_inboxProps);
-        Receive<Answered>(OnAnswered);
+        Receive<Answered>(FetchMembersFirst);
+        Receive<Fetched>(OnFetched);
         Receive<AskAgain>(again => Ask(again.Question));
         Receive<HubInbox.Letter>(answer =>
         {
             _outbox.Add(answer.Conversation, answer.Message);
             Post();
         });
-        // The hub learns the new list of members at once.
-        Receive<KitWatch.Changed>(_ =>
-        {
-            CompareKits();
-            if (!LeaveFormerHub() && _wanted is not null)
-                AskForMail();
-        });
+        Receive<MembersWatch.Changed>(_ => { LeaveFormerHub(); });
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -126,7 +131,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         if (_hubKey is null || _hubKey.Equals(_settings.Roster().Coordinator))
             return false;
-        _log.Warning("The kit has a new key of the hub. {Hospital} ends its session", _settings.Hospital);
+        _log.Warning("The members file has a new key of the hub. {Hospital} ends its session", _settings.Hospital);
         (_hubKey, _epoch) = (null, 0);
         Forget();
         Connect();
@@ -145,6 +150,36 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     // Answers to questions of an earlier session no longer count.
     private bool IsOpen(SessionProtocol.IQuestion question) => ReferenceEquals(question, _hello)
         || ReferenceEquals(question, _posted) || ReferenceEquals(question, _wanted);
+
+    // The hub's next offer may name a hospital that has just joined. So the new file must arrive before the offer.
+    private void FetchMembersFirst(Answered answered)
+    {
+        var now = _settings.Clock.GetUtcNow();
+        if (!IsOpen(answered.Question) || !HintsAtNewerMembers(answered.Reply) || now < _nextFetch)
+        {
+            OnAnswered(answered);
+            return;
+        }
+        _settings.FetchMembers(_stopped.Token).PipeTo(Self,
+            success: () => new Fetched(answered, null), failure: e => new Fetched(answered, e));
+    }
+
+    private bool HintsAtNewerMembers(object reply) => reply switch
+    {
+        SessionProtocol.WithMembers answer => answer.MembersVersion > _settings.Roster().Version,
+        // The hub may have a new key.
+        HubException failure => failure.Fault.Number == FaultNumber.HubNotGenuine,
+        _ => false,
+    };
+
+    private void OnFetched(Fetched fetched)
+    {
+        if (HintsAtNewerMembers(fetched.Waiting.Reply))
+            _nextFetch = _settings.Clock.GetUtcNow() + FetchEvery;
+        if (fetched is { Failure: { } failure, Waiting.Reply: SessionProtocol.WithMembers })
+            _log.Warning("The hub's members file cannot be used: {Reason}", failure.GetBaseException().Message);
+        OnAnswered(fetched.Waiting);
+    }
 
     private void OnAnswered(Answered answered)
     {
@@ -172,7 +207,6 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                     AskLater(answered.Question);
                     return;
                 }
-                CompareKits(challenge);
                 // Anybody gets a challenge. Only the next answer shows that the hub accepts this hospital.
                 Attach(challenge);
                 return;
@@ -185,9 +219,13 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 _log.Info("{Hospital} is attached to its hub", _settings.Hospital);
                 AskForMail();
                 break;
+            case (SessionProtocol.MailWanted, SessionProtocol.Mail) when _settings.CheckExpiry() is { } expired:
+                Log(expired);
+                Forget();
+                AskLater(NewSession());
+                return;
             case (SessionProtocol.MailWanted, SessionProtocol.Mail mail):
                 _wait = _wait + ShortestWait < LongestWait ? _wait + ShortestWait : LongestWait;
-                CompareKits(mail);
                 if (mail.Messages.All(Take))
                     AskForMail();
                 else
@@ -196,7 +234,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
             case (_, SessionProtocol.Broken) when _wanted is null:
                 Log(new Fault(FaultNumber.HubUnreachable, "The hub does not accept this hospital's new session.", "",
                     "If this continues, the hub probably has a different key for this hospital. Ask the federation's "
-                        + "office for the newest kit."));
+                        + "office."));
                 AskLater(NewSession());
                 return;
             case (_, SessionProtocol.Broken):
@@ -256,7 +294,9 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         if (challenge.Hospital != _settings.Hospital || challenge.Nonce != _hello!.Nonce
             || !_settings.Roster().Coordinator.Verifies(challenge.Statement(), challenge.Signature))
             return new Fault(FaultNumber.HubNotGenuine, "The answer does not have the hub's signature.", "",
-                "Check that hub and hospital have kits of the same federation.");
+                "Check that hub and hospital have joined the same federation.");
+        if (_settings.CheckExpiry() is { } expired)
+            return expired;
         if (challenge.Epoch < _epoch)
             return new Fault(FaultNumber.HubNotReady,
                 $"The node that answers led the hub before another node did: epoch {challenge.Epoch}, now {_epoch}.",
@@ -295,33 +335,16 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         if (_posted is not null || _outbox.Batch() is not { IsEmpty: false } messages)
             return;
-        var roster = _settings.Roster();
-        Ask(_posted = new(_settings.Hospital, messages) { Roster = roster.Hash, Kit = roster.Version });
+        Ask(_posted = new(_settings.Hospital, messages));
     }
 
     private void AskForMail()
     {
-        var roster = _settings.Roster();
         var wanted = new SessionProtocol.MailWanted(_settings.Hospital, _outbox.End!.Session, _outbox.End.Heard, _wait)
         {
-            Roster = roster.Hash,
-            Kit = roster.Version,
             Version = SoftwareVersion.Text,
         };
         Ask(_wanted = wanted with { Signature = _settings.Key.Sign(wanted.Statement()) });
-    }
-
-    private void CompareKits(SessionProtocol.WithKit? fromHub = null)
-    {
-        if (fromHub is { Roster: { } roster, Kit: { } version })
-            _hubKit = (roster, version);
-        if (_hubKit is not { } hubKit)
-            return;
-        var own = _settings.Roster();
-        var difference = Kit.Difference(_settings.Hospital, (own.Hash, own.Version), hubKit);
-        if (difference is not null && difference != _kitLogged)
-            _log.Warning("{Fault}", difference);
-        _settings.KitsCompared?.Invoke(_kitLogged = difference);
     }
 
     // Nothing can connect to a hospital to ask for its health, so a monitor can look at this file.

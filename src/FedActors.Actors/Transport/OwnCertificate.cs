@@ -1,16 +1,14 @@
 using System.Net.Security;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// This site's certificate with its private key, for TLS. After the office has renewed the certificate, new connections
+/// This member's certificate with its private key, for TLS. After the office has renewed the certificate, new connections
 /// use the new one. Thread-safe.
 /// </summary>
-/// <param name="key">The private key of the kit's certificate.</param>
-internal sealed class OwnCertificate(Kit kit, ECDsa key)
+internal sealed class OwnCertificate(MemberIdentity identity)
 {
     private volatile SslStreamCertificateContext? _last;
 
@@ -18,10 +16,11 @@ internal sealed class OwnCertificate(Kit kit, ECDsa key)
     {
         get
         {
-            var newest = kit.NewestCertificate;
-            return _last is { } last && last.TargetCertificate.Equals(newest)
-                ? last
-                : _last = SslStreamCertificateContext.Create(newest.CopyWithPrivateKey(key), null, offline: true);
+            var newest = identity.Certificate;
+            if (_last is { } last && last.TargetCertificate.Equals(newest))
+                return last;
+            return _last = SslStreamCertificateContext.Create(
+                newest.CopyWithPrivateKey(identity.TlsKey), null, offline: true);
         }
     }
 }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Actors.Provisioning;
 using FedActors.Actors.Site;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;
@@ -20,12 +19,8 @@ public sealed class RemoteHospitals(
 {
     private readonly DateTimeOffset _start = clock.GetUtcNow();
     private readonly ConcurrentDictionary<HospitalId, (DateTimeOffset At, bool IsLost)> _heard = new();
-    private readonly ConcurrentDictionary<HospitalId, (Digest Roster, int Version)> _kits = new();
     private readonly ConcurrentDictionary<HospitalId, string> _versions = new();
     private IActorRef _gateway = ActorRefs.Nobody;
-
-    /// <summary>The hub's own list of members; null if the hub has no kit.</summary>
-    public HubIdentity? Identity { get; init; }
 
     public TimeSpan Patience => patience;
 
@@ -73,13 +68,7 @@ public sealed class RemoteHospitals(
         new(hospital, IsAttached(hospital), LastHeard(hospital), Suspended: null)
         {
             Version = VersionOf(hospital),
-            OtherKit = OtherKitOf(hospital),
         };
-
-    public string? OtherKitOf(HospitalId hospital) =>
-        Identity is { Roster: var own } && _kits.TryGetValue(hospital, out var kit)
-            ? Kit.Difference(hospital, kit, (own.Hash, own.Version))?.ToString().TrimEnd('.')
-            : null;
 
     internal void Hear(HospitalId hospital) => _heard[hospital] = (clock.GetUtcNow(), false);
 
@@ -88,14 +77,8 @@ public sealed class RemoteHospitals(
         _versions[hospital] =
             version.Length <= 40 && version.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-') ? version : "?";
 
-    internal void HearKit(HospitalId hospital, Digest roster, int version) => _kits[hospital] = (roster, version);
-
     /// <summary>The hospital's key has changed. The open round must not wait for its signatures.</summary>
-    internal void Forget(HospitalId hospital)
-    {
-        _heard[hospital] = (default, true);
-        _kits.TryRemove(hospital, out _);
-    }
+    internal void Forget(HospitalId hospital) => _heard[hospital] = (default, true);
 
     /// <summary>The hospital's connection has ended. The hospital may return at any moment.</summary>
     internal void Lose(HospitalId hospital)

@@ -34,14 +34,12 @@ public static class SessionProtocol
         HospitalId Hospital { get; }
     }
 
-    /// <summary>A message that names the sender's list of members. A secure sum needs one list at all sites.</summary>
-    public abstract record WithKit : IWireMessage
+    /// <summary>An answer of the hub that names its members file. A hospital fetches a newer file before it reads on.
+    /// </summary>
+    public abstract record WithMembers : IWireMessage
     {
-        /// <summary>The hash of the list. Null without a kit.</summary>
-        public Digest? Roster { get; init; }
-
-        /// <summary>The version of the kit that holds the list.</summary>
-        public int? Kit { get; init; }
+        /// <summary>The file's version.</summary>
+        public int MembersVersion { get; init; }
     }
 
     /// <summary>Hospital → hub. Starts a session. Not signed, because the answer gives the sender nothing.</summary>
@@ -60,7 +58,7 @@ public static class SessionProtocol
     public sealed record VersionRefused(int Protocol) : IWireMessage;
 
     /// <summary>Hospital → hub. Messages, in the order of their numbers.</summary>
-    public sealed record Posted(HospitalId Hospital, ImmutableArray<Envelope> Messages) : WithKit, IQuestion;
+    public sealed record Posted(HospitalId Hospital, ImmutableArray<Envelope> Messages) : IQuestion;
 
     /// <summary>Hub → hospital. All messages up to this number have arrived.</summary>
     public sealed record Heard(long Number) : IWireMessage;
@@ -70,7 +68,7 @@ public static class SessionProtocol
     /// for them if there are none.
     /// </summary>
     /// <param name="Wait">How long the hub waits at most. The hub may choose a shorter time.</param>
-    public sealed record MailWanted(HospitalId Hospital, Digest Session, long Heard, TimeSpan Wait) : WithKit, IQuestion
+    public sealed record MailWanted(HospitalId Hospital, Digest Session, long Heard, TimeSpan Wait) : IQuestion
     {
         /// <summary>The hospital's software. A hub that starts again hears no <see cref="Hello"/>.</summary>
         public string Version { get; init; } = "";
@@ -83,7 +81,7 @@ public static class SessionProtocol
     }
 
     /// <summary>Hub → hospital. The next messages; empty if there are none yet.</summary>
-    public sealed record Mail(ImmutableArray<Envelope> Messages) : WithKit;
+    public sealed record Mail(ImmutableArray<Envelope> Messages) : WithMembers;
 
     /// <summary>Hub → hospital. This node does not lead the hub.</summary>
     /// <param name="Leader">The host:port where the leading node accepts hospitals; empty if it is not known.</param>
@@ -92,7 +90,7 @@ public static class SessionProtocol
     /// <summary>Hub → hospital. The hub's nonce. Both nonces together identify the session.</summary>
     /// <param name="HubNonce">Random, new for each start of the hub.</param>
     /// <param name="Epoch">Grows with each change of the hub's leader. A replaced leader has a lower epoch.</param>
-    public sealed record Challenge(HospitalId Hospital, Digest Nonce, Digest HubNonce, long Epoch) : WithKit
+    public sealed record Challenge(HospitalId Hospital, Digest Nonce, Digest HubNonce, long Epoch) : WithMembers
     {
         /// <summary>The hub's signature of <see cref="Statement"/>.</summary>
         public Signature Signature { get; init; }

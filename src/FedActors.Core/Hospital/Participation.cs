@@ -367,15 +367,15 @@ internal sealed class Participation : IDisposable
         }
     }
 
-    // A new kit takes effect with the next attempt. A secure sum keeps its list of members.
+    // A new members file takes effect with the next attempt. A secure sum keeps the keys that it began with.
     private static bool HasOtherMembers(RoundProtocol.RoundOffered offer, HospitalSite site) =>
-        offer.Roster is { } roster && site.Security is { } security && security.Roster.Hash != roster;
+        offer.Roster is { } roster && site.Security is { } security && security.Roster.HashKeys(offer.Cohort) != roster;
 
     private void DeclineOtherMembers(RoundProtocol.RoundOffered offer, Peer sender)
     {
-        var detail = $"{FaultNumber.KitsDiffer.Code()}: This hospital has the kit of version "
-            + $"{_hospital.Site.Security!.Roster.Version}, and the hub opened the round with another list of members.";
-        Decline(offer, sender, new OfferAnswer.Decline(DropReason.OtherMembers, detail, FaultNumber.KitsDiffer));
+        var detail = $"{FaultNumber.MembersDiffer.Code()}: This hospital has the members file of version "
+            + $"{_hospital.Site.Security!.Roster.Version}, and the hub opened the round with other keys.";
+        Decline(offer, sender, new OfferAnswer.Decline(DropReason.OtherMembers, detail, FaultNumber.MembersDiffer));
     }
 
     // Otherwise two jobs could both hear "ready", and each could get the last budget of some hospitals.

@@ -209,7 +209,7 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
     {
         var (offer, round, _, site) = _request!;
         var expected = RoundCode.SpecOf(round.Step.Plan, offer.Id, offer.PlanHash, round.State.Hash, spec.PreviousSum,
-            offer.Cohort, site.Security!.Roster.Hash, round.Code);
+            offer.Cohort, site.Security!.Roster.HashKeys(offer.Cohort), round.Code);
         return expected.SessionId() == spec.SessionId();
     }
 

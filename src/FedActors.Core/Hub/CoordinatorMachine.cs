@@ -331,9 +331,6 @@ public sealed class CoordinatorMachine : StateMachine
     private void OnAttemptFailed(SupervisionProtocol.RoundFailed failed)
     {
         var plan = _attempt!.Round.Step.Plan;
-        // The sites' kits are being replaced. The next attempt waits until all sites have the same list of members.
-        if (_state.IsChangeOfKits(failed, hospital => _hub.Hospitals.OtherKitOf(hospital) is not null))
-            failed = failed with { Number = FaultNumber.MembersChanged };
         RecordFailure(failed);
         Fault? end = null;
         // Whoever submits a job again may have removed the cause of an earlier failure.

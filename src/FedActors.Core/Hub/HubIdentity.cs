@@ -3,7 +3,7 @@ using FedActors.Core.Identity;
 namespace FedActors.Core.Hub;
 
 /// <summary>The hub's signing key and the members that it trusts.</summary>
-/// <param name="roster">Returns the current roster. A new kit changes the roster while the hub runs.</param>
+/// <param name="roster">Returns the current roster. A new members file changes it while the hub runs.</param>
 public sealed class HubIdentity(SiteKey key, Func<Roster> roster)
 {
     public HubIdentity(SiteKey key, Roster roster) : this(key, () => roster)

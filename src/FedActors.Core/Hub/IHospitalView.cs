@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Hub;
 
@@ -12,12 +11,6 @@ public interface IHospitalView
 
     /// <summary>Why a round cannot invite this hospital now, such as "away". Null if it can.</summary>
     string? AbsenceOf(HospitalId hospital) => null;
-
-    /// <summary>
-    /// What to do if the hospital's list of members differs from the hub's. Such a hospital cannot take part in secure
-    /// sums. Null if the lists agree, or if the hospital has not reported its list yet.
-    /// </summary>
-    string? OtherKitOf(HospitalId hospital) => null;
 
     /// <summary>
     /// Whether rounds continue without this hospital, because it is suspended, no longer a member, or away for longer
@@ -36,10 +29,6 @@ public interface IHospitalView
     /// each hospital has its own process.
     /// </summary>
     long UpdateMemoryBytes => long.MaxValue;
-
-    /// <summary>Says for each hospital why a round of this job cannot invite it now; null if it can.</summary>
-    Func<HospitalId, string?> ExplainAbsences(JobPlan plan) =>
-        hospital => AbsenceOf(hospital) ?? (plan.SecureAggregation.Enabled ? OtherKitOf(hospital) : null);
 
     /// <summary>The hospital's connection, for operators.</summary>
     Scheduling.HospitalView Describe(HospitalId hospital) => new(hospital, AbsenceOf(hospital) is null, null, null);

@@ -371,7 +371,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private Invitation Invite()
     {
-        var absence = Hospitals.ExplainAbsences(Plan);
+        var absence = Hospitals.AbsenceOf;
         if (!IsExact)
             return Invitation.Of(Plan, round: 1, Hospitals.Members, absence, _remembered);
         // Only the coordinator knows the hospitals of a job that has begun. It names them when it has to wait.

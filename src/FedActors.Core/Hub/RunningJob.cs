@@ -58,7 +58,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     /// <summary>Chooses the hospitals of the next round.</summary>
     public Invitation Invite(Step step, ImmutableArray<HospitalId> roster)
     {
-        var absence = hub.Hospitals.ExplainAbsences(Plan);
+        var absence = hub.Hospitals.AbsenceOf;
         if (!Run.Limits.IsExact)
             return Invitation.Of(step.Plan, step.Iteration, roster, absence, _remembered);
         // An exact job takes all hospitals that no operator has suspended, and keeps them from its first sum on.

@@ -94,9 +94,6 @@ public static class Scheduling
     {
         /// <summary>The version of the hospital's software; empty if it has not connected yet.</summary>
         public string Version { get; init; } = "";
-
-        /// <summary>How the hospital's kit differs from the hub's; null if they agree.</summary>
-        public string? OtherKit { get; init; }
     }
 
     /// <summary>

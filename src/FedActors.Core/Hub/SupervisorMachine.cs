@@ -235,7 +235,7 @@ public sealed class SupervisorMachine : StateMachine
             Continue();
     }
 
-    // The hub restarted with another kit, but hospitals masked their updates for the old list of members.
+    // The hub restarted with another members file, but hospitals masked their updates for the old keys.
     private void EndForNewMembers() => Abort(FaultNumber.MembersChanged,
         "The hub restarted with other members or with new keys. The round begins again.");
 
@@ -277,11 +277,6 @@ public sealed class SupervisorMachine : StateMachine
         _deadline.Set(_state.Deadline, Now);
         foreach (var refusal in _order!.Refusals.Where(refusal => refusal.IsLasting))
             _state = _state.Drop(refusal.Hospital, refusal.Reason, refusal.Detail, refusal.Number);
-        foreach (var hospital in _state.Cohort)
-        {
-            if (IsSecure && _hub.Hospitals.OtherKitOf(hospital) is { } difference)
-                _state = _state.Drop(hospital, DropReason.Silent, $"Not asked: {difference}.");
-        }
         if (_order.AsksFirst)
         {
             _ready = [];
@@ -297,7 +292,7 @@ public sealed class SupervisorMachine : StateMachine
         {
             Findings = _order.Findings,
             Ledgers = _order.Ledgers,
-            Roster = IsSecure ? _hub.Identity?.Roster.Hash : null,
+            Roster = IsSecure ? _hub.Identity?.Roster.HashKeys(_state.Cohort) : null,
         };
 
     private void Invite(RoundProtocol.RoundOffered offer)
@@ -435,8 +430,9 @@ public sealed class SupervisorMachine : StateMachine
             Abort(FaultNumber.JobFailed, "This hub has no signing key, and the job asks for secure sums.");
             return;
         }
+        var keys = roster.HashKeys(_state.Cohort);
         var spec = RoundCode.SpecOf(
-            Plan, _id, _state.PlanHash, StateHash, _order!.PreviousSum, _state.Cohort, roster.Hash, Code);
+            Plan, _id, _state.PlanHash, StateHash, _order!.PreviousSum, _state.Cohort, keys, Code);
         var (session, journal) = (spec.SessionId(), _state.Session);
         if (journal.Any(known => known.Session != session))
         {

@@ -67,21 +67,6 @@ public sealed record FederationState
         number is FaultNumber.JournalFailed or FaultNumber.JobAborted or FaultNumber.MembersChanged;
 
     /// <summary>
-    /// Whether an attempt failed because a hospital has another kit. This excuses each hospital once in a round.
-    /// Otherwise a false claim could repeat the round until the other hospitals have spent their privacy budgets.
-    /// </summary>
-    public bool IsChangeOfKits(SupervisionProtocol.RoundFailed failed, Func<HospitalId, bool> hasOtherKit)
-    {
-        var excused = Failures
-            .Where(failure => failure.Id.Round == failed.Id.Round && failure.Number == FaultNumber.MembersChanged)
-            .SelectMany(failure => WithOtherMembers(failure.Dropped));
-        return WithOtherMembers(failed.Dropped).Except(excused).Any(hasOtherKit);
-
-        static IEnumerable<HospitalId> WithOtherMembers(ImmutableArray<Dropout> dropped) =>
-            dropped.Where(drop => drop.Reason == DropReason.OtherMembers).Select(drop => drop.Hospital);
-    }
-
-    /// <summary>
     /// Commits a round whose model is durable. If the round is already committed, this agrees and writes nothing.
     /// </summary>
     /// <param name="ledgers">Heads of privacy ledgers that hospitals showed in the round. Their signatures were

@@ -56,7 +56,7 @@ public static class RoundProtocol
         /// own ledger must contain them. Before <see cref="To"/>, the heads of all hospitals.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
 
-        /// <summary>For a secure sum: the hash of the list of members when the round was opened. Null for a plain
+        /// <summary>For a secure sum: the hash of the keys of the hub and the cohort. Null for a plain
         /// sum.</summary>
         public Digest? Roster { get; init; }
 
@@ -224,7 +224,7 @@ public enum DropReason
     /// <summary>The hospital already took part in a later round of the job. The hub's journal is too old.</summary>
     Ahead = 11,
 
-    /// <summary>The hospital's list of members differs from the hub's list. One of the two has an older kit.</summary>
+    /// <summary>Hospital and hub know other keys for this round. One of them has an older members file.</summary>
     OtherMembers = 12,
 
     /// <summary>The hospital keeps the rest of its privacy budget for another job that is about to begin.</summary>

@@ -62,7 +62,7 @@ public sealed class AggregationSession
     {
         if (spec.Fault() is { } fault)
             throw new ArgumentException(fault.Sentence, nameof(spec));
-        if (spec.Roster != roster.Hash || !HospitalSet.IsSubset(spec.Cohort, roster.Hospitals)
+        if (spec.Roster != roster.HashKeys(spec.Cohort) || !HospitalSet.IsSubset(spec.Cohort, roster.Hospitals)
             || !key.Public.Equals(roster.Coordinator))
             throw new ArgumentException("The spec or the key belongs to another roster.", nameof(spec));
         (Spec, Session, _roster, _key) = (spec, spec.SessionId(), roster, key);

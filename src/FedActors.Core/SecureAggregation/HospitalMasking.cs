@@ -325,7 +325,7 @@ public sealed class HospitalMasking : IDisposable
     {
         if (spec.Fault() is { } fault)
             return fault;
-        if (spec.Roster != _roster.Hash || !HospitalSet.IsSubset(spec.Cohort, _roster.Hospitals))
+        if (spec.Roster != _roster.HashKeys(spec.Cohort) || !HospitalSet.IsSubset(spec.Cohort, _roster.Hospitals))
             return Refusal.By(AbortCode.ViewMismatch, "the round is about another roster");
         if (!HospitalSet.Holds(spec.Cohort, _self))
             return Refusal.By(AbortCode.NotInvited, $"{_self} is not in the cohort");

@@ -3,7 +3,7 @@ using Akka.Hosting;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Logs;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
@@ -76,6 +76,8 @@ public sealed class Node : IAsyncDisposable
         await using var request = stop.Register(lifetime.StopApplication);
         try
         {
+            var log = node.Services.GetRequiredService<ILogger<Node>>();
+            await AdmissionWait.WaitAsync(plan, clock, log, lifetime.ApplicationStopping);
             await node.StartHostAsync();
             await node._host.WaitForShutdownAsync(CancellationToken.None);
         }
@@ -125,14 +127,14 @@ public sealed class Node : IAsyncDisposable
 
     private void AddServices(IServiceCollection services)
     {
-        services.AddSingleton(provider => NodeIdentity.Open(_plan, provider.GetRequiredService<TimeProvider>()));
-        services.AddSingleton<DataFolder>().AddSingleton<NodeHealth>();
-        services.AddHealthChecks().AddCheck<DiskCheck>("disk").AddCheck<KitCheck>("kit");
+        services.AddSingleton(provider => MemberIdentity.Open(_plan, provider.GetRequiredService<TimeProvider>()));
+        services.AddSingleton<DataFolder>().AddSingleton<NodeHealth>().AddSingleton<IPeopleRoutes, PeopleRoutes>();
+        services.AddHealthChecks().AddCheck<DiskCheck>("disk").AddCheck<MembershipCheck>("membership");
         if (_plan.Role == NodeRole.Hub)
             AddRole<HubRole, HubCheck>(services);
         else
             AddRole<HospitalRole, HospitalCheck>(services);
-        services.AddHostedService<CertificateReminder>();
+        services.AddHostedService<ExpiryReminder>().AddHostedService<MembershipChores>();
     }
 
     private void AddRole<TRole, TCheck>(IServiceCollection services)

@@ -1,10 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Text.Encodings.Web;
-using System.Text.Json.Serialization;
 using FedActors.Actors;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
 using FedActors.Monitoring;
 using FedActors.Roles;
@@ -29,17 +27,15 @@ namespace FedActors.Management;
 /// </summary>
 internal sealed class ManagementEndpoint
 {
-    private const long LongestBody = 4 << 20;
-
     // Prometheus waits only 10 s. A slower health check counts at the next scrape.
     private static readonly TimeSpan LongestCheck = TimeSpan.FromSeconds(5);
 
     private readonly NodeRole _role;
 
-    public ManagementEndpoint(NodePlan plan, ManagementPlan management, NodeIdentity identity)
+    public ManagementEndpoint(NodePlan plan, ManagementPlan management, MemberIdentity identity)
     {
         _role = plan.Role;
-        var port = management.Port ?? plan.Hub!.ManagementPortBeside(plan.Hub.Address ?? identity.Kit.HubAddress);
+        var port = management.Port ?? plan.Hub!.ManagementPortBeside(plan.Hub.Address ?? identity.HubAddress);
         Address = new IPEndPoint(management.Listen, port);
     }
 
@@ -61,7 +57,7 @@ internal sealed class ManagementEndpoint
     {
         var endpoint = kestrel.ApplicationServices.GetRequiredService<ManagementEndpoint>();
         kestrel.AddServerHeader = false;
-        kestrel.Limits.MaxRequestBodySize = LongestBody;
+        kestrel.Limits.MaxRequestBodySize = OperatorRoutes.LongestBody;
         kestrel.Listen(endpoint.Address, options => options.Protocols = HttpProtocols.Http1);
     }
 
@@ -69,15 +65,7 @@ internal sealed class ManagementEndpoint
     {
         services.AddSingleton(management).AddSingleton<ManagementEndpoint>();
         services.AddSingleton(_ => CollectMetrics()).AddHostedService<NodeGauges>();
-        services.AddRoutingCore();
-        services.ConfigureHttpJsonOptions(json =>
-        {
-            json.SerializerOptions.Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping;
-            json.SerializerOptions.UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow;
-            json.SerializerOptions.AllowDuplicateProperties = false;
-            json.SerializerOptions.RespectNullableAnnotations = true;
-            json.SerializerOptions.RespectRequiredConstructorParameters = true;
-        });
+        OperatorRoutes.AddServices(services);
     }
 
     // Without .NET's own meter: at a hospital, processor time and memory depend on the number of patients.

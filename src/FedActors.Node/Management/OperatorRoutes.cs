@@ -1,5 +1,7 @@
 using System.Net.ServerSentEvents;
 using System.Runtime.InteropServices;
+using System.Text.Encodings.Web;
+using System.Text.Json.Serialization;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -8,6 +10,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace FedActors.Management;
 
@@ -19,8 +22,24 @@ namespace FedActors.Management;
 /// </summary>
 internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub hub) : IOperatorRoutes
 {
+    /// <summary>The size limit of a command's body, in bytes.</summary>
+    public const long LongestBody = 4 << 20;
+
     private const long LongestWeights = 1L << 30;
     private const int PieceBytes = 1 << 18;
+
+    public static void AddServices(IServiceCollection services)
+    {
+        services.AddRoutingCore();
+        services.ConfigureHttpJsonOptions(json =>
+        {
+            json.SerializerOptions.Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping;
+            json.SerializerOptions.UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow;
+            json.SerializerOptions.AllowDuplicateProperties = false;
+            json.SerializerOptions.RespectNullableAnnotations = true;
+            json.SerializerOptions.RespectRequiredConstructorParameters = true;
+        });
+    }
 
     public void AddAll()
     {
@@ -40,12 +59,16 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
                 AnswerAsync(command, request, context)).WithMetadata(command);
     }
 
+    // A request without a person has come through the loopback port.
+    private OperatorHub ForCaller(HttpContext context) =>
+        context.Features.Get<Person>() is { } person ? hub with { Caller = new Caller(person.Name, person.Role) } : hub;
+
     private async Task<IResult> AnswerAsync(OperatorCommand command, OperatorRequest? request, HttpContext context)
     {
         if (request is null)
             return TypedResults.BadRequest();
         var cancel = context.RequestAborted;
-        var replies = command.RunAsync(hub, request, cancel).GetAsyncEnumerator(cancel);
+        var replies = command.RunAsync(ForCaller(context), request, cancel).GetAsyncEnumerator(cancel);
         context.Response.RegisterForDisposeAsync(replies);
         // Every command has a first reply. Until then, a refusal can still set the status.
         await replies.MoveNextAsync();
@@ -76,7 +99,10 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
 
     private async Task SendModelAsync(string job, HttpResponse response, CancellationToken cancel)
     {
-        var model = await OperatorPalette.ExportModelAsync(hub, job, cancel);
+        var asked = ForCaller(response.HttpContext);
+        var action = new HubAction("model download", $"job={job}", OperatorPalette.JobRoles, IsJournaled: true);
+        var model = await CommandGuard.RunAsync(
+            asked, action, () => OperatorPalette.ExportModelAsync(asked, job, cancel));
         var header = model.WriteHeader();
         var numbers = model.Weights.ParameterBytes();
         response.ContentType = "application/octet-stream";
@@ -88,7 +114,14 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
     }
 
     // The weights that a job will start from. The job names them by their SHA-256.
-    private async Task<NoContent> KeepStartAsync(string hash, HttpRequest request, CancellationToken cancel)
+    private Task<NoContent> KeepStartAsync(string hash, HttpRequest request, CancellationToken cancel)
+    {
+        var action = new HubAction("weights upload", $"sha256={hash}", OperatorPalette.JobRoles, IsJournaled: true);
+        return CommandGuard.RunAsync(
+            ForCaller(request.HttpContext), action, () => ReadStartAsync(hash, request, cancel));
+    }
+
+    private async Task<NoContent> ReadStartAsync(string hash, HttpRequest request, CancellationToken cancel)
     {
         if (request.ContentLength is not { } length || length > LongestWeights)
             throw RequestGuard.NotUnderstood(

@@ -2,6 +2,7 @@ using System.Net;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
@@ -50,8 +51,9 @@ internal sealed class RequestGuard(RequestDelegate next, NodePlan plan, ILogger<
 
     private static void Check(HttpRequest request)
     {
-        // A page may reach this endpoint by its own host name or by a form.
-        if (!IsLoopback(request.Host.Host) || request.Headers.ContainsKey("Origin"))
+        // A page may reach the loopback port by its own host name or by a form.
+        var isPerson = request.HttpContext.Features.Get<Person>() is not null;
+        if (!isPerson && !IsLoopback(request.Host.Host) || request.Headers.ContainsKey("Origin"))
             throw NotUnderstood(
                 "This endpoint answers only programs on this machine.", "Call the endpoint at 127.0.0.1.");
         if (FindCommand(request.HttpContext) is not { } command)

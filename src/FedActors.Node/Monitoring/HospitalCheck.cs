@@ -20,8 +20,6 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
             faults.Add(Unreachable("The node has not reached the hub yet."));
         else if (now - heard > LongestSilence)
             faults.Add(Unreachable($"The last contact with the hub was {RoundReport.Ago(heard, now)}."));
-        if (hospital.KitDifference is { } difference)
-            faults.Add(difference);
         // The fault's own text is about a hub.
         if (await DatabaseProbe.FindFaultAsync(hospital.Database, system, cancel) is { } trouble)
             faults.Add(new Fault(

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Globalization;
 using FedActors.Actors;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Core.Numerics;
 using FedActors.Roles;
 using Microsoft.Extensions.Hosting;
@@ -13,7 +13,7 @@ namespace FedActors.Monitoring;
 /// <param name="hub">Null at a hospital.</param>
 /// <param name="hospital">Null at a hub.</param>
 internal sealed class NodeGauges(
-    NodePlan plan, NodeIdentity identity, NodeHealth health, IMeterFactory meters, HubCheck? hub = null,
+    NodePlan plan, MemberIdentity identity, NodeHealth health, IMeterFactory meters, HubCheck? hub = null,
     HospitalRole? hospital = null) : IHostedService
 {
     private readonly Meter _meter = meters.Create(NodeMetrics.Name);
@@ -22,14 +22,16 @@ internal sealed class NodeGauges(
     {
         _meter.CreateObservableGauge("fedactors.build.info", () => new Measurement<int>(1,
             Label("version", SoftwareVersion.Text), Label("role", Names.Of(plan.Role)),
-            Label("site", identity.Kit.Manifest.Site)), null, "The version of this node.");
+            Label("site", identity.Name)), null, "The version of this node.");
         _meter.CreateObservableGauge("fedactors.ready", () => health.WasReady ? 1 : 0, null,
             "1 if the node can do its work. /readyz gives the reasons if it cannot.");
         _meter.CreateObservableGauge("fedactors.disk.free", () => new DriveInfo(plan.Data).AvailableFreeSpace, "By",
             "Free disk space for the data folder.");
         _meter.CreateObservableGauge("fedactors.certificate.expiry.timestamp",
-            () => new DateTimeOffset(identity.Kit.NewestCertificate.NotAfter).ToUnixTimeSeconds(), "s",
+            () => new DateTimeOffset(identity.Certificate.NotAfter).ToUnixTimeSeconds(), "s",
             "When the certificate of this node expires.");
+        _meter.CreateObservableGauge("fedactors.members.expiry.timestamp",
+            () => identity.Members.List.Expires.ToUnixTimeSeconds(), "s", "When this node's members file expires.");
         if (hub is not null)
             MeasureHub(hub);
         if (hospital is not null)

@@ -1,21 +1,21 @@
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 
 namespace FedActors.Roles;
 
 /// <summary>Keeps other nodes out of this node's data folder.</summary>
-internal sealed class DataFolder(NodePlan plan, NodeIdentity identity) : IDisposable
+internal sealed class DataFolder(NodePlan plan, MemberIdentity identity) : IDisposable
 {
     private FileStream? _lock;
 
-    /// <summary>Creates and locks the folder, and records the node's kit in it.</summary>
+    /// <summary>Creates and locks the folder, and records the version of the members file in it.</summary>
     /// <exception cref="FaultException">The folder is in use, or cannot be written.</exception>
     public void Claim()
     {
         _lock = HoldFolder(plan.Data);
-        identity.Kit.RememberIn(plan.Data);
+        identity.RememberIn(plan.Data);
     }
 
     public void Dispose() => _lock?.Dispose();

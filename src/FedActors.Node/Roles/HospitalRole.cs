@@ -1,10 +1,11 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Pattern;
 using FedActors.Actors;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
@@ -24,7 +25,7 @@ internal sealed class HospitalRole : IRole
 {
     private readonly NodePlan _plan;
     private readonly HospitalPlan _hospital;
-    private readonly NodeIdentity _identity;
+    private readonly MemberIdentity _identity;
     private readonly TimeProvider _clock;
     private readonly AnalysisFactory _analyses;
     private readonly HospitalPatients _patients;
@@ -33,11 +34,12 @@ internal sealed class HospitalRole : IRole
     private ILoggingAdapter _log = NoLogger.Instance;
     private PolicyWatch? _policy;
     private IHubClient? _hub;
+    private MembershipClient? _membership;
 
     /// <exception cref="FaultException">The patients, the policy or the storage cannot be used.</exception>
     /// <exception cref="OperationCanceledException">The node was stopped while it read the patients.</exception>
     public HospitalRole(
-        NodePlan plan, NodeIdentity identity, DataFolder folder, TrainerKind trainers, TimeProvider clock,
+        NodePlan plan, MemberIdentity identity, DataFolder folder, TrainerKind trainers, TimeProvider clock,
         IHostApplicationLifetime lifetime)
     {
         _plan = plan;
@@ -60,23 +62,18 @@ internal sealed class HospitalRole : IRole
     /// <summary>The hospital's policy as it is now, and its ledger. Null if it has none.</summary>
     public SitePrivacy? Privacy => _policy?.Read();
 
-    /// <summary>How this hospital's kit differs from the hub's; null if they agree.</summary>
-    public Fault? KitDifference { get; private set; }
-
     /// <summary>When the hub was last heard; null if it never was.</summary>
     public DateTimeOffset? HeardAt => File.Exists(HeardMark) ? File.GetLastWriteTimeUtc(HeardMark) : null;
 
     private string HeardMark => Path.Combine(_plan.Data, HubConnection.HeardMark);
 
-    private Kit Kit => _identity.Kit;
-
-    private HospitalId Id => new(Kit.Manifest.Site);
+    private HospitalId Id => new(_identity.Name);
 
     public void Configure(AkkaConfigurationBuilder akka)
     {
         akka.AddHocon(Database.PersistenceConfig(), HoconAddMode.Prepend);
         if (_hospital.Cluster is { } cluster)
-            HubCluster.Join(akka, cluster, Kit, _identity.TlsKey, hospitalsAt: null, _clock);
+            HubCluster.Join(akka, cluster, _identity, hospitalsAt: null, _clock);
     }
 
     public Task StartAsync(ActorSystem system)
@@ -97,13 +94,14 @@ internal sealed class HospitalRole : IRole
         var models = new ModelCaches();
         var agent = StartAgent(system, models);
         var connection = Connect(system, agent, models);
-        system.ActorOf(KitWatch.Props(Kit, connection), "kit");
+        system.ActorOf(MembersWatch.Props(_identity, connection), "members");
         return Task.CompletedTask;
     }
 
     public async ValueTask DisposeAsync()
     {
         _hub?.Dispose();
+        _membership?.Dispose();
         await _patients.Loaded.Data.DisposeAsync();
         Privacy?.Ledger?.Dispose();
     }
@@ -112,9 +110,9 @@ internal sealed class HospitalRole : IRole
     {
         var masking = new MaskingPolicy(WithoutNoise: _firstPolicy?.WithoutNoise ?? _hospital.WithoutNoise);
         var security = new SiteSecurity(
-            _identity.SiteKey, Kit.Roster, masking, SecureRandomSource.Instance, OpenSpool("spool"),
+            _identity.SiteKey, _identity.Roster, masking, SecureRandomSource.Instance, OpenSpool("spool"),
             _hospital.SecureSumsOnly)
-        { Newest = () => Kit.Roster };
+        { Newest = () => _identity.Roster };
         var site = new HospitalSite(Id, _patients.Loaded.Data, security, OpenSpool("own"))
         {
             Privacy = Privacy,
@@ -136,18 +134,28 @@ internal sealed class HospitalRole : IRole
 
     private IActorRef Connect(ActorSystem system, IActorRef agent, ModelCaches models)
     {
-        var addresses = _hospital.Hubs.IsEmpty ? [Kit.HubAddress] : _hospital.Hubs;
-        _hub = new HubClient(Kit, _identity.TlsKey, addresses, _hospital.Proxy, _clock);
+        var addresses = _hospital.ChooseHubs(_identity.Members.List.Hubs);
+        _hub = new HubClient(_identity, addresses, _hospital.Proxy, _clock);
+        _membership = new MembershipClient(_identity, _hospital.Proxy, _clock);
         if (_hospital.Cluster is { Nodes: var nodes })
             _hub = new ClusterHubClient([.. nodes.Select(node => HubCluster.GatewayOf(node, system))], _hub);
         var settings = new HubConnection.Settings(
-            Id, _identity.SiteKey, () => Kit.Roster, _hub, SecureRandomSource.Instance, _clock)
+            Id, _identity.SiteKey, () => _identity.Roster, _hub, SecureRandomSource.Instance, _clock)
         {
             Mark = HeardMark,
-            KitsCompared = difference => KitDifference = difference,
+            FetchMembers = stop => FetchMembersAsync(addresses, stop),
+            CheckExpiry = () => _identity.Members.CheckExpiry(_clock.GetUtcNow()),
         };
         var downloads = Path.Combine(_plan.Data, "models");
         return system.ActorOf(HubConnection.Props(settings, agent, models, downloads), "connection");
+    }
+
+    // Only one node of the hub may have the new file so far.
+    private async Task FetchMembersAsync(ImmutableArray<HostPort> nodes, CancellationToken stop)
+    {
+        var known = _identity.Roster.Version;
+        for (var first = 0; first < nodes.Length && _identity.Roster.Version == known; first++)
+            await _membership!.RefreshAsync(_identity, nodes[first..], stop);
     }
 
     private FileSpool OpenSpool(string name) => new(Path.Combine(_plan.Data, name), isFlushed: true);

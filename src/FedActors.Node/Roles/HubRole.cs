@@ -7,7 +7,7 @@ using Akka.Persistence;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
@@ -23,17 +23,19 @@ internal sealed class HubRole : IRole
 {
     private readonly NodePlan _plan;
     private readonly HubPlan _hub;
-    private readonly NodeIdentity _identity;
+    private readonly MemberIdentity _identity;
     private readonly TrainerKind _trainers;
     private readonly TimeProvider _clock;
     private readonly Scheduling.Submit? _job;
+    private readonly IPeopleRoutes _people;
     private HospitalPort? _port;
 
     /// <exception cref="FaultException">The job, the ports or the storage cannot be used.</exception>
     public HubRole(
-        NodePlan plan, NodeIdentity identity, DataFolder folder, TrainerKind trainers, TimeProvider clock,
-        ILogger<HubRole> log)
+        NodePlan plan, MemberIdentity identity, DataFolder folder, TrainerKind trainers, TimeProvider clock,
+        IPeopleRoutes people, ILogger<HubRole> log)
     {
+        _people = people;
         _plan = plan;
         _hub = plan.Hub!;
         _identity = identity;
@@ -41,16 +43,16 @@ internal sealed class HubRole : IRole
         _clock = clock;
         if (_hub.Job is { } file)
             _job = ReadJob(file, trainers);
-        var strangers = FindStrangers(plan, _hub, _job, Kit.Roster).ToList();
+        var strangers = FindStrangers(plan, _hub, _job, _identity.Roster).ToList();
         // A revoked hospital must not prevent the hub's start. If no hospital was revoked, the file is wrong.
-        if (strangers.Count > 0 && Kit.Manifest.Revoked.IsEmpty)
+        if (strangers.Count > 0 && _identity.Members.List.Revoked.IsEmpty)
             throw new FaultException(strangers);
         foreach (var fault in strangers)
             log.LogWarning("{Fault}", fault);
         folder.Claim();
         if (_hub.Cluster is { } cluster && !cluster.Roles.Contains(ClusterRole.Coordinating))
             return;
-        Address = _hub.Address ?? Kit.HubAddress;
+        Address = _hub.Address ?? _identity.HubAddress;
         if (_hub.PortTakenTwice(Address, plan.File) is { } taken)
             throw new FaultException(taken);
         Database = StateDatabase.Open(plan.Storage, plan.Data);
@@ -64,8 +66,6 @@ internal sealed class HubRole : IRole
     /// <summary>The hub's interface for operators. It exists after the start.</summary>
     public OperatorHub Operators { get; private set; } = null!;
 
-    private Kit Kit => _identity.Kit;
-
     public void Configure(AkkaConfigurationBuilder akka)
     {
         // For a node that was built with Petabridge.Cmd. By default, it would listen on every address of the machine.
@@ -73,12 +73,12 @@ internal sealed class HubRole : IRole
         if (Database is not null)
             akka.AddHocon(Database.PersistenceConfig(), HoconAddMode.Prepend);
         if (_hub.Cluster is { } cluster)
-            HubCluster.Join(akka, cluster, Kit, _identity.TlsKey, Address, _clock);
+            HubCluster.Join(akka, cluster, _identity, Address, _clock);
     }
 
     public async Task StartAsync(ActorSystem system)
     {
-        var identity = new HubIdentity(_identity.SiteKey, () => Kit.Roster);
+        var identity = new HubIdentity(_identity.SiteKey, () => _identity.Roster);
         if (_hub.Cluster is { } cluster)
         {
             system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
@@ -87,18 +87,30 @@ internal sealed class HubRole : IRole
         }
         IActorRef gateway = ActorRefs.Nobody;
         IActorRef leader = ActorRefs.Nobody;
+        var files = new HospitalFiles();
         if (Address is not null)
         {
             // The journal takes a second to start. Start it now, in parallel with the rest.
             Persistence.Instance.Apply(system).JournalFor("");
-            gateway = await OpenGatewayAsync(system, identity, Address);
+            gateway = system.ActorOf(
+                HospitalGateway.Props(identity, _clock, files, () => FindLeaderAddress(system)), HubCluster.GatewayName);
             leader = StartLeader(system, identity, gateway);
         }
-        system.ActorOf(KitWatch.Props(Kit, gateway), "kit");
+        system.ActorOf(MembersWatch.Props(_identity, gateway), "members");
         Operators = new OperatorHub(leader, () => ListNodes(system), _clock)
         {
             Storage = () => StorageTrouble.Of(system).Now,
+            Identity = _identity,
+            ReadMembersFile = () => _identity.Members.Bytes,
+            Requests = Database is null ? null : new WaitingRequests(_identity, new RequestStore(Database), _clock),
+            Trail = Database is null ? null : new AuditTrail(Database),
         };
+        if (Address is not null)
+        {
+            // A node whose port is taken must never claim the lead.
+            await OpenPortAsync(system, gateway, files, Address);
+            OfferToLead(system, leader);
+        }
 #if PETABRIDGE_CMD
         PetabridgeCmd.FedPaletteHandler.Start(system, Operators);
 #endif
@@ -139,16 +151,13 @@ internal sealed class HubRole : IRole
         return [new HubNode($"{Address}", [ClusterRole.Coordinating, ClusterRole.Aggregating], "up", IsLeader: true)];
     }
 
-    private async Task<IActorRef> OpenGatewayAsync(ActorSystem system, HubIdentity identity, HostPort address)
+    private async Task OpenPortAsync(ActorSystem system, IActorRef gateway, HospitalFiles files, HostPort address)
     {
-        var files = new HospitalFiles();
-        var gateway = system.ActorOf(
-            HospitalGateway.Props(identity, _clock, files, () => FindLeaderAddress(system)), HubCluster.GatewayName);
+        var services = new PortServices(Operators.Requests!, _people.AddServices, app => _people.AddTo(app, Operators));
         try
         {
             _port = await HospitalPort.OpenAsync(
-                _hub.ListenBeside(address), address.Port, Kit, _identity.TlsKey, gateway, files, _clock, system.Log);
-            return gateway;
+                _hub.ListenBeside(address), address.Port, _identity, gateway, files, _clock, system.Log, services);
         }
         catch (Exception e) when (PortFaults.FindCause(e) is { } cause)
         {
@@ -172,15 +181,18 @@ internal sealed class HubRole : IRole
             Folder = _plan.Data,
             Analyses = _trainers.Analyses,
         };
-        var leader = system.ActorOf(HubLeader.Props(settings), "hub");
+        return system.ActorOf(HubLeader.Props(settings), "hub");
+    }
+
+    private void OfferToLead(ActorSystem system, IActorRef leader)
+    {
         if (_hub.Cluster is null)
         {
             leader.Tell(new HubLeader.Lead());
-            return leader;
+            return;
         }
         var turns = ClusterSingletonManagerSettings.Create(system).WithRole(ClusterRole.Coordinating);
         system.ActorOf(ClusterSingletonManager.Props(HubTurn.Props(leader), new HubLeader.Resign(), turns), "turn");
-        return leader;
     }
 
     // Another node that can aggregate, because this node leads the round. If there are several, always the same one.
@@ -190,16 +202,16 @@ internal sealed class HubRole : IRole
         var found = cluster.State.Members
             .Where(member => member.HasRole(ClusterRole.Aggregating)
                 && !member.UniqueAddress.Equals(cluster.SelfUniqueAddress) && IsThere(member))
-            .OrderBy(member => member.Address, Member.AddressOrdering).FirstOrDefault();
+            .OrderBy(member => member.Address, Akka.Cluster.Member.AddressOrdering).FirstOrDefault();
         return found is null
             ? null
             : new AggregatorNode(HubCluster.AggregatorsOf(found.Address, system), () => IsThere(found));
 
-        bool IsThere(Member member) => cluster.State.Members.Any(one => one.Status == MemberStatus.Up
+        bool IsThere(Akka.Cluster.Member member) => cluster.State.Members.Any(one => one.Status == MemberStatus.Up
             && one.UniqueAddress.Equals(member.UniqueAddress)) && !cluster.State.Unreachable.Contains(member);
     }
 
-    // Finds hospitals that the hub's node file or job file names, but that are not in the kit.
+    // Finds hospitals that the hub's node file or job file names, but that are not in the members file.
     private static IEnumerable<Fault> FindStrangers(
         NodePlan plan, HubPlan hub, Scheduling.Submit? job, Roster roster)
     {

@@ -118,12 +118,13 @@ public static class SecureAggregationBench
             var ring = new RingSpec(WordBits, parameters + 2, parameters + 1, 10, 1, 1000, 0);
             var minute = TimeSpan.FromMinutes(1);
             _spec = new RoundSpec(
-                Digest.Of("bench"u8), 1, 1, _roster.Hash, _view.Model, _view.Task, Digest.Of([]), _roster.Hospitals,
+                Digest.Of("bench"u8), 1, 1, _roster.HashKeys(_roster.Hospitals), _view.Model, _view.Task,
+                Digest.Of([]), _roster.Hospitals,
                 ring, thresholds, GraphSpec.For(thresholds), NoiseSpec.None,
                 new PhaseDeadlines(minute, minute, minute, minute));
             // The roster's keys are used once here, because their first use costs more than later ones.
             foreach (var (id, key) in keys)
-                if (!_roster.KeyOf(id)!.Verifies(_roster.Hash, key.Sign(_roster.Hash)))
+                if (!_roster.KeyOf(id)!.Verifies(_spec.Roster, key.Sign(_spec.Roster)))
                     throw new InvalidOperationException($"The key of {id} does not verify its own signature.");
             _hub = new AggregationSession(_spec, _roster, _coordinator);
             _expected = new byte[ring.Bytes];

@@ -1,5 +1,8 @@
 using System.Collections.Concurrent;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Data.Programs;
 
 namespace FedActors.Simulation.Rehearsals;
@@ -13,20 +16,27 @@ public sealed class LocalFederation
     /// <summary>The name of the hub's site.</summary>
     public const string Hub = "hub";
 
-    private static readonly TimeSpan CertificateLifetime = TimeSpan.FromDays(90);
+    /// <summary>The name of the researcher in a rehearsal.</summary>
+    public const string Researcher = "researcher-1";
 
+    private static readonly TimeSpan Lifetime = TimeSpan.FromDays(CertificateAuthority.FileDays);
+
+    private readonly string _office;
     private readonly string _sites;
+    private readonly TimeProvider _clock;
     private readonly ConcurrentDictionary<string, NodeProcess> _nodes = [];
 
     /// <summary>Creates the office. The federation has no members yet.</summary>
     /// <param name="name">The federation's name.</param>
     /// <param name="office">The office's folder.</param>
-    /// <param name="sites">Receives one folder for each site.</param>
+    /// <param name="sites">Receives one folder for each member.</param>
     /// <param name="port">The hub's port for hospitals, on loopback.</param>
     public LocalFederation(string name, string office, string sites, int port, TimeProvider clock)
     {
         _sites = Path.GetFullPath(sites);
-        Office = CertificateAuthority.Init(office, name, Hub, "127.0.0.1", port, clock);
+        _office = office;
+        _clock = clock;
+        Office = CertificateAuthority.Init(office, name, [new HostPort("127.0.0.1", port)], passphrase: null, clock);
     }
 
     /// <summary>Is raised for each line that a node logs, on another thread.</summary>
@@ -40,18 +50,39 @@ public sealed class LocalFederation
     /// <summary>The full path of a site's folder, or of a file in it.</summary>
     public string PathOf(string site, string file = "") => Path.Combine(_sites, site, file);
 
-    /// <summary>Gives each site a key, a certificate and a kit, as <c>fedactors provision</c> does.</summary>
-    public void Enrol(params IReadOnlyList<string> sites)
+    /// <summary>The identity folder of a site or a person.</summary>
+    public string IdentityOf(string member) => PathOf(member, IdentityFolder.UsualName);
+
+    /// <summary>Enrols hospitals, and the hub if it is among the names.</summary>
+    public void Enrol(params IReadOnlyList<string> sites) =>
+        Admit([.. sites.Select(site => Join(site, site == Hub ? Role.Hub : Role.Hospital))]);
+
+    /// <summary>Enrols a member after the hub, and returns its identity folder.</summary>
+    public string Enrol(Role role, string name)
     {
-        foreach (var site in sites)
-            Office.Sign(CertificateAuthority.Request(PathOf(site), site), isRotation: false, CertificateLifetime);
-        // A kit lists all members, so all requests are signed first.
-        foreach (var site in sites)
-            Office.Package(site, PathOf(site, "kit"));
+        Admit([Join(name, role)]);
+        return IdentityOf(name);
+    }
+
+    /// <summary>Issues the next members file, and imports it at these members, as <c>members import</c> does.</summary>
+    public void Publish(params IEnumerable<string> members)
+    {
+        var file = Office.Issue(Lifetime);
+        foreach (var member in members)
+            new IdentityFolder(IdentityOf(member)).Import(file, MembersFile.UsualName);
+    }
+
+    /// <summary>Invites a member and makes its request, as <c>office invite</c> and <c>join</c> do.</summary>
+    public JoinRequest Join(string name, Role role)
+    {
+        var invitation = Office.Invite(name, role, _office, TimeSpan.FromDays(CertificateAuthority.InvitationDays));
+        var request = new IdentityFolder(IdentityOf(name)).Join(InvitationFile.Read(invitation), _clock.GetUtcNow());
+        File.Delete(invitation);
+        return request;
     }
 
     /// <summary>Writes a site's <c>node.conf</c>, and returns its path.</summary>
-    /// <param name="settings">HOCON within <c>node</c>, without role and identity.</param>
+    /// <param name="settings">HOCON within <c>node</c>, without the role.</param>
     public string WriteNodeFile(string site, string settings)
     {
         var file = PathOf(site, "node.conf");
@@ -59,7 +90,6 @@ public sealed class LocalFederation
         File.WriteAllText(file, $$"""
             node {
               role = {{role}}
-              identity { kit = "kit", key = "{{site}}.key" }
               {{settings.TrimEnd().ReplaceLineEndings("\n  ")}}
             }
 
@@ -80,6 +110,16 @@ public sealed class LocalFederation
     /// <summary>Ends all nodes and their training programs.</summary>
     /// <param name="patience">How long a node may take to stop by itself.</param>
     public Task StopAsync(TimeSpan patience) => Task.WhenAll(_nodes.Values.Select(node => StopAsync(node, patience)));
+
+    // Running nodes fetch the file from the hub. All others get it by hand, so that they start with the same version.
+    private void Admit(IReadOnlyList<JoinRequest> requests)
+    {
+        var refusals = Office.Admit(requests, Lifetime).Select(verdict => verdict.Refusal).OfType<Fault>().ToList();
+        if (refusals.Count > 0)
+            throw new FaultException(refusals);
+        var members = Office.State.List.Members.Select(member => member.Name);
+        Publish(members.Where(name => name == Hub || !_nodes.ContainsKey(name)));
+    }
 
     private async Task StopAsync(NodeProcess node, TimeSpan patience)
     {

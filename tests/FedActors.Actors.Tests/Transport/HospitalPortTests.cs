@@ -6,7 +6,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Aggregation;

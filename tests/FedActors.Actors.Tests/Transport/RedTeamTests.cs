@@ -7,7 +7,7 @@ using Akka.Actor;
 using Akka.Dispatch.SysMsg;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Hub;

@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 

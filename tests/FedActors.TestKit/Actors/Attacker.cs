@@ -6,7 +6,7 @@ using Akka.Configuration;
 using Akka.Remote;
 using Akka.Remote.Transport.DotNetty;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Identity;

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Operations.Palette;
 
@@ -23,6 +24,12 @@ public abstract record OperatorCommand(
     /// commands give one answer.</summary>
     public bool IsStream { get; init; }
 
+    /// <summary>Whether the command hands out results or records. The hub journals it, as it does a change.</summary>
+    public bool IsExport { get; init; }
+
+    /// <summary>Who may run the command. The hub's own machine counts as an operator.</summary>
+    public ImmutableArray<Role> Roles { get; init; } = [Role.Operator];
+
     /// <summary>The command's path at the management endpoint.</summary>
     public string Path => $"/fed/{Group}/{Name}";
 
@@ -34,11 +41,19 @@ public abstract record OperatorCommand(
 
     public abstract void AddTo(IOperatorRoutes routes);
 
+    /// <summary>The same command for these roles only.</summary>
+    public OperatorCommand For(params ImmutableArray<Role> roles) => this with { Roles = roles };
+
+    /// <summary>The same command as an export.</summary>
+    public OperatorCommand AsExport() => this with { IsExport = true };
+
     /// <summary>Makes the command's request from the words that a person has typed.</summary>
     /// <param name="read">Returns an argument's value, or null if an optional argument was left out.</param>
     /// <exception cref="FaultException">A file cannot be read, or a number is malformed.</exception>
     public OperatorRequest Parse(Func<OperatorArgument, string?> read)
     {
+        if (RequestType == typeof(OperatorRequest.PushMembers))
+            return OperatorRequest.PushMembers.Read(read(Arguments[0])!);
         if (Arguments is [{ Kind: ArgumentKind.File } file])
             return OperatorRequest.SubmitJob.Read(read(file)!);
         var values = new JsonObject();
@@ -73,7 +88,8 @@ public sealed record OperatorCommand<TRequest>(
     public override Type RequestType => typeof(TRequest);
 
     public override IAsyncEnumerable<OperatorReply> RunAsync(
-        OperatorHub hub, OperatorRequest request, CancellationToken cancel) => Handle(hub, (TRequest)request, cancel);
+        OperatorHub hub, OperatorRequest request, CancellationToken cancel) =>
+        CommandGuard.RunAsync(hub, this, request, () => Handle(hub, (TRequest)request, cancel), cancel);
 
     public override void AddTo(IOperatorRoutes routes) => routes.Add(this);
 }

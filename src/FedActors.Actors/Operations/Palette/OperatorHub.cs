@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
@@ -26,12 +28,23 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     // The database needs much longer for the weights of a large model than for anything else.
     private static readonly TimeSpan ModelPatience = TimeSpan.FromMinutes(10);
 
-    // Two commands may write these fields at the same time. Either value is correct.
-    private Scheduling.View? _view;
-    private bool _isSilent;
+    // The copies for all callers share this object.
+    private readonly LastContact _last = new();
 
     /// <summary>Who has sent the command.</summary>
     public Caller Caller { get; init; } = Caller.Machine;
+
+    /// <summary>The hub's key and members file. Null at a hub without an office, as in tests of actors.</summary>
+    public MemberIdentity? Identity { get; init; }
+
+    /// <summary>The requests for the office. Null at a node without a database.</summary>
+    public WaitingRequests? Requests { get; init; }
+
+    /// <summary>Who did what. Null at a node without a database.</summary>
+    public AuditTrail? Trail { get; init; }
+
+    /// <summary>Returns the bytes of the hub's current members file.</summary>
+    public Func<byte[]> ReadMembersFile { get; init; } = () => [];
 
     /// <summary>The current fault of the hub's database, or null.</summary>
     public Func<Fault?> Storage { get; init; } = () => null;
@@ -43,16 +56,16 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         {
             return await CurrentViewAsync(cancel);
         }
-        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.HubNotReady && _view is not null)
+        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.HubNotReady && _last.View is not null)
         {
-            return _view;
+            return _last.View;
         }
     }
 
     /// <summary>The hub's jobs and hospitals now. An older state would show a hospital that has gone away.</summary>
     /// <inheritdoc cref="AskAsync{T}(object, CancellationToken)" path="/exception"/>
     public async Task<Scheduling.View> CurrentViewAsync(CancellationToken cancel) =>
-        _view = await AskAsync<Scheduling.View>(new Scheduling.ViewWanted(), cancel);
+        _last.View = await AskAsync<Scheduling.View>(new Scheduling.ViewWanted(), cancel);
 
     /// <summary>The job with this name. Without a name: the job that trains, else the first job that has not ended,
     /// else the last job.</summary>
@@ -121,12 +134,12 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             answer = Scheduler.IsNobody()
                 ? new HubLeader.NotLeading(IsBeginning: false)
                 : await Scheduler.Ask<object>(
-                    question, _isSilent || Storage() is not null ? ShortPatience : patience, cancel);
-            _isSilent = false;
+                    question, _last.IsSilent || Storage() is not null ? ShortPatience : patience, cancel);
+            _last.IsSilent = false;
         }
         catch (AskTimeoutException)
         {
-            _isSilent = true;
+            _last.IsSilent = true;
             throw NotReady();
         }
         return answer switch
@@ -157,6 +170,14 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
                 + $"'ssh -L 7072:127.0.0.1:PORT {leader.Host}'. PORT is the leader's management port.")
         : new Fault(FaultNumber.NodeNotLeading, "The hub has no leader at the moment.", "",
             "Try again in a moment. A majority of the hub's nodes must run. 'cluster show' lists them.");
+
+    // Two commands may write these values at the same time. Either value is correct.
+    private sealed class LastContact
+    {
+        public Scheduling.View? View { get; set; }
+
+        public bool IsSilent { get; set; }
+    }
 }
 
 /// <summary>A node of a hub.</summary>

@@ -16,8 +16,7 @@ public static partial class OperatorPalette
         var (hospitals, now) = ((await hub.CurrentViewAsync(cancel)).Hospitals, hub.Clock.GetUtcNow());
         return ListOf("hospitals", hospitals.Select(Document),
             TextTable.Of(["HOSPITAL", "STATE", "LAST HEARD", "VERSION"], hospitals.Select(one => (string[])
-                [one.Hospital.ToString(), State(one), RoundReport.Ago(one.LastHeard, now), one.Version]))
-                + string.Concat(hospitals.Where(one => one.OtherKit is not null).Select(one => $"\n{one.OtherKit}.")));
+                [one.Hospital.ToString(), State(one), RoundReport.Ago(one.LastHeard, now), one.Version])));
     }
 
     private static async Task<OperatorReply> HospitalAsync(
@@ -35,8 +34,6 @@ public static partial class OperatorPalette
         };
         if (one.Suspended is { } why)
             lines.Add($"Suspended: {why}");
-        if (one.OtherKit is { } difference)
-            lines.Add($"{difference}.");
         if (!view.Jobs.IsEmpty)
         {
             var job = await hub.JobAsync(request.Job, cancel);
@@ -65,7 +62,6 @@ public static partial class OperatorPalette
         ["suspended"] = one.Suspended,
         ["lastHeard"] = one.LastHeard?.ToString("O", CultureInfo.InvariantCulture),
         ["version"] = one.Version,
-        ["otherKit"] = one.OtherKit,
     };
 
     private static string State(Scheduling.HospitalView one) =>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Core.Hub;
+using FedActors.Core.Identity;
 using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
 namespace FedActors.Actors.Operations.Palette;
@@ -22,24 +23,31 @@ public static partial class OperatorPalette
     private static readonly OperatorArgument Reason =
         new("reason", "TEXT", "The reason, which is written to the hub's journal.", ArgumentKind.Option);
 
+    /// <summary>The roles that work with jobs.</summary>
+    public static ImmutableArray<Role> JobRoles { get; } = [Role.Researcher, Role.Operator];
+
+    /// <summary>The roles of all people.</summary>
+    public static ImmutableArray<Role> Everybody { get; } = [Role.Researcher, Role.Operator, Role.Auditor];
+
     public static ImmutableArray<OperatorCommand> All { get; } =
     [
         Change<SubmitJob>("job", "submit",
             "Submits a job to the hub. If the job has failed, submitting the same file again resumes it. Otherwise a "
                 + "second submission changes nothing.",
             "job submit samples/breast-tumour/job.conf",
-            [new("file", "JOB.conf", "The job's HOCON file.", ArgumentKind.File, IsRequired: true)], SubmitAsync),
+            [new("file", "JOB.conf", "The job's HOCON file.", ArgumentKind.File, IsRequired: true)], SubmitAsync)
+            .For(JobRoles),
         Query<ListJobs>("job", "list", "Lists the hub's jobs and the stage of each, in the order of submission.",
-            "job list", [], ListAsync),
+            "job list", [], ListAsync).For(Everybody),
         Query<ShowJob>("job", "show", "Shows a job's stage, plan and committed rounds.",
-            "job show breast-tumour", [NameOfJob], ShowAsync),
+            "job show breast-tumour", [NameOfJob], ShowAsync).For(JobRoles),
         Watch<WatchJob>("job", "watch", "Shows a job's rounds live until the job ends.",
-            "job watch breast-tumour", NameOfJob, request => request.Name),
+            "job watch breast-tumour", NameOfJob, request => request.Name).For(JobRoles),
         Change<AbortJob>("job", "abort", "Ends a job. Committed rounds are kept. The open round is discarded.",
             "job abort breast-tumour --reason \"wrong scaling\"", [NameOfJob, Reason], Asking<AbortJob>(
                 request => new Scheduling.Abort(request.Name, ReasonOrDefault(request.Reason)),
                 job => $"Job '{job}' will end. If a round is open, the hub closes this round first.",
-                job => $"Job '{job}' has already ended or is about to end. Nothing was changed.")),
+                job => $"Job '{job}' has already ended or is about to end. Nothing was changed.")).For(JobRoles),
         Change<PauseJob>("job", "pause",
             "Pauses a job. Committed rounds are kept. The open round is discarded. Other jobs continue.",
             "job pause breast-tumour --reason \"maintenance on Sunday\"", [NameOfJob, Reason], Asking<PauseJob>(
@@ -53,14 +61,15 @@ public static partial class OperatorPalette
         Query<ExportJob>("job", "export",
             "Prints a job's result as JSON, without the model's weights. If the job has not ended, the result "
                 + "describes the newest committed model.",
-            "job export breast-tumour", [NameOfJob], ExportAsync),
+            "job export breast-tumour", [NameOfJob], ExportAsync).AsExport().For(JobRoles),
         Query<ListRounds>("rounds", "list", "Lists a job's committed rounds and its failed attempts.",
-            "rounds list --job breast-tumour", [Job], RoundsAsync),
+            "rounds list --job breast-tumour", [Job], RoundsAsync).For(Everybody),
         Watch<WatchRounds>("rounds", "watch", "Shows a job's rounds live until the job ends.",
-            "rounds watch", Job, request => request.Job),
+            "rounds watch", Job, request => request.Job).For(JobRoles),
         Query<ShowRound>("rounds", "show", "Shows a committed round: its hospitals, loss, traffic, duration and model.",
             "rounds show 12",
-            [new("round", "N", "The number of the round.", ArgumentKind.Number, IsRequired: true), Job], RoundAsync),
+            [new("round", "N", "The number of the round.", ArgumentKind.Number, IsRequired: true), Job], RoundAsync)
+            .For(JobRoles),
         Query<ExplainRound>("rounds", "explain",
             "Explains a round: which hospitals took part, which dropped out, when and why, and what to do.",
             "rounds explain 12",
@@ -69,10 +78,10 @@ public static partial class OperatorPalette
                     "The number of the round. Default: the open round, else the last one.", ArgumentKind.Number),
                 Job,
                 new("last", "", "Show only the last failed attempt.", ArgumentKind.Switch),
-            ], ExplainAsync),
+            ], ExplainAsync).For(JobRoles),
         Query<ListHospitals>("hospitals", "list",
             "Lists the federation's hospitals, their state, and when the hub last heard from each.",
-            "hospitals list", [], HospitalsAsync),
+            "hospitals list", [], HospitalsAsync).For(Everybody),
         Query<ShowHospital>("hospitals", "show", "Shows a hospital's state and its part in a job's rounds.",
             "hospitals show berlin", [NameOfHospital, Job], HospitalAsync),
         Change<SuspendHospital>("hospitals", "suspend", "Suspends a hospital: no round invites it until it is resumed.",
@@ -97,7 +106,20 @@ public static partial class OperatorPalette
                 Job with { Description = "The name of the job. Default: all jobs." },
                 new("link", "HASH", "Check that the journal still has a link that 'audit verify' printed earlier.",
                     ArgumentKind.Option),
-            ], AuditAsync),
+            ], AuditAsync).For(Role.Operator, Role.Auditor),
+        Query<ListTrail>("audit", "list", "Lists who did what at the hub: every change, export and refusal.",
+            "audit list --since 2027-01-31 --identity auditor",
+            [
+                new("since", "DAY", "The first day, in UTC. Default: the beginning.", ArgumentKind.Option),
+                new("person", "NAME", "Only the commands of this person.", ArgumentKind.Option),
+            ], MemberCommands.ListTrailAsync).AsExport().For(Role.Auditor),
+        Query<ListMembers>("members", "list", "Lists the members in the hub's members file, and the fingerprint.",
+            "members list", [], MemberCommands.ListAsync).For(Everybody),
+        Query<PullRequests>("members", "pull", "Gets the requests to join or renew that wait for the office.",
+            "members pull", [], MemberCommands.PullAsync).AsExport(),
+        Change<PushMembers>("members", "push", "Gives the hub a new members file from the office.",
+            "members push members.json",
+            [new("file", "FILE", "The members file.", ArgumentKind.File, IsRequired: true)], MemberCommands.PushAsync),
     ];
 
     /// <summary>The command that a request belongs to.</summary>

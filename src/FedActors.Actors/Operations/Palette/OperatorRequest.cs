@@ -1,5 +1,7 @@
+using System.Text;
 using System.Text.Json.Serialization;
 using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
 
 namespace FedActors.Actors.Operations.Palette;
@@ -54,6 +56,20 @@ public abstract record OperatorRequest
     public sealed record SuspendHospital(string Name, string? Reason = null) : OperatorRequest;
 
     public sealed record ResumeHospital(string Name) : OperatorRequest;
+
+    public sealed record ListMembers : OperatorRequest;
+
+    public sealed record PullRequests : OperatorRequest;
+
+    /// <param name="File">The text of the members file.</param>
+    public sealed record PushMembers(string File) : OperatorRequest
+    {
+        /// <summary>Reads a members file on the machine where its path was typed.</summary>
+        /// <exception cref="FaultException">The file cannot be read.</exception>
+        public static PushMembers Read(string path) => new(Encoding.UTF8.GetString(MembersFile.ReadBytes(path)));
+    }
+
+    public sealed record ListTrail(string? Since = null, string? Person = null) : OperatorRequest;
 
     public sealed record ShowCluster : OperatorRequest;
 

@@ -1,13 +1,13 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Provisioning;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Transport;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Monitoring;
 
-/// <summary>Warns once a day before the node's certificate expires. After that, no connection can be made.</summary>
-internal sealed class CertificateReminder(NodeIdentity identity, ActorSystem system, TimeProvider clock)
+/// <summary>Warns once a day before the node's certificate or its members file expires.</summary>
+internal sealed class ExpiryReminder(MemberIdentity identity, ActorSystem system, TimeProvider clock)
     : BackgroundService
 {
     private readonly PeriodicTimer _days = new(TimeSpan.FromDays(1), clock);
@@ -22,7 +22,8 @@ internal sealed class CertificateReminder(NodeIdentity identity, ActorSystem sys
     {
         do
         {
-            if (identity.Kit.NoticeOf(clock.GetUtcNow(), isInCluster: HubCluster.Of(system) is not null) is { } notice)
+            var isInCluster = HubCluster.Of(system) is not null;
+            foreach (var notice in identity.ListNotices(clock.GetUtcNow(), isInCluster))
                 system.Log.Warning("{Notice}", notice);
         }
         while (await _days.WaitForNextTickAsync(stoppingToken));

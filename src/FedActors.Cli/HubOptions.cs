@@ -1,0 +1,46 @@
+using System.CommandLine;
+using static FedActors.Cli.CommandOptions;
+
+namespace FedActors.Cli;
+
+/// <summary>The options <c>--identity</c> and <c>--node</c> of a command that talks to the hub.</summary>
+internal sealed class HubOptions
+{
+    /// <summary>The environment variable that names a person's identity folder.</summary>
+    public const string IdentityVariable = "FEDACTORS_IDENTITY";
+
+    /// <summary>The environment variable that names the loopback port.</summary>
+    public const string NodeVariable = "FEDACTORS_NODE";
+
+    private const string UsualNode = "127.0.0.1:7072";
+
+    private readonly Option<string?> _identity = Optional<string?>("--identity", "DIR",
+        $"Your identity folder from 'fedactors join'. Default: the environment variable {IdentityVariable}.");
+
+    private readonly Option<string?> _node = Optional<string?>("--node", "HOST:PORT",
+        "On the hub's machine, without an identity: the hub's management endpoint. Default: the environment variable "
+            + $"{NodeVariable}, or {UsualNode}.");
+
+    /// <summary>Adds both options to a command.</summary>
+    public HubOptions(Command command)
+    {
+        command.Add(_identity);
+        command.Add(_node);
+    }
+
+    /// <summary>Whether the command line has one of the options.</summary>
+    public bool AreGiven(ParseResult parsed) => (parsed.GetValue(_identity) ?? parsed.GetValue(_node)) is not null;
+
+    /// <summary>An option wins over a variable, and an identity wins over the loopback port.</summary>
+    /// <inheritdoc cref="HubEndpoint.ConnectAsync" path="/exception"/>
+    public async Task<HubEndpoint> ConnectAsync(ParseResult parsed, Terminal terminal, CancellationToken cancel)
+    {
+        if (parsed.GetValue(_identity) is { } folder)
+            return await HubEndpoint.ConnectAsync(folder, terminal, cancel);
+        if (parsed.GetValue(_node) is { } node)
+            return HubEndpoint.AtLoopback(node);
+        if (terminal.Variable(IdentityVariable) is { Length: > 0 } usual)
+            return await HubEndpoint.ConnectAsync(usual, terminal, cancel);
+        return HubEndpoint.AtLoopback(terminal.Variable(NodeVariable) is { Length: > 0 } named ? named : UsualNode);
+    }
+}

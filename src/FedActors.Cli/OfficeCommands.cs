@@ -1,0 +1,230 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using static FedActors.Cli.CommandOptions;
+
+namespace FedActors.Cli;
+
+/// <summary><c>fedactors office</c>: decides who belongs to a federation. No command uses the network.</summary>
+internal static class OfficeCommands
+{
+    private const string HubName = "hub";
+
+    public static Command Create(Terminal terminal, Option<bool> json) =>
+        new("office", "At the federation's office, offline: invites, admits and revokes members.")
+        {
+            Init(terminal, json), Invite(terminal, json), Admit(terminal, json), Revoke(terminal, json),
+        };
+
+    private static CommandWithExample Init(Terminal terminal, Option<bool> json)
+    {
+        var office = OfficeFolder();
+        var federation = Required("--federation", "NAME", "The federation's name.");
+        var hubs = Optional<string[]>("--hub", "HOST:PORT",
+            "The hub's address. Repeat the option for each node of the hub. Many firewalls allow only port 443.");
+        hubs.Required = true;
+        var passphrase = Switch("--passphrase",
+            $"Asks for a passphrase that encrypts the office's key. Scripts set {Passphrase.Variable} or "
+                + $"{Passphrase.FileVariable} instead.");
+        var output = InvitationFolder();
+        var command = new CommandWithExample("init", "Creates a federation, and invites its hub.",
+            "fedactors office init --federation stroke --hub hub.example.org:443 --passphrase")
+        { office, federation, hubs, passphrase, output };
+        command.SetAction(parsed =>
+        {
+            var folder = parsed.GetValue(office)!;
+            var addresses = ParseHubs(parsed.GetValue(hubs)!);
+            var secret = Passphrase.Choose(terminal, parsed.GetValue(passphrase));
+            var authority = CertificateAuthority.Init(
+                folder, parsed.GetValue(federation)!, addresses, secret, terminal.Clock);
+            var invitation = authority.Invite(
+                HubName, Role.Hub, parsed.GetValue(output)!, TimeSpan.FromDays(CertificateAuthority.InvitationDays));
+            var document = new
+            {
+                Office = folder,
+                Federation = parsed.GetValue(federation),
+                Fingerprint = $"{authority.Fingerprint}",
+                Invitation = invitation,
+            };
+            terminal.Answer(parsed.GetValue(json), document, $"""
+                The federation is created in {folder}. Keep this folder off the network, and away from the hub.
+                Fingerprint: {authority.Fingerprint}
+                Next, carry {invitation} to the hub's machine, and run there: fedactors join {HubName}.invite
+                """);
+        });
+        return command;
+    }
+
+    private static CommandWithExample Invite(Terminal terminal, Option<bool> json)
+    {
+        var names = new Argument<string[]>("NAME") { Description = "Whom to invite.", Arity = ArgumentArity.OneOrMore };
+        var role = Required("--role", "ROLE", "hub, hospital, researcher, operator or auditor.");
+        role.AcceptOnlyFromAmong([.. Enum.GetValues<Role>().Select(Names.Of)]);
+        var office = OfficeFolder();
+        var output = InvitationFolder();
+        var days = Count("--days", "N", "Days until the invitation expires.", CertificateAuthority.InvitationDays, 1, 90);
+        var command = new CommandWithExample("invite",
+            "Writes NAME.invite for each name. It cancels an earlier invitation. A member that has lost its key is "
+                + "invited again.",
+            "fedactors office invite berlin milan paris --role hospital")
+        { names, role, office, output, days };
+        command.SetAction(parsed =>
+        {
+            var authority = Open(parsed.GetValue(office)!, terminal);
+            var chosen = Enum.Parse<Role>(parsed.GetValue(role)!, ignoreCase: true);
+            var lifetime = TimeSpan.FromDays(parsed.GetValue(days));
+            var folder = parsed.GetValue(output)!;
+            var files = new List<string>();
+            foreach (var name in parsed.GetValue(names)!.Distinct())
+                MembersCommands.WriteFiles(folder, () => files.Add(authority.Invite(name, chosen, folder, lifetime)));
+            terminal.Answer(parsed.GetValue(json), new { Invitations = files }, $"""
+                {string.Join('\n', files)}
+                Each invitation is a secret. Send it directly to its member, never through the hub's operator.
+                """);
+        });
+        return command;
+    }
+
+    private static CommandWithExample Admit(Terminal terminal, Option<bool> json)
+    {
+        var files = new Argument<string[]>("REQUESTS")
+        {
+            Description = "Files from 'members pull' or from 'join'. Without one, only the members file is renewed.",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        var codes = Optional<string[]>("--code", "CODE",
+            "Admits only the request with this code, which the member has read out by telephone. May be repeated.");
+        var days = Count("--certificate-days", "N", "Days until the new certificates expire.",
+            CertificateAuthority.CertificateDays, 1, 3_650);
+        var hubs = Optional<string[]>("--hub", "HOST:PORT", "Replaces the hub's addresses. May be repeated.");
+        var command = new CommandWithExample("admit",
+            "Grants requests to join or renew, and writes the next members file.",
+            "fedactors office admit requests.json")
+        { files, codes, days, hubs };
+        var next = new NextFile(command);
+        command.SetAction(parsed =>
+        {
+            var authority = Open(next.ReadOffice(parsed), terminal);
+            var requests = parsed.GetValue(files)!.SelectMany(JoinRequest.ReadAll).ToList();
+            if (parsed.GetValue(codes) is [_, ..] chosen)
+                requests = SelectByCode(requests, chosen, authority.Fingerprint);
+            if (parsed.GetValue(hubs) is [_, ..] addresses)
+                authority.MoveHub(ParseHubs(addresses));
+            var verdicts = authority.Admit(requests, TimeSpan.FromDays(parsed.GetValue(days)));
+            var refused = verdicts.Where(verdict => verdict.Refusal is not null).ToList();
+            foreach (var verdict in refused)
+                terminal.ProgressText.WriteLine($"Refused the request with the code {verdict.Code}. {verdict.Refusal}");
+            var path = next.Write(parsed, authority);
+            Show(verdicts, path, authority, terminal, parsed.GetValue(json));
+            return (int)(refused.Count == 0 ? ExitCode.Done : ExitCode.VerificationFailed);
+        });
+        return command;
+    }
+
+    private static CommandWithExample Revoke(Terminal terminal, Option<bool> json)
+    {
+        var name = new Argument<string>("NAME") { Description = "The member, or the invited name." };
+        var command = new CommandWithExample("revoke",
+            "Revokes a member's key or cancels its invitation, and writes the next members file.",
+            "fedactors office revoke berlin")
+        { name };
+        var next = new NextFile(command);
+        command.SetAction(parsed =>
+        {
+            var authority = Open(next.ReadOffice(parsed), terminal);
+            var revoked = parsed.GetValue(name)!;
+            authority.Revoke(revoked);
+            var path = next.Write(parsed, authority);
+            var document = new { Revoked = revoked, File = path, authority.State.List.Version };
+            terminal.Answer(parsed.GetValue(json), document,
+                $"'{revoked}' is revoked as soon as the hub has the new file.\n{DescribeFile(path, authority)}");
+        });
+        return command;
+    }
+
+    private static List<JoinRequest> SelectByCode(List<JoinRequest> requests, string[] codes, Digest fingerprint)
+    {
+        var known = requests.Select(request => request.ComputeCode(fingerprint));
+        if (codes.Except(known).FirstOrDefault() is { } unknown)
+            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.RequestMalformed,
+                $"No request has the code {unknown}. Nobody was admitted.", "--code",
+                "Check the code. If it is right, the request has not arrived, or the member's invitation is forged."));
+        return requests.FindAll(request => codes.Contains(request.ComputeCode(fingerprint)));
+    }
+
+    private static void Show(
+        ImmutableArray<Verdict> verdicts, string path, CertificateAuthority authority, Terminal terminal, bool isJson)
+    {
+        var admitted = verdicts.Where(verdict => verdict.Member is not null)
+            .Select(verdict => new { verdict.Member!.Name, Role = Names.Of(verdict.Member.Role), verdict.Code })
+            .ToList();
+        var refused = verdicts.Where(verdict => verdict.Refusal is not null)
+            .Select(verdict => new { Name = verdict.Refusal!.Where, verdict.Code, Fault = verdict.Refusal.Code });
+        var document = new
+        {
+            Admitted = admitted,
+            Refused = refused,
+            File = path,
+            authority.State.List.Version,
+            Fingerprint = $"{authority.Fingerprint}",
+        };
+        var lines = admitted.Select(one => $"Admitted {one.Name} as {one.Role}. Code: {one.Code}").ToList();
+        if (admitted.Count > 0)
+            lines.Add("Compare each code with its member by telephone. If one differs, revoke that member.");
+        lines.Add(DescribeFile(path, authority));
+        terminal.Answer(isJson, document, string.Join('\n', lines));
+    }
+
+    private static string DescribeFile(string path, CertificateAuthority authority)
+    {
+        var list = authority.State.List;
+        return $"{path} has version {list.Version}, and expires on {list.Expires.UtcDateTime:u}. Give it to the hub "
+            + "with 'fedactors members push', or with 'fedactors members import' if the hub does not run yet.";
+    }
+
+    private static ImmutableArray<HostPort> ParseHubs(string[] texts) =>
+    [
+        .. texts.Select(text => HostPort.TryParse(text) ?? throw new FaultException(new Fault(
+            FaultNumber.AddressMalformed, $"'{text}' is not a valid address.",
+            "--hub", "Write host:port, with a host name or an IPv4 address."))),
+    ];
+
+    private static CertificateAuthority Open(string folder, Terminal terminal) =>
+        CertificateAuthority.Open(folder, () => Passphrase.Read(terminal), terminal.Clock);
+
+    private static Option<string> OfficeFolder() => WithDefault("--office", "DIR", "The office's folder.", "office");
+
+    private static Option<string> InvitationFolder() => WithDefault("--out", "DIR", "The folder for invitations.", ".");
+
+    /// <summary>The options of a command that issues a members file.</summary>
+    private sealed class NextFile
+    {
+        private readonly Option<string> _office = OfficeFolder();
+
+        private readonly Option<string> _output =
+            WithDefault("--out", "FILE", "The new members file.", MembersFile.UsualName);
+
+        private readonly Option<int> _days =
+            Count("--days", "N", "Days until the members file expires.", CertificateAuthority.FileDays, 1, 3_650);
+
+        public NextFile(Command command)
+        {
+            command.Add(_office);
+            command.Add(_output);
+            command.Add(_days);
+        }
+
+        public string ReadOffice(ParseResult parsed) => parsed.GetValue(_office)!;
+
+        public string Write(ParseResult parsed, CertificateAuthority authority)
+        {
+            var path = parsed.GetValue(_output)!;
+            var bytes = authority.Issue(TimeSpan.FromDays(parsed.GetValue(_days)));
+            MembersCommands.WriteFiles(path, () => File.WriteAllBytes(path, bytes));
+            return path;
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Roles;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace FedActors.Management;
+
+/// <summary>
+/// The <see cref="OperatorRoutes"/> at the hub's public port, where the port has identified the person. Also offers
+/// <c>/livez</c>, and <c>/leads</c>, which succeeds only at the node that leads the hub.
+/// </summary>
+internal sealed class PeopleRoutes(NodePlan plan, ILogger<RequestGuard> log) : IPeopleRoutes
+{
+    public void AddServices(IServiceCollection services) => OperatorRoutes.AddServices(services);
+
+    public void AddTo(IApplicationBuilder app, OperatorHub hub)
+    {
+        app.Use(AllowLongBodyAsync).UseRouting();
+        app.Use(next => new RequestGuard(next, plan, log).InvokeAsync);
+        app.UseEndpoints(routes => MapRoutes(routes, hub));
+    }
+
+    private static void MapRoutes(IEndpointRouteBuilder routes, OperatorHub hub)
+    {
+        routes.MapGet("/livez", () => "ok\n");
+        routes.MapGet("/leads", async (CancellationToken cancel) => { await hub.CurrentViewAsync(cancel); });
+        new OperatorRoutes(routes, hub).AddAll();
+    }
+
+    // The port's own limit suits the messages of hospitals.
+    private static Task AllowLongBodyAsync(HttpContext context, RequestDelegate next)
+    {
+        context.Features.Get<IHttpMaxRequestBodySizeFeature>()!.MaxRequestBodySize = OperatorRoutes.LongestBody;
+        return next(context);
+    }
+}

@@ -1,0 +1,18 @@
+using FedActors.Actors.Membership;
+using FedActors.Core.Faults;
+
+namespace FedActors.Monitoring;
+
+/// <summary>Checks that the node's certificate and its members file are valid.</summary>
+internal sealed class MembershipCheck(MemberIdentity identity, TimeProvider clock) : FaultCheck
+{
+    protected override Task FindFaultsAsync(List<Fault> faults, CancellationToken cancel)
+    {
+        var now = clock.GetUtcNow();
+        if (identity.CheckCertificate(now) is { } invalid)
+            faults.Add(invalid);
+        if (identity.Members.CheckExpiry(now) is { } expired)
+            faults.Add(expired);
+        return Task.CompletedTask;
+    }
+}

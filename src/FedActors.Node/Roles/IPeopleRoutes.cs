@@ -1,0 +1,13 @@
+using FedActors.Actors.Operations.Palette;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace FedActors.Roles;
+
+/// <summary>Offers the hub's commands to people at the hub's public port.</summary>
+internal interface IPeopleRoutes
+{
+    void AddServices(IServiceCollection services);
+
+    void AddTo(IApplicationBuilder app, OperatorHub hub);
+}
