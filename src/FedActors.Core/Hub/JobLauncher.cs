@@ -370,8 +370,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         }
     }
 
-    private string? ExplainAbsence(HospitalId hospital) =>
-        Hospitals.ExplainAbsences(Plan)(hospital) ?? Consent.ExplainAbsence(hospital);
+    private string? ExplainAbsence(HospitalId hospital) => Hospitals.AbsenceOf(hospital) ?? Consent.ExplainAbsence(hospital);
 
     private Invitation Invite(Func<HospitalId, string?> absence)
     {

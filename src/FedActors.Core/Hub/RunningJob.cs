@@ -45,9 +45,8 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     /// <summary>Chooses the hospitals of the next round.</summary>
     public Invitation Invite(Step step, ImmutableArray<HospitalId> roster)
     {
-        var absence = hub.Hospitals.ExplainAbsences(Plan);
-        var candidates = new Candidates(
-            roster, _consent, hub.Hospitals.Suspended, hospital => absence(hospital) ?? _consent?.ExplainAbsence(hospital));
+        var candidates = new Candidates(roster, _consent, hub.Hospitals.Suspended,
+            hospital => hub.Hospitals.AbsenceOf(hospital) ?? _consent?.ExplainAbsence(hospital));
         return Run.Limits.IsExact
             ? candidates.InviteAll(step.Plan, FixedHospitals ?? [])
             : candidates.Invite(step.Plan, step.Iteration);
