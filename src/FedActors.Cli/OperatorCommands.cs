@@ -4,13 +4,11 @@ using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
-using FedActors.Analyses.Export;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Data.Programs;
-using FedActors.Reports;
 using FedActors.Simulation.Results;
 using static FedActors.Cli.CommandOptions;
 
@@ -98,6 +96,8 @@ internal static class OperatorCommands
     public static async Task<JobResult> ExportAsync(
         string node, string job, string folder, DataStory story, Terminal terminal, CancellationToken cancel)
     {
+        // A job with signatures is done, so the later answers belong to them.
+        var signed = SignedResult.Read(await AnswerAsync(node, new OperatorRequest.ExportJob(job, true), cancel));
         var answer = await AnswerAsync(node, new OperatorRequest.ExportJob(job), cancel);
         var result = answer.Deserialize<JobResult>(ResultJson.Indented)!;
         ExportedModel? exported = null;
@@ -107,16 +107,7 @@ internal static class OperatorCommands
             exported = await OperatorClient.FetchModelAsync(UriOf(node), job, progress, cancel);
             result = exported.Result;
         }
-        var files = new ResultFolder(folder);
-        if (result.Description is not null)
-            files.WritePatients(new DescribedPatients(result, story, IsSimulation: false));
-        else
-            files.WriteResult(result);
-        if (exported is null)
-            return result;
-        var model = TrainedModel.Read(result, exported.Weights);
-        files.WriteModel(model);
-        files.WriteReport(new ModelView(result, model.Model, story));
+        new ResultExport(result, exported?.Weights, signed).Write(folder, story, terminal);
         return result;
     }
 
@@ -127,7 +118,7 @@ internal static class OperatorCommands
         var node = Node;
         made.Add(node);
         var output = Optional<string?>("--out", "DIR",
-            "Writes result.json, report.html, the tables and the model into this folder, as a simulation does.");
+            "Writes result.json, report.html, the tables, the model and the hospitals' signatures into this folder.");
         if (command is { Group: "job", Name: "export" })
             made.Add(output);
         made.SetAction(async (parsed, cancel) =>

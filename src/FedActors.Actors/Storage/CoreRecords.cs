@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using FedActors.Core.Studies;
 using static FedActors.Actors.Storage.RecordSchema;
@@ -38,6 +40,19 @@ internal static class CoreRecords
         Message<LedgersRemembered>("ledgers-remembered/1", "Hospital", "Heads", "NominalPatients"),
         Message<SurvivorsAsked>("survivors-asked/1"),
         Message<SurvivorsRemembered>("survivors-remembered/1", "Hospital", "Rule", "Last"),
+
+        Message<SigningProtocol.ResultOffered>("result-offered/1", "Id", "Result", "Model", "Rounds", "Roster"),
+        Message<SigningProtocol.ResultAnswered>("result-answered/1", "Id", "Result", "Answer"),
+        Part<ResultAnswer>("Hospital", "Verdict", "Detail", "Link", "Signature"),
+        Part<RoundRecord>(
+            "Id", "Included", "Dropped", "Model", "Loss", "Metrics", "TotalWeight", "BytesUp", "BytesDown", "Duration",
+            "Sum", "ByHospitals", "Shortened", "Failed", "Findings", "Step", "Iteration", "TensorsBeyond"),
+        Part<Core.Rounds.Dropout>("Hospital", "Phase", "Reason", "Detail", "Number"),
+        Part<Metrics>(
+            "Auroc", "MacroAuroc", "AurocError", "Accuracy", "LogLoss", "Sensitivity", "Specificity",
+            "CalibrationError", "Rmse", "RmseError", "RSquared", "RSquaredError", "CIndex", "PartialLogLoss",
+            "Hospitals", "N", "Missed", "FalseAlarms", "Beyond", "Events", "Positives", "Own"),
+        Part<OwnMetric>("Metric", "Mean", "Low", "High", "Patients"),
 
         Message<RoundOpen>("round-open/1", "Spec", "Signature"),
         Message<Advertise>("advertise/1",

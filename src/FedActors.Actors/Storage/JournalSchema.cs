@@ -1,4 +1,3 @@
-using FedActors.Core.Evaluation;
 using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
@@ -18,6 +17,7 @@ internal static class JournalSchema
         Message<FederationEvent.RoundCommitted>("round-committed/1", "At", "Record", "Ledgers", "Link"),
         Message<FederationEvent.AttemptFailed>("attempt-failed/1",
             "At", "Id", "Number", "Reason", "Dropped", "Ledgers"),
+        Message<FederationEvent.ResultSigned>("result-signed/1", "At", "Evidence"),
 
         Message<SchedulerEvent.JobSubmitted>("job-submitted/1", "At", "Job", "Text", "GivenStart"),
         Message<SchedulerEvent.AbortAsked>("abort-asked/1", "At", "Job", "Reason"),
@@ -51,20 +51,13 @@ internal static class JournalSchema
         Message<MaskingEvent.Snapshot>("hospital-snapshot/1",
             "Session", "Ledgers", "Models", "Parameters", "LastSurvivors", "Attempts", "Masked", "Signed", "Released"),
 
-        Part<RoundRecord>(
-            "Id", "Included", "Dropped", "Model", "Loss", "Metrics", "TotalWeight", "BytesUp", "BytesDown", "Duration",
-            "Sum", "ByHospitals", "Shortened", "Failed", "Findings", "Step", "Iteration", "TensorsBeyond"),
-        Part<Core.Rounds.Dropout>("Hospital", "Phase", "Reason", "Detail", "Number"),
+        Part<Core.Studies.ResultEvidence>("Claim", "Answers", "Members"),
+        Part<Core.Studies.ResultClaim>("Study", "Job", "Result", "Model"),
         Part<ScheduledJob>(
             "Name", "Text", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "Start", "Prepared", "Result",
             "GivenStart", "Number", "Progress", "Signed"),
         Part<JobProgress>("Committed", "Since", "PerRound"),
         Part<LastMasked>("Training", "Round", "Attempt"),
-        Part<Metrics>(
-            "Auroc", "MacroAuroc", "AurocError", "Accuracy", "LogLoss", "Sensitivity", "Specificity",
-            "CalibrationError", "Rmse", "RmseError", "RSquared", "RSquaredError", "CIndex", "PartialLogLoss",
-            "Hospitals", "N", "Missed", "FalseAlarms", "Beyond", "Events", "Positives", "Own"),
-        Part<OwnMetric>("Metric", "Mean", "Low", "High", "Patients"),
 
         // A journal stores a message only as a part of an event.
         .. CoreRecords.Lines.Select(line => line with { Manifest = "" }),

@@ -180,6 +180,8 @@ public sealed class HospitalMachine : StateMachine
             job.Receive(message, sender);
         else if (message is RoundProtocol.SignatureWanted wanted)
             SignModel(wanted, sender);
+        else if (message is SigningProtocol.ResultOffered result)
+            Effects.Send(sender, ResultWitness.DeclineUnknown(result, Id));
     }
 
     private void Witness(RoundProtocol.RoundClosed closed)

@@ -33,7 +33,11 @@ public abstract record MaskingTask(string Job)
     public sealed record NotStored(MaskingTask Task, string Reason) : Outcome(Task);
 
     /// <param name="Next">Null if the sum leads to no state.</param>
-    public sealed record NextComputed(MaskingTask Task, StateName? Next) : Outcome(Task);
+    public sealed record NextComputed(MaskingTask Task, StateName? Next) : Outcome(Task)
+    {
+        /// <summary>Null unless the task names the <see cref="ComputeNext.Included"/> hospitals.</summary>
+        public FollowedRound? Followed { get; init; }
+    }
 
     /// <param name="IsRight">The result of <see cref="AnalysisRun.IsStart"/>.</param>
     /// <param name="IsAllowed">Whether the plan names start weights that the hospital allows.</param>
@@ -95,11 +99,23 @@ public abstract record MaskingTask(string Job)
     public sealed record ComputeNext(
         RoundId Id, RoundTask Round, FoldInputs Fold, ImmutableArray<byte> Sum, ModelCache Models) : MaskingTask(Id.Job)
     {
+        /// <summary>The hospitals in the sum, if this hospital will sign the job's result. Empty in a simulation.
+        /// </summary>
+        public ImmutableArray<HospitalId> Included { get; init; } = [];
+
         public override Outcome Run()
         {
             var next = Models.NextOf(Fold) ?? Compute();
+            var followed = Included.IsEmpty ? null : DescribeRound();
             UpdateBuffers.Settle(Sum.Length);
-            return new NextComputed(this, next);
+            return new NextComputed(this, next) { Followed = followed };
+        }
+
+        private FollowedRound? DescribeRound()
+        {
+            if (Models.FindNext(Fold) is not { } next || Round.Code.Decode(Sum.AsMemory(), Fold.Parties) is not { } sum)
+                return null;
+            return FollowedRound.Describe(Id, Round, Included, sum, next);
         }
 
         private StateName? Compute()

@@ -84,9 +84,12 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
             return;
         if (published.Id == request?.Offer.Id && sum.Training == request.Claim.Training)
         {
-            var fold = new FoldInputs(request.Claim, request.Round.Cohort, sum.Hash, sum.Parties);
+            var fold = new FoldInputs(request.Claim, request.Round.Cohort, sum.Hash, sum.Hospitals.Length);
             _aggregator = aggregator;
-            _computing = new MaskingTask.ComputeNext(published.Id, request.Round, fold, published.Residues, Cache);
+            _computing = new MaskingTask.ComputeNext(published.Id, request.Round, fold, published.Residues, Cache)
+            {
+                Included = request.Permit is null ? [] : sum.Hospitals,
+            };
             hospital.Compute(_computing);
         }
         // After a restart, the hospital repeats what its journal says.
@@ -99,7 +102,7 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
         if (ReferenceEquals(outcome.Task, _startCheck))
             OnStartChecked(Pending!, outcome as MaskingTask.StartChecked);
         else if (ReferenceEquals(outcome.Task, _computing))
-            OnComputed(_computing, (outcome as MaskingTask.NextComputed)?.Next);
+            OnComputed(_computing, outcome as MaskingTask.NextComputed);
         else
             return false;
         return true;
@@ -117,11 +120,13 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
             Trust(request);
     }
 
-    private void OnComputed(MaskingTask.ComputeNext task, StateName? next)
+    private void OnComputed(MaskingTask.ComputeNext task, MaskingTask.NextComputed? computed)
     {
         _computing = null;
+        if (computed?.Followed is { } followed)
+            job.Witness.Follow(followed);
         var (training, round) = (task.Fold.Before.Training, task.Id.Round + 1);
-        if (next is { } known)
+        if (computed?.Next is { } known)
         {
             hospital.Record(
                 new MaskingEvent.ModelKnown(training, round, known.State, known.Parameters, IsComputed: true));

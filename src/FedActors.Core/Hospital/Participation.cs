@@ -49,9 +49,12 @@ internal sealed class Participation : IDisposable
         _state = ParticipationState.Of(hospital.Id);
         _models = new ModelCheck(hospital, this);
         _secure = new SecureUpload(hospital, this);
+        Witness = new ResultWitness(hospital);
     }
 
     public string Name { get; }
+
+    public ResultWitness Witness { get; }
 
     public DateTimeOffset LastHeard { get; private set; }
 
@@ -108,6 +111,9 @@ internal sealed class Participation : IDisposable
             case RoundProtocol.SumPublished published when _secure.LastSum is { } sum:
                 _models.Follow(published, sum, _request, sender);
                 break;
+            case SigningProtocol.ResultOffered result:
+                Witness.Answer(result, sender);
+                break;
             case HospitalMachine.NextStateAwaited:
                 Effects.Send(sender, message);
                 break;
@@ -126,7 +132,7 @@ internal sealed class Participation : IDisposable
     /// <summary>Takes the masker's answer. Returns false if this job no longer waits for it.</summary>
     public bool TryTake(MaskingTask.Outcome outcome)
     {
-        if (!_secure.TryTake(outcome) && !_models.TryTake(outcome))
+        if (!_secure.TryTake(outcome) && !_models.TryTake(outcome) && !Witness.TryTake(outcome))
             return false;
         for (var waiting = _deferred.Count; waiting > 0 && _deferred.TryDequeue(out var next); waiting--)
             Receive(next.Message, next.Sender);
@@ -241,6 +247,7 @@ internal sealed class Participation : IDisposable
     private bool MustWait(object message) => message switch
     {
         FromCoordinator => _secure.IsBusy,
+        SigningProtocol.ResultOffered => _models.IsComputing || Witness.IsBusy,
         RoundProtocol.RoundOffered or RoundProtocol.SignatureWanted or RoundProtocol.SumPublished
             or RoundProtocol.JobClosed or HospitalMachine.NextStateAwaited => _models.IsComputing,
         _ => false,
@@ -403,6 +410,7 @@ internal sealed class Participation : IDisposable
         Effects.Info("{Hospital} trained {RoundId}", _hospital.Id, request.Offer.Id);
         _state = _state.Ready();
         _lastUpdate = request.Offer.Id;
+        Witness.RememberRelease(request);
         Reservation = null;
         if (request.IsSecure)
             _secure.Hold(update);

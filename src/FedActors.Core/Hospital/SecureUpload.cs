@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -10,8 +11,9 @@ using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 namespace FedActors.Core.Hospital;
 
 /// <summary>An open sum, as the signed result of its session names it.</summary>
-/// <param name="Parties">The number of vectors in the sum.</param>
-internal sealed record SessionResult(Digest Training, long Round, int Attempt, Digest Hash, int Parties);
+/// <param name="Hospitals">Those whose vectors are in the sum.</param>
+internal sealed record SessionResult(
+    Digest Training, long Round, int Attempt, Digest Hash, ImmutableArray<HospitalId> Hospitals);
 
 /// <summary>Leads one job's update through its secure session. <see cref="HospitalMasking"/> decides about each
 /// message. This class chooses the session, and journals each answer before it leaves.</summary>
@@ -91,7 +93,7 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
                 break;
             case Result result when masking.Receive(result) is MaskingDecision.Accepted:
                 var spec = masking.Spec!;
-                LastSum = new(spec.Training, spec.Round, spec.Attempt, result.Sum, result.Hospitals.Length);
+                LastSum = new(spec.Training, spec.Round, spec.Attempt, result.Sum, result.Hospitals);
                 break;
             case Abort abort:
                 masking.Receive(abort);

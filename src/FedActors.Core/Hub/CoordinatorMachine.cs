@@ -20,6 +20,10 @@ public sealed class CoordinatorMachine : StateMachine
     /// <summary>Starts the supervisor of one attempt.</summary>
     public sealed record StartSupervisor(Peer.Child Child, RoundId Id, CohortPlan Rules) : Effect.StartChild(Child);
 
+    private sealed record LookForSigners;
+
+    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+
     private readonly HubContext _hub;
     private readonly StateStore _store;
     private readonly HashSet<Peer> _children = [];
@@ -28,6 +32,7 @@ public sealed class CoordinatorMachine : StateMachine
     private string _name = "";
     private RunningJob? _job;
     private Attempt? _attempt;
+    private Signing? _signing;
     private ImmutableDictionary<HospitalId, Rounds.Dropout> _refusals = [];     // the newest of each hospital
     private bool _hasOffered;                                                   // hospitals keep memory for the job
     private bool _isDismissed;
@@ -71,6 +76,13 @@ public sealed class CoordinatorMachine : StateMachine
             case JobProtocol.ModelEvaluated evaluated when evaluated.Id == _attempt?.Ended?.Id:
                 OnEvaluated(evaluated.Metrics);
                 break;
+            case SigningProtocol.ResultAnswered answered:
+                _signing?.Answers.Receive(answered);
+                EndIfSigned();
+                break;
+            case LookForSigners:
+                EndIfSigned();
+                break;
             case BlobProtocol.Stored stored:
                 _store.Receive(stored.Name, []);
                 break;
@@ -106,7 +118,8 @@ public sealed class CoordinatorMachine : StateMachine
         switch (question)
         {
             case JobProtocol.RecordsWanted:
-                Effects.Send(asker, new JobProtocol.JobRecords([.. _state.Rounds], [.. _state.Failures]));
+                var records = new JobProtocol.JobRecords([.. _state.Rounds], [.. _state.Failures]);
+                Effects.Send(asker, records with { Evidence = _state.Evidence });
                 break;
             case JobProtocol.ModelWanted when _state.Model != default:
                 Effects.Forward(Peer.Blobs, new BlobProtocol.Get(_state.Model), asker);
@@ -166,14 +179,12 @@ public sealed class CoordinatorMachine : StateMachine
 
     private void OpenNext()
     {
-        if (_job!.AbortReason is { } reason)
-        {
-            Fail(FaultNumber.JobAborted, reason);
-            return;
-        }
         try
         {
-            if (_job.Run.NextStep(_job.State) is { } step)
+            // Hospitals forget a job that pauses. After its last round, they could then never sign the result.
+            if (_job!.AbortReason is { } reason && !IsReadyToSign(_job))
+                Fail(FaultNumber.JobAborted, reason);
+            else if (_job.Run.NextStep(_job.State) is { } step)
                 Open(_job, step);
             else
                 Finish(_job);
@@ -183,6 +194,8 @@ public sealed class CoordinatorMachine : StateMachine
             Fail(e.Faults[0]);
         }
     }
+
+    private static bool IsReadyToSign(RunningJob job) => job.Origin is not null && job.Run.NextStep(job.State) is null;
 
     private void Open(RunningJob job, Step step)
     {
@@ -309,17 +322,10 @@ public sealed class CoordinatorMachine : StateMachine
         RoundTask round, SupervisionProtocol.RoundEnded ended, State next, Metrics? metrics)
     {
         var bytesDown = (long)next.Weights.Bytes * (ended.Survivors.Length + ended.Dropped.Length);
-        return new RoundRecord(
+        var record = new RoundRecord(
             ended.Id, ended.Survivors, ended.Dropped, next.Weights.Hash, next.Loss, metrics, ended.Sum.TotalWeight,
-            ended.BytesUp, bytesDown, Now - ended.OpenedAt, ended.SumHash, ended.ByHospitals)
-        {
-            Shortened = ended.Sum.Shortened,
-            TensorsBeyond = round.NameTensorsBeyond(ended.Sum),
-            Failed = ended.Sum.Failed,
-            Findings = next.Findings.Hash,
-            Step = round.Step.Name,
-            Iteration = round.Step.Iteration,
-        };
+            ended.BytesUp, bytesDown, Now - ended.OpenedAt, ended.SumHash, ended.ByHospitals);
+        return record.WithFigures(round, ended.Sum, next);
     }
 
     private void RememberRefusals(ImmutableArray<Rounds.Dropout> dropped)
@@ -374,9 +380,42 @@ public sealed class CoordinatorMachine : StateMachine
         result = RoundSummary.WarnOfUninvited(result, _state.Rounds, _state.Roster);
         _store.SaveResult(_name, job.State, result, stored =>
         {
-            Effects.Send(_submitter, new JobProtocol.JobFinished(_name, job.State, result, stored));
-            Release();
+            var finished = new JobProtocol.JobFinished(_name, job.State, result, stored);
+            // After a restart, the journal may have the signatures already.
+            if (job.Origin is { } origin && _state.Evidence?.Claim.Result != stored)
+                AskForSignatures(origin, finished);
+            else
+                End(finished);
         });
+    }
+
+    private void AskForSignatures(JobProtocol.JobOrigin origin, JobProtocol.JobFinished finished)
+    {
+        var model = ResultClaim.NameModel(finished.State, finished.Result);
+        var claim = new ResultClaim(origin.Study, origin.Job, finished.Stored, model);
+        var hospitals = _state.Rounds.SelectMany(round => round.Included).Distinct().Order().ToImmutableArray();
+        _signing = new Signing(finished, new SignatureCollection(claim, hospitals, Now, isAfterRestart: !_hasOffered));
+        var rounds = _state.Rounds.Select(round => round.WithoutReasons());
+        var offer = new SigningProtocol.ResultOffered(
+            _state.Next, [.. finished.Result.ToBytes()], model, [.. rounds], _state.Roster);
+        foreach (var hospital in hospitals)
+            Effects.Tell(hospital, offer);
+        _hasOffered = true;
+        Effects.Repeat(new LookForSigners(), LookInterval);
+    }
+
+    private void EndIfSigned()
+    {
+        if (_signing is not { } signing || !signing.Answers.IsOver(_hub.Hospitals, Now))
+            return;
+        Record(new FederationEvent.ResultSigned(Now, signing.Answers.Close(_hub.Identity!.Roster, _hub.ReadMembersFile())));
+        End(signing.Finished);
+    }
+
+    private void End(JobProtocol.JobFinished finished)
+    {
+        Effects.Send(_submitter, finished with { Evidence = _state.Evidence });
+        Release();
     }
 
     // Aborts the open attempt first. If its sum is already known, the round is committed before the job ends.
@@ -412,6 +451,9 @@ public sealed class CoordinatorMachine : StateMachine
         }
         if (_job is not null)
             _hub.Models.Forget(_name);
+        if (_signing is not null)
+            Effects.CancelTimer(new LookForSigners());
+        _signing = null;
         _job = null;
         _hasOffered = false;
         _refusals = [];
@@ -434,6 +476,9 @@ public sealed class CoordinatorMachine : StateMachine
         else if (_isDismissed && _children.Count == 0)
             Effects.Stop(Peer.Self);
     }
+
+    /// <summary>The job is finished, and waits for the hospitals' signatures.</summary>
+    private sealed record Signing(JobProtocol.JobFinished Finished, SignatureCollection Answers);
 
     /// <summary>The attempt that is open.</summary>
     private sealed record Attempt(Peer.Child Supervisor, RoundTask Round)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
 
@@ -10,6 +11,9 @@ public sealed record HubContext(IHospitalView Hospitals, ModelCaches Models, Hub
 {
     /// <summary>Builds the analysis of a job. The hospitals must have the same.</summary>
     public AnalysisFactory Analyses { get; init; } = TrainingRounds.Alone;
+
+    /// <summary>Returns the office's current members file. A signed result keeps a copy.</summary>
+    public Func<ImmutableArray<byte>> ReadMembersFile { get; init; } = () => [];
 
     /// <summary>Whether <see cref="Machines.Peer.Evaluator"/> exists.</summary>
     public bool HasEvaluator { get; init; }

@@ -338,6 +338,11 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         foreach (var warning in finished.Result.Warnings)
             Effects.Warn("{Number}: the result of job {Job} has a warning. Run 'job show'", warning.Code, name);
         var reason = finished.Result.ModelSha256 is { } model ? $"its model is {model}" : "its result is stored";
+        if ((finished.Evidence?.FindDispute() ?? finished.Evidence?.FindLackOfSigners()) is { } doubt)
+        {
+            Effects.Error("The result of job {Job} cannot be verified: {Fault}", name, doubt);
+            reason = $"{doubt}";
+        }
         End(JobStage.Done, reason, result: finished.Stored);
     }
 

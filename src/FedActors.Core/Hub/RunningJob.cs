@@ -22,6 +22,9 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
 
     public AnalysisRun Run { get; } = new(start.Plan, hub.Analyses(start.Plan));
 
+    /// <inheritdoc cref="JobProtocol.StartJob.Origin"/>
+    public JobProtocol.JobOrigin? Origin { get; } = start.Origin;
+
     /// <summary>Attempts at a round count from this time.</summary>
     public DateTimeOffset SubmittedAt { get; } = start.SubmittedAt ?? now;
 

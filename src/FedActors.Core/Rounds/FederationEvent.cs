@@ -3,6 +3,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Rounds;
 
@@ -27,6 +28,9 @@ public abstract record FederationEvent(DateTimeOffset At)
         /// <summary>The round's <see cref="AuditChain"/> link.</summary>
         public Digest Link { get; init; }
     }
+
+    /// <summary>The result is stored, and the hospitals have answered it. They may now forget the job.</summary>
+    public sealed record ResultSigned(DateTimeOffset At, ResultEvidence Evidence) : FederationEvent(At);
 
     /// <summary>An attempt ended without a sum. Another attempt at the round may follow.</summary>
     public sealed record AttemptFailed(

@@ -3,6 +3,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Rounds;
 
@@ -36,6 +37,9 @@ public sealed record FederationState
     /// <summary>All attempts that ended without a sum, in order. They explain why a round took several
     /// attempts.</summary>
     public ImmutableList<FederationEvent.AttemptFailed> Failures { get; private init; } = [];
+
+    /// <summary>The hospitals' signatures of the result. Null before the job's end, and in a simulation.</summary>
+    public ResultEvidence? Evidence { get; private init; }
 
     /// <summary>The next attempt.</summary>
     public RoundId Next =>
@@ -164,6 +168,7 @@ public sealed record FederationState
             Failures = Failures.Add(e),
             Witness = Witness.Remember(e.Ledgers),
         },
+        FederationEvent.ResultSigned e when Job is not null => this with { Evidence = e.Evidence },
         _ => throw new InvalidOperationException(
             $"After {Rounds.Count} rounds of '{Job}' there can be no {@event.GetType().Name}."),
     };

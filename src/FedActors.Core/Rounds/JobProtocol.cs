@@ -47,7 +47,13 @@ public static class JobProtocol
         /// <summary>Whether hospitals say that they are ready before they compute or pay. A simulation's hospitals all
         /// have the same policy, so they need not.</summary>
         public bool AsksFirst { get; init; }
+
+        /// <summary>The hospitals sign the result for this study and job. Null in a simulation.</summary>
+        public JobOrigin? Origin { get; init; }
     }
+
+    /// <summary>Who asked for a job, and within which study.</summary>
+    public sealed record JobOrigin(SignedStudy Study, SignedJob Job);
 
     /// <summary>Submitter → coordinator. End the job. The coordinator closes the open attempt,
     /// then answers with <see cref="JobFailed"/>.</summary>
@@ -59,7 +65,11 @@ public static class JobProtocol
     /// <summary>Coordinator → requester.</summary>
     /// <param name="Failures">Attempts that ended without a sum.</param>
     public sealed record JobRecords(
-        ImmutableArray<RoundRecord> Committed, ImmutableArray<FederationEvent.AttemptFailed> Failures) : IJobMessage;
+        ImmutableArray<RoundRecord> Committed, ImmutableArray<FederationEvent.AttemptFailed> Failures) : IJobMessage
+    {
+        /// <inheritdoc cref="FederationState.Evidence"/>
+        public ResultEvidence? Evidence { get; init; }
+    }
 
     /// <summary>Scheduler → coordinator. Stop, once the earlier questions are answered.</summary>
     public sealed record Dismiss : IJobMessage;
@@ -124,6 +134,9 @@ public static class JobProtocol
     {
         /// <summary>The hash of the final weights.</summary>
         public Digest Model => State.Weights.Hash;
+
+        /// <inheritdoc cref="FederationState.Evidence"/>
+        public ResultEvidence? Evidence { get; init; }
     }
 
     /// <summary>Coordinator → submitter. The job cannot continue. Its committed rounds stay.</summary>

@@ -93,6 +93,9 @@ public sealed class ModelCache
     /// <summary>The next state, if this process has already computed it.</summary>
     public StateName? NextOf(FoldInputs fold) => _next is { } next && next.Fold == fold ? next.Name : null;
 
+    /// <summary>The state that <see cref="NextOf"/> names.</summary>
+    public State? FindNext(FoldInputs fold) => _next is { } next && next.Fold == fold ? next.State : null;
+
     /// <summary>Keeps the newest result. Safe to call from any thread: all callers compute the same result.</summary>
     public StateName Remember(FoldInputs fold, State next)
     {

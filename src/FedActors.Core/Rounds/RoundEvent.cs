@@ -39,6 +39,9 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
     /// <inheritdoc cref="RoundProtocol.Declined.Number"/>
     public FaultNumber? Number { get; init; }
 
+    /// <summary>Says only that the hospital is not in the sum.</summary>
+    public static Dropout WithoutReason(HospitalId hospital) => new(hospital, RoundPhase.Commit, DropReason.Silent, "");
+
     /// <summary>Whether the hospital's own rules or data do not allow the job.</summary>
     public bool IsRefusal => Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap;
 

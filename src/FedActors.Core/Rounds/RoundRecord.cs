@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Rounds;
 
@@ -47,6 +49,21 @@ public sealed record RoundRecord(
 
     /// <summary>The names of tensors that exceeded their range at a survivor. Empty with noise.</summary>
     public ImmutableArray<string> TensorsBeyond { get; init; } = [];
+
+    /// <summary>The record with everything else that follows from the round's sum.</summary>
+    public RoundRecord WithFigures(RoundTask round, DecodedSum sum, State next) => this with
+    {
+        Shortened = sum.Shortened,
+        TensorsBeyond = round.NameTensorsBeyond(sum),
+        Failed = sum.Failed,
+        Findings = next.Findings.Hash,
+        Step = round.Step.Name,
+        Iteration = round.Step.Iteration,
+    };
+
+    /// <summary>The record for other hospitals. They learn who dropped out, but not why.</summary>
+    public RoundRecord WithoutReasons() =>
+        this with { Dropped = [.. Dropped.Select(dropout => Dropout.WithoutReason(dropout.Hospital))] };
 
     /// <summary>The rounds that improved the model, numbered from 1.</summary>
     public static ImmutableArray<RoundRecord> ListIterations(IEnumerable<RoundRecord> rounds) =>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using FedActors.Analyses.Export;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -53,9 +54,34 @@ public sealed class ResultFolder(string path)
                     "Give another folder with --out."));
         }
         earlier.ForEach(name => TryDelete(PathOf(name)));
+        TryDelete(PathOf(SignatureFile.Name));
         Write("result.json", result.ToBytes());
         foreach (var (name, table) in tables)
             Write(name, Encoding.UTF8.GetBytes(CsvTables.Write(table)));
+    }
+
+    /// <summary>Writes all files of a federation's result. They follow from the arguments alone.</summary>
+    /// <param name="weights">Null for a job without a model.</param>
+    /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
+    public void WriteExport(JobResult result, GlobalModel? weights, DataStory story)
+    {
+        if (result.Description is not null)
+            WritePatients(new DescribedPatients(result, story, IsSimulation: false));
+        else
+            WriteResult(result);
+        if (weights is null)
+            return;
+        var model = TrainedModel.Read(result, weights);
+        WriteModel(model);
+        WriteReport(new ModelView(result, model.Model, story));
+    }
+
+    /// <summary>Adds the signatures to an export. <c>result.json</c> gets exactly the signed bytes.</summary>
+    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
+    public void WriteSignatures(byte[] result, SignatureFile signatures)
+    {
+        Write("result.json", result);
+        Write(SignatureFile.Name, signatures.ToBytes());
     }
 
     /// <summary>Deletes what <see cref="WriteResult"/> wrote.</summary>

@@ -97,6 +97,10 @@ internal sealed class Invariants(FaultSimulator world)
                     or FaultNumber.BlobDamaged), $"{failed.Id} failed for a false reason: {failed.Reason}");
                 CheckDropouts(failed.Dropped);
                 break;
+            case FederationEvent.ResultSigned { Evidence: var evidence }:
+                Require(evidence.FindDispute() is null, $"Honest nodes disagree: {evidence.FindDispute()}");
+                Require(world.HasHadFaults || evidence.FindLackOfSigners() is null, "No hospital signed, without a fault.");
+                break;
             case SchedulerEvent.JobSubmitted submitted:
                 Ends.Remove(submitted.Job);
                 break;

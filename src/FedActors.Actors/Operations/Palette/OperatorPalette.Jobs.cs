@@ -190,6 +190,8 @@ public static partial class OperatorPalette
     private static async Task<OperatorReply> ExportAsync(OperatorHub hub, ExportJob request, CancellationToken cancel)
     {
         var job = await hub.JobAsync(request.Name, cancel);
+        if (request.Signatures)
+            return await SignedResult.AnswerAsync(hub, job, cancel);
         var rounds = (await hub.RecordsAsync(job.Job.Name, cancel)).Committed;
         var result = await DescribeForExportAsync(hub, job, rounds, cancel);
         if (job.Stage != JobStage.Done)

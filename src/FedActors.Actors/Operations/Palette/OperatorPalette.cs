@@ -53,7 +53,9 @@ public static partial class OperatorPalette
         Query<ExportJob>("job", "export",
             "Prints a job's result as JSON, without the model's weights. If the job has not ended, the result "
                 + "describes the newest committed model.",
-            "job export breast-tumour", [NameOfJob], ExportAsync),
+            "job export breast-tumour",
+            [NameOfJob, new("signatures", "", "Print the hospitals' signatures instead.", ArgumentKind.Switch)],
+            ExportAsync),
         Query<ListRounds>("rounds", "list", "Lists a job's committed rounds and its failed attempts.",
             "rounds list --job breast-tumour", [Job], RoundsAsync),
         Watch<WatchRounds>("rounds", "watch", "Shows a job's rounds live until the job ends.",

@@ -37,7 +37,8 @@ public abstract record OperatorRequest
 
     public sealed record ResumeJob(string Name) : OperatorRequest;
 
-    public sealed record ExportJob(string Name) : OperatorRequest;
+    /// <param name="Signatures">Whether the answer is a <see cref="SignedResult"/> instead of the result.</param>
+    public sealed record ExportJob(string Name, bool Signatures = false) : OperatorRequest;
 
     public sealed record ListRounds(string? Job = null) : OperatorRequest;
 

@@ -1,0 +1,18 @@
+using FedActors.Core.Identity;
+
+namespace FedActors.Core.Studies;
+
+/// <summary>Names one result of one job. Hospitals sign what they know about it: see <see cref="ResultAnswer"/>.
+/// </summary>
+/// <param name="Result">The SHA-256 of the bytes of <c>result.json</c>.</param>
+/// <param name="Model">The SHA-256 of the model's parameters; default for a job without a model.</param>
+public sealed record ResultClaim(SignedStudy Study, SignedJob Job, Digest Result, Digest Model)
+{
+    /// <summary>Covers the federation, the study, the job, the result and the model.</summary>
+    public Digest ComputeHash() => new CanonicalWriter("FA/result/v1")
+        .Digest(Study.Federation).Digest(Study.Hash).Digest(Job.ComputeHash()).Digest(Result).Digest(Model).Seal();
+
+    /// <summary>The <see cref="Model"/> of a job that has ended with this state and this result.</summary>
+    public static Digest NameModel(State state, JobResult result) =>
+        result.ModelSha256 is null ? default : state.Weights.As(result.Plan!.Model.Layout).ParametersHash;
+}
