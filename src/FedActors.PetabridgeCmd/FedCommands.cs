@@ -13,9 +13,12 @@ public static class FedCommands
     /// <summary>The first word of every command.</summary>
     public const string Name = "fed";
 
-    /// <summary>Every operator command with its Petabridge.Cmd definition.</summary>
+    /// <summary>Every command that an operator may run, with its Petabridge.Cmd definition.</summary>
     public static ImmutableArray<(OperatorCommand Command, CommandDefinition Definition)> All { get; } =
-        [.. OperatorPalette.All.Select(command => (command, DefinitionOf(command)))];
+    [
+        .. OperatorPalette.All.Where(command => command.Roles.Contains(Caller.Machine.Role))
+            .Select(command => (command, DefinitionOf(command))),
+    ];
 
     public static CommandPalette Palette { get; } = new(Name, All.Select(pair => pair.Definition).ToArray());
 

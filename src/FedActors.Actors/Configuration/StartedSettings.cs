@@ -13,9 +13,17 @@ public static class StartedSettings
     // A running hospital reads these again whenever it needs them.
     private static readonly string[] Followed = ["node.hospital.datasets", "node.hospital.opted-out"];
 
-    /// <exception cref="IOException">The data folder cannot be written.</exception>
-    public static void Remember(NodePlan plan) =>
-        PrivateFile.WriteAllText(Path.Combine(plan.Data, FileName), File.Exists(plan.File) ? File.ReadAllText(plan.File) : "");
+    public static void Remember(NodePlan plan)
+    {
+        try
+        {
+            PrivateFile.WriteAllText(Path.Combine(plan.Data, FileName), File.ReadAllText(plan.File));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A full disk must not keep a node from starting. The doctor reports the disk.
+        }
+    }
 
     /// <summary>The keys whose new values count only after a restart, sorted.</summary>
     /// <exception cref="FaultException">One of the two files cannot be read.</exception>

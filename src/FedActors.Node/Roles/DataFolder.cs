@@ -14,20 +14,23 @@ internal sealed class DataFolder(NodePlan plan, MemberIdentity identity) : IDisp
     /// <exception cref="FaultException">The folder is in use, or cannot be written.</exception>
     public void Claim()
     {
-        _lock = HoldFolder(plan.Data);
+        _lock = HoldFolder();
         identity.RememberIn(plan.Data);
     }
 
     public void Dispose() => _lock?.Dispose();
 
-    private static FileStream HoldFolder(string folder)
+    private FileStream HoldFolder()
     {
+        var folder = plan.Data;
         try
         {
             PrivateFile.MakeFolder(folder);
-            return FolderLock.Hold(folder) ?? throw new FaultException(ExitCode.Failed, new Fault(
+            var held = FolderLock.Hold(folder) ?? throw new FaultException(ExitCode.Failed, new Fault(
                 FaultNumber.NodeFolderInUse, "Another node uses this folder.",
                 folder, "Give each node its own data folder, or stop the other node."));
+            StartedSettings.Remember(plan);
+            return held;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

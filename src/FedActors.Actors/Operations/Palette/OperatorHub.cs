@@ -58,14 +58,18 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         }
         catch (FaultException e) when (e.Faults[0].Number == FaultNumber.HubNotReady && _last.View is not null)
         {
-            return _last.View;
+            return Restrict(_last.View);
         }
     }
 
     /// <summary>The hub's jobs and hospitals now. An older state would show a hospital that has gone away.</summary>
     /// <inheritdoc cref="AskAsync{T}(object, CancellationToken)" path="/exception"/>
-    public async Task<Scheduling.View> CurrentViewAsync(CancellationToken cancel) =>
-        _last.View = await AskAsync<Scheduling.View>(new Scheduling.ViewWanted(), cancel);
+    public async Task<Scheduling.View> CurrentViewAsync(CancellationToken cancel)
+    {
+        var view = await AskAsync<Scheduling.View>(new Scheduling.ViewWanted(), cancel);
+        _last.View = view;
+        return Restrict(view);
+    }
 
     /// <summary>The job with this name, among those that the caller may see. Without a name: the job that trains, else
     /// the first job that has not ended, else the last job.</summary>

@@ -17,8 +17,7 @@ public static partial class OperatorPalette
     private static readonly OperatorArgument NameOfJob =
         new("name", "NAME", "The job's name. If two studies have it: STUDY.JOB.", ArgumentKind.Word, IsRequired: true);
 
-    private static readonly OperatorArgument NameOfHospital =
-        new("name", "NAME", "The hospital's name.", ArgumentKind.Word, IsRequired: true);
+    private static readonly OperatorArgument NameOfHospital = NameOf("hospital");
 
     private static readonly OperatorArgument Reason =
         new("reason", "TEXT", "The reason, which is written to the hub's journal.", ArgumentKind.Option);
@@ -31,12 +30,20 @@ public static partial class OperatorPalette
 
     public static ImmutableArray<OperatorCommand> All { get; } =
     [
+        Query<ListDatasets>("datasets", "list", "Lists the hospitals' datasets.",
+            "datasets list", [], StudyCommands.ListDatasetsAsync).For(JobRoles),
+        Query<ShowDataset>("datasets", "show", "Shows the dictionary of a dataset.",
+            "datasets show stroke", [NameOf("dataset")], StudyCommands.ShowDatasetAsync).For(JobRoles),
+        Change<ProposeStudy>("study", "propose", "Signs a study, and sends it to the data officers of its hospitals.",
+            "study propose study.conf", [], StudyCommands.ProposeAsync).For(Role.Researcher),
+        Query<ListStudies>("study", "list", "Lists the studies, with each hospital's answer.",
+            "study list", [], StudyCommands.ListAsync).For(Everybody),
+        Query<ShowStudy>("study", "show", "Shows a study, each hospital's answer, and the study's jobs.",
+            "study show heparin", [NameOf("study")], StudyCommands.ShowAsync).For(Everybody),
         Change<SubmitJob>("job", "submit",
-            "Submits a job to the hub. If the job has failed, submitting the same file again resumes it. Otherwise a "
+            "Signs a job, and submits it. If the job has failed, submitting the same file again resumes it. Otherwise a "
                 + "second submission changes nothing.",
-            "job submit samples/breast-tumour/job.conf",
-            [new("file", "JOB.conf", "The job's HOCON file.", ArgumentKind.File, IsRequired: true)], SubmitAsync)
-            .For(JobRoles),
+            "job submit table-1.conf --study heparin", [], SubmitAsync).For(Role.Researcher),
         Query<ListJobs>("job", "list", "Lists the hub's jobs and the stage of each, in the order of submission.",
             "job list", [], ListAsync).For(Everybody),
         Query<ShowJob>("job", "show", "Shows a job's stage, plan and committed rounds.",
@@ -61,7 +68,9 @@ public static partial class OperatorPalette
         Query<ExportJob>("job", "export",
             "Prints a job's result as JSON, without the model's weights. If the job has not ended, the result "
                 + "describes the newest committed model.",
-            "job export breast-tumour", [NameOfJob], ExportAsync).AsExport().For(JobRoles),
+            "job export breast-tumour",
+            [NameOfJob, new("signatures", "", "Print the hospitals' signatures instead.", ArgumentKind.Switch)],
+            ExportAsync).AsExport().For(Role.Researcher),
         Query<ListRounds>("rounds", "list", "Lists a job's committed rounds and its failed attempts.",
             "rounds list --job breast-tumour", [Job], RoundsAsync).For(Everybody),
         Watch<WatchRounds>("rounds", "watch", "Shows a job's rounds live until the job ends.",
@@ -132,6 +141,9 @@ public static partial class OperatorPalette
         Find(request).RunAsync(hub, request, cancel);
 
     private delegate Task<OperatorReply> Answer<in T>(OperatorHub hub, T request, CancellationToken cancel);
+
+    private static OperatorArgument NameOf(string thing) =>
+        new("name", "NAME", $"The {thing}'s name.", ArgumentKind.Word, IsRequired: true);
 
     private static OperatorCommand<T> Query<T>(string group, string name, string description, string example,
         ImmutableArray<OperatorArgument> arguments, Answer<T> answer) where T : OperatorRequest =>
