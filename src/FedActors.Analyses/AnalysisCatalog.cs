@@ -1,4 +1,5 @@
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
@@ -14,19 +15,24 @@ namespace FedActors.Analyses;
 public static class AnalysisCatalog
 {
     /// <inheritdoc cref="AnalysisFactory"/>
-    public static IAnalysis Create(JobPlan job) => new Sequence(new CountSelection(job), CreateNamed(job));
-
-    private static Sequence CreateNamed(JobPlan job) => job.Analysis switch
+    public static IAnalysis Create(JobPlan job)
     {
-        JobPlan.Train => new Sequence(ListTrainingParts(job)),
-        DescribePatients.Name => new Sequence(new DescribePatients(job)),
+        // No analysis can skip the count of its groups.
+        var groups = new CountGroups(job);
+        return new Sequence(groups, CreateNamed(job, groups.PlanIn));
+    }
+
+    private static Sequence CreateNamed(JobPlan job, Func<State, JobPlan> allowedIn) => job.Analysis switch
+    {
+        JobPlan.Train => new Sequence(ListTrainingParts(job, allowedIn)),
+        DescribePatients.Name => new Sequence(new DescribePatients(job, allowedIn)),
         _ => throw new FaultException(new Fault(FaultNumber.UnknownName,
             $"'{PeerText.Safe(job.Analysis)}' is not a known analysis.", "job.analysis", "Write train or describe.")),
     };
 
-    private static IEnumerable<IAnalysis> ListTrainingParts(JobPlan job)
+    private static IEnumerable<IAnalysis> ListTrainingParts(JobPlan job, Func<State, JobPlan> allowedIn)
     {
-        var inputs = new PrepareInputs(job);
+        var inputs = new PrepareInputs(job, allowedIn);
         yield return inputs;
         yield return new DescribeModel(inputs.PlanIn);
         if (job.IsExactFit)

@@ -77,8 +77,9 @@ internal static class StatsCommand
         {
             var shown = await OperatorCommands.AnswerAsync(node, new OperatorRequest.ShowJob(name), cancel);
             var stage = (string?)shown["stage"];
+            var exitCode = (bool?)shown["refused"] == true ? ExitCode.Refused : ExitCode.Failed;
             if (stage is "failed" or "aborted")
-                throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JobFailed,
+                throw new FaultException(exitCode, new Fault(FaultNumber.JobFailed,
                     $"The statistics were not made: {(string?)shown["reason"]}", name,
                     "Correct the cause, then run the command again."));
             if (stage == "done")

@@ -219,9 +219,7 @@ public sealed class InProcessFederation : IAsyncDisposable
                                 + "To train a finished model further, use job.start-from.")));
                         break;
                     case JobProtocol.JobFailed { Fault: var fault }:
-                        done.TrySetException(fault.Number.IsRefusal()
-                            ? new FaultException(ExitCode.Refused, fault with { Where = ledgers, Fix = FixOfLedgers })
-                            : new FaultException(fault.Number.IsAboutInput() ? ExitCode.BadInput : ExitCode.Failed, fault));
+                        done.TrySetException(Explain(fault, ledgers));
                         break;
                 }
             });
@@ -234,6 +232,15 @@ public sealed class InProcessFederation : IAsyncDisposable
             foreach (var hospital in hospitals)
                 Context.Watch(hospital);
             coordinator.Tell(start);
+        }
+
+        private static FaultException Explain(Fault fault, string ledgers)
+        {
+            if (fault.Number == FaultNumber.GroupTooSmall)
+                return new FaultException(ExitCode.Refused, fault);
+            if (fault.Number.IsRefusal())
+                return new FaultException(ExitCode.Refused, fault with { Where = ledgers, Fix = FixOfLedgers });
+            return new FaultException(fault.Number.IsAboutInput() ? ExitCode.BadInput : ExitCode.Failed, fault);
         }
     }
 }

@@ -5,6 +5,7 @@ using FedActors.Analyses;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
@@ -34,10 +35,8 @@ public sealed record SimulatedJob(
     private const int MostDifferences = 5;
     private const int MostMasked = 32;
 
-    /// <summary>The hospitals that take part. In an exact fit, those without a usable patient add zeros.</summary>
-    public ImmutableArray<HospitalId> Roster => Plan.IsExactFit
-        ? [.. Cohort.Hospitals.Select(one => one.Hospital)]
-        : [.. Data.Hospitals.Select(one => one.Hospital)];
+    /// <summary>The hospitals that take part. Those without a usable patient add zeros, as real ones do.</summary>
+    public ImmutableArray<HospitalId> Roster => [.. Cohort.Hospitals.Select(one => one.Hospital)];
 
     /// <summary>FedActors' own trainer for each hospital.</summary>
     /// <remarks>Without noise, the trainers share the tables of <see cref="Data"/>. With noise, a trainer treats
@@ -54,12 +53,18 @@ public sealed record SimulatedJob(
     /// <param name="log">Receives log messages about the programs.</param>
     /// <param name="failed">Is called when a program fails.</param>
     public ImmutableArray<KeyValuePair<HospitalId, ITrainer>> ProgramsIn(
-        string folder, Action<string> log, Action<FaultException> failed) =>
-    [
-        .. Data.Hospitals.Select(one => KeyValuePair.Create(one.Hospital, (ITrainer)new ProgramTrainer(
-            Program!, FolderOf(one.TrainRecords!, one.TestRecords!), Path.Combine(folder, one.Hospital.FileName),
-            log) { Failed = failed })),
-    ];
+        string folder, Action<string> log, Action<FaultException> failed)
+    {
+        var preparation = Preparation.Of(Plan.Model);
+        return [.. Cohort.Hospitals.Select(one => KeyValuePair.Create(one.Hospital, CreateTrainer(one)))];
+
+        ITrainer CreateTrainer(HospitalRecords own)
+        {
+            var patients = FolderOf(own.Train.Usable(preparation), own.Test.Usable(preparation));
+            var work = Path.Combine(folder, own.Hospital.FileName);
+            return new ProgramTrainer(Program!, patients, work, log) { Failed = failed };
+        }
+    }
 
     /// <summary>Patients for the program.</summary>
     /// <exception cref="FaultException">FA-2001, FA-2005: the program needs a file that does not exist.</exception>
@@ -98,9 +103,9 @@ public sealed record SimulatedJob(
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether, "A statistics job trains no model.",
                 $"{path}: job.analysis", $"Run 'fedactors stats {path}', or remove the key."));
         var isDecided = plan.Model.IsDecided;
-        if (new CountSelection(plan).Limits.MostRounds > 0)
-            Analyse(WithoutMasks(plan) with { Start = null }, job => new CountSelection(job), cohort);
-        plan = isDecided ? plan.With(preparation) : Prepare(plan, cohort, notes);
+        DefaultLimits.Check(plan, path, notes);
+        var submitted = isDecided ? plan.With(preparation) : plan;
+        plan = Prepare(submitted, cohort, notes);
         preparation = Preparation.Of(plan.Model);
         var data = FederatedData.Of(cohort, preparation, source.Where);
         if (data.TestsOnTraining && options.Fold is not null)
@@ -116,8 +121,7 @@ public sealed record SimulatedJob(
             throw new FaultException(faults);
         var patients = data.Hospitals.ToDictionary(one => one.Hospital, one => CountOf(plan, one.Train));
         var empty = cohort.Hospitals.Select(one => one.Hospital).Except(patients.Keys).ToList();
-        if (plan.IsExactFit)
-            empty.ForEach(hospital => patients.Add(hospital, 0));
+        empty.ForEach(hospital => patients.Add(hospital, 0));
         plan = WithRoomFor(patients.MaxBy(one => one.Value), plan, notes);
         faults.AddRange(PlanCheck.Faults(plan, patients, plan.UpdateLength, path));
         if (faults.Count > 0)
@@ -139,7 +143,7 @@ public sealed record SimulatedJob(
         {
             // The first sum of a program's job counts rows and patients, because both decide the ring.
             Submitted = isDecided && !(plan.Model.IsUnknownProgram && plan.Privacy.Mode == PrivacyMode.Off)
-                ? plan
+                ? submitted with { Patients = plan.Patients, SecureAggregation = plan.SecureAggregation }
                 : opened.Plan with { SecureAggregation = plan.SecureAggregation },
             Start = earlier,
             Program = program,
@@ -224,6 +228,7 @@ public sealed record SimulatedJob(
             Model = new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing, Meaning = plan.Model.Meaning },
             Start = null,
         };
+        DefaultLimits.Check(counting, options.JobFile, notes);
         // The totals are the same without masks. Two hospitals are too few for masks, and hundreds take minutes.
         var hospitals = cohort.Hospitals.Length;
         if (hospitals < RoundCode.LeastCohort(counting, hospitals) || hospitals > MostMasked)
@@ -379,9 +384,17 @@ public sealed record SimulatedJob(
     // The comparisons need the model's inputs before the run, so that they can train at the same time.
     private static JobPlan Prepare(JobPlan plan, Cohort cohort, List<string> notes)
     {
-        var state = Analyse(WithoutMasks(plan), job => new PrepareInputs(job), cohort).State;
-        notes.AddRange(state.Find<PreparedInputs>()!.Notes);
-        return new PrepareInputs(plan).PlanIn(state);
+        if (plan.Model.IsDecided && plan.Privacy.Mode != PrivacyMode.Off)
+            return plan;
+        var finished = Analyse(WithoutMasks(plan) with { Start = null }, CreatePreparation, cohort);
+        notes.AddRange(finished.Result.Warnings.Select(warning => warning.Text));
+        return new PrepareInputs(plan, new CountGroups(plan).PlanIn).PlanIn(finished.State);
+    }
+
+    private static Sequence CreatePreparation(JobPlan job)
+    {
+        var groups = new CountGroups(job);
+        return new Sequence(groups, new PrepareInputs(job, groups.PlanIn));
     }
 
     private static JobProtocol.JobFinished Analyse(JobPlan plan, AnalysisFactory analyses, Cohort cohort)

@@ -149,6 +149,41 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task A_hub_deletes_the_state_of_a_job_that_is_done_and_never_exports_it()
+    {
+        WriteJob($"analysis = describe, {Open}");
+        var hub = await _federation.StartHub("job = small.conf");
+        var hasCounted = LogLine.Of(hub.System, "Round 2 is committed");
+        await StartHospitals();
+        await hasCounted;
+
+        Assert.That(() => OperatorPalette.ExportModelAsync(hub.Operators!, "small", default),
+            Throws.TypeOf<FaultException>().With.Message.StartsWith(FaultNumber.NothingCommitted.Code()));
+        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
+        // The store answers in order, so it has deleted the state by now.
+        await hub.Scheduler.Ask<BlobProtocol.Found>(new Scheduling.ResultWanted("small"), TimeSpan.FromSeconds(10));
+
+        Assert.That(CountRows("SELECT count(*) FROM blobs"), Is.EqualTo(1), "only the result");
+        Assert.That(_federation.ReadResult("small"), Is.Not.Null);
+    }
+
+    [TestCase("where = \"x > 10\"", "FA-2076")]
+    [TestCase("analysis = describe", "FA-4100")]
+    public async Task Disclosure_control_ends_a_job_as_a_refusal(string keys, string code)
+    {
+        WriteJob($"{Open}, {keys}");
+        var hub = await _federation.StartHub("job = small.conf");
+        foreach (var hospital in SmallFederation.Hospitals)
+            _federation.WritePolicy(hospital, "without-noise = any-hospitals, maximum-cells = 20");
+        await StartHospitals(section: SmallFederation.PrivacySection);
+
+        var ended = await EndOf(hub);
+
+        Assert.That(ended.Reason, Does.StartWith(code));
+        Assert.That((await hub.Operators!.JobAsync("small", default)).Job.Number?.IsRefusal(), Is.True);
+    }
+
+    [Test]
     public async Task Hub_and_hospital_say_how_many_patients_are_left_out()
     {
         WriteJob(Open);
@@ -276,15 +311,16 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         PublishedStatistics.Read(_federation.ReadResult(job)!);
 
     // Events in the hub's journal.
-    private long Count(string actor, string manifest)
+    private long Count(string actor, string manifest) =>
+        CountRows($"SELECT count(*) FROM journal WHERE persistence_id = '{actor}' AND manifest = '{manifest}'");
+
+    private long CountRows(string query)
     {
         using var connection =
             new SqliteConnection($"Data Source={_federation.Office.PathOf("hub", "state", "state.db")};Mode=ReadOnly");
         connection.Open();
         using var command = connection.CreateCommand();
-        command.CommandText = "SELECT count(*) FROM journal WHERE persistence_id = $actor AND manifest = $manifest";
-        command.Parameters.AddWithValue("$actor", actor);
-        command.Parameters.AddWithValue("$manifest", manifest);
+        command.CommandText = query;
         return (long)command.ExecuteScalar()!;
     }
 }

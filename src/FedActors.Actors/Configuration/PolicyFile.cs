@@ -99,6 +99,7 @@ public static class PolicyFile
         reader.Integer("minimum-weight-cap", 1, 16_777_216))
     {
         MinimumCount = reader.Integer("minimum-count", 1, 1_000_000),
+        MaximumCells = reader.Integer("maximum-cells", 1, 1_000_000_000),
     };
 
     private static ImmutableArray<T> Listed<T>(HoconReader reader, string key, Func<T, bool> isAllowed)

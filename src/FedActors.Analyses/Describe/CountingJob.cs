@@ -10,15 +10,16 @@ public static class CountingJob
     /// <summary>The questions that count records in groups.</summary>
     /// <param name="job">A statistics job with the columns that it describes.</param>
     /// <param name="sums">The result of <see cref="PreparationStatistics.Before"/>.</param>
+    /// <param name="divides">Whether the target may divide the patients, into groups or along a survival curve.</param>
     /// <exception cref="FaultException">FA-2005: no time is above
     /// 0. FA-2007: the event is not yes or no.</exception>
-    public static Questionnaire Of(JobPlan job, ReadOnlySpan<double> sums)
+    public static Questionnaire Of(JobPlan job, ReadOnlySpan<double> sums, bool divides = true)
     {
         var (_, patients, records) = PatientsQuestion.Read(sums);
         var hasSeveralRecords = patients < records;
         var preparation = Preparation.Of(job.Model);
         var summaries = PreparationStatistics.SummariesOf(preparation, sums);
-        var target = TargetAxis(preparation.Target, summaries);
+        var target = divides ? TargetAxis(preparation.Target, summaries) : null;
         // A target that does not divide the patients into groups is described like an input.
         var described = preparation.Target is { Column.Length: > 0 } own && target is null
             ? preparation.Inputs.Insert(0, PreparationStatistics.AsInput(own))
@@ -41,7 +42,7 @@ public static class CountingJob
                 questions.Add(new CrossTableQuestion(target,
                     axis.Edges.Length <= 1 ? axis : axis with { Edges = Histogram.UsualOf(summaries[input.Column]) }));
         }
-        if (preparation.Target is { Time.Length: > 0 } survival)
+        if (divides && preparation.Target is { Time.Length: > 0 } survival)
             questions.Add(summaries[survival.Event] is { IsBinary: true, Known: > 0 } || patients == 0
                 ? new GroupsQuestion(
                     [Axis.YesOrNo(survival.Event), Histogram.TimeAxis(survival.Time, summaries[survival.Time])])

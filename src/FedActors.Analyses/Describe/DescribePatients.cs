@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Groups;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -10,7 +11,8 @@ namespace FedActors.Analyses.Describe;
 /// The analysis <c>describe</c>. The first sum gives means and deviations. The second counts patients in ranges that
 /// follow from them. With noise, the ranges are public, so one sum is enough.
 /// </summary>
-public sealed class DescribePatients(JobPlan job) : IAnalysis
+/// <param name="allowedIn">The job without its small groups.</param>
+public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn) : IAnalysis
 {
     public const string Name = "describe";
 
@@ -33,7 +35,7 @@ public sealed class DescribePatients(JobPlan job) : IAnalysis
         if (state.Find<Counts>() is not null)
             return null;
         if (!HasNoise && state.Sums == 0)
-            return new SumStep("summarise", job, PreparationStatistics.Before(job));
+            return new SumStep("summarise", job, PreparationStatistics.Before(allowedIn(state)));
         return PlanCounts(state);
     }
 
@@ -46,20 +48,28 @@ public sealed class DescribePatients(JobPlan job) : IAnalysis
         var noise = HasNoise ? JobPrivacy.LeastNoise(step.Plan) : 0;
         var questions = ((Questionnaire)step.Question).Questions;
         var statistics = PatientStatistics.Of(questions, state.Find<Counts>()!.Totals.AsSpan(), noise);
-        statistics = statistics with { Excluded = state.Find<Selection>()?.Excluded ?? 0 };
+        var allowed = state.Find<AllowedGroups>();
+        statistics = statistics with { Excluded = allowed?.Excluded ?? 0 };
         // The first question counts everybody. No sum says how many patients the rows belong to, so no count is shown.
         var lostRows = HasNoise ? 0
             : PatientsQuestion.Read(state.Find<Counts>()!.Totals.AsSpan()).Rows - statistics.Records;
         if (!HasNoise && lostRows > statistics.LeftOut)
             result = result.Warn(FaultNumber.RowsLeftOut, "Some rows are left out. A row needs a usable value in "
                 + $"'{string.Join("' and '", statistics.Needed)}'. A patient with other rows still counts.");
-        return PublishedStatistics.Add(statistics, result with { Plan = step.Plan });
+        var shown = statistics.WithoutSmallCounts(result.MinimumCount);
+        if (allowed is not null)
+            shown = HiddenGroups.AddTo(shown, job, allowed);
+        return PublishedStatistics.Add(statistics, shown, result with { Plan = step.Plan });
     }
 
     private SumStep PlanCounts(State state)
     {
         if (!HasNoise)
-            return new SumStep("count", job, CountingJob.Of(job, state.Find<Moments>()!.Totals.AsSpan()));
+        {
+            var moments = state.Find<Moments>()!.Totals.AsSpan();
+            var divides = !state.Find<AllowedGroups>()!.HasSmallOutcome;
+            return new SumStep("count", job, CountingJob.Of(allowedIn(state), moments, divides));
+        }
         // A patient adds 1 to each question.
         var counts = NoisyStatistics.Plan(job);
         var privacy = job.Privacy with { Clip = Math.Sqrt(counts.Questions.Length) };

@@ -1,7 +1,7 @@
 //  What the statistics before round 1 decide
 //      number:    centre = mean, scale = standard deviation over all hospitals. Columns of 0 and 1 stay as they are. A
 //                 column with one value is left out, or is an error if the job lists it.
-//      category:  the declared values that enough patients have. The model compares each with the first.
+//      category:  the values that SmallGroupRule has left. The model compares each with the first.
 //      missing:   the mean stands for the value. An input marks the gap if enough patients have one.
 
 using System.Collections.Immutable;
@@ -73,8 +73,6 @@ public static class PreparationStatistics
         var (_, patients, rows) = PatientsQuestion.Read(sums);
         var summaries = SummariesOf(preparation, sums);
         var target = TargetOf(preparation.Target, summaries);
-        if (target.Kind == OutcomeKind.Class)
-            RefuseRareClasses(target, summaries[target.Column], job.MinimumCount);
         if (target.Kind == OutcomeKind.Binary && job.Privacy.Mode == PrivacyMode.Off)
             target = target with { Share = BinaryEvaluation.ThresholdFor(summaries[target.Column].Mean) };
         var length = PatientsQuestion.Everybody.Length;
@@ -208,11 +206,16 @@ public static class PreparationStatistics
         Values = target.Classes,
     };
 
+    /// <summary>Whether a further input marks the missing values.</summary>
+    /// <param name="gaps">The patients who lack the input in at least one record.</param>
+    internal static bool MarksGaps(InputPlan input, long gaps, int minimumCount) =>
+        input.Missing == MissingRule.Mean && gaps >= Math.Max(EnoughPatients, minimumCount);
+
     // gaps: the patients who lack the input in at least one record.
     private static InputPlan? InputOf(
         InputPlan input, ColumnSummary summary, long gaps, int minimumCount, ICollection<string>? notes)
     {
-        if (ExplainUseless(input, summary, gaps, minimumCount) is var (why, advice))
+        if (ExplainUseless(input, summary, gaps) is var (why, advice))
         {
             // Without the column, the patients whom missing = drop has left out would silently return.
             if (!input.IsOptional || input.Missing == MissingRule.Drop)
@@ -224,11 +227,11 @@ public static class PreparationStatistics
         }
         input = input with
         {
-            MarksMissing = input.Missing == MissingRule.Mean && gaps >= EnoughPatients,
+            MarksMissing = MarksGaps(input, gaps, minimumCount),
             IsOptional = false,
         };
         if (input.Kind == ColumnKind.Category)
-            return KeepFrequentValues(input, summary, minimumCount, notes);
+            return AddShares(input, summary);
         var (centre, scale) = summary.IsBinary ? (0, 1) : (summary.Mean, summary.Deviation);
         return input with
         {
@@ -240,8 +243,7 @@ public static class PreparationStatistics
         };
     }
 
-    private static (string Why, string Advice)? ExplainUseless(
-        InputPlan input, ColumnSummary summary, long gaps, int minimumCount)
+    private static (string Why, string Advice)? ExplainUseless(InputPlan input, ColumnSummary summary, long gaps)
     {
         if (summary.Known == 0)
             return ("has no value in the rows that have a target", $" {OneRowAdvice}");
@@ -256,44 +258,20 @@ public static class PreparationStatistics
             return ("has the same value for all patients who have one", " To select patients, write job.where.");
         if (isConstant)
             return ("has the same value for all patients", "");
-        if (isCategory && summary.Words.Count(one => one.Patients >= minimumCount) < 2)
-            return ($"has no two values with at least {minimumCount} patients each", " Group the rare values.");
-        // The coefficient would tell the outcome of these patients, and the mean their number.
-        if (summary.IsBinary && summary.SmallerSide < minimumCount)
-            return ($"has the same value for all but fewer than {minimumCount} patients", "");
         return null;
     }
 
-    private static InputPlan KeepFrequentValues(
-        InputPlan input, ColumnSummary summary, int minimumCount, ICollection<string>? notes)
+    private static InputPlan AddShares(InputPlan input, ColumnSummary summary)
     {
-        var kept = summary.Words.RemoveAll(one => one.Patients < minimumCount);
-        var rare = summary.Words.Except(kept).Where(one => one.Patients > 0).Select(one => $"'{one.Word}'").ToList();
-        var reference = kept[0].Word;
-        if (rare.Count > 0)
-            notes?.Add($"Values of '{input.Column}' with fewer than {minimumCount} patients get no input: "
-                + $"{HospitalChecks.Some(rare)}. They count as {(input.MarksMissing ? "missing" : $"'{reference}'")}.");
-        if (reference != input.Values[0])
-            notes?.Add($"Too few patients have '{input.Values[0]}' in '{input.Column}', so the reference is "
-                + $"'{reference}'.");
-        double all = summary.Words.Sum(one => one.Patients);
+        double all = Math.Max(1, summary.Words.Sum(one => one.Patients));
         return input with
         {
-            Values = [.. kept.Select(one => one.Word)],
-            Shares = [.. kept.Skip(1).Select(one => RoundShare(one.Patients / all))],
+            Shares = [.. summary.Words.Skip(1).Select(one => RoundShare(one.Patients / all))],
             NeedsCounts = false,
         };
     }
 
     private static double RoundShare(double share) => Math.Round(share, 2);
-
-    private static void RefuseRareClasses(TargetPlan target, ColumnSummary summary, int minimumCount)
-    {
-        if (summary.Words.FirstOrDefault(one => one.Patients > 0 && one.Patients < minimumCount) is { } rare)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
-                $"Fewer than {minimumCount} training patients have '{rare.Word}' in the target '{target.Column}'.",
-                "job.target", "In the query, correct misspelt classes, join rare ones, or make them NULL."));
-    }
 
     internal static Fault EventFault(string column) => new(FaultNumber.OneClassOnly,
         $"'{column}' does not tell who had the event: it is never true, or has other values than true and false.",

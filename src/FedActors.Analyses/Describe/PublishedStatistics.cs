@@ -12,9 +12,12 @@ public static class PublishedStatistics
 {
     private static readonly JsonSerializerOptions Json = new(ResultJson.Compact) { Converters = { new CountOrNull() } };
 
-    public static JobResult Add(PatientStatistics statistics, JobResult result)
+    public static JobResult Add(PatientStatistics statistics, JobResult result) =>
+        Add(statistics, statistics.WithoutSmallCounts(result.MinimumCount), result);
+
+    /// <param name="shown">The statistics without their small counts.</param>
+    internal static JobResult Add(PatientStatistics statistics, PatientStatistics shown, JobResult result)
     {
-        var shown = statistics.WithoutSmallCounts(result.MinimumCount);
         LeftOutPatients[] leftOut =
         [
             new("where", statistics.Excluded),

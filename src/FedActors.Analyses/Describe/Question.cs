@@ -110,9 +110,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     private const int OthersAt = KnownAt + Digits.OfCount;          // numbers other than 0 and 1
     private const int SumAt = OthersAt + Digits.OfCount;
     private const int SquaresAt = SumAt + Digits.OfReal;
-    private const int NoAt = SquaresAt + Digits.OfReal;             // patients, if all numbers are 0 or 1
-    private const int YesAt = NoAt + Digits.OfCount;
-    private const int WordsAt = YesAt + Digits.OfCount;
+    private const int WordsAt = SquaresAt + Digits.OfReal;
 
     // This many numbers fit into the processor's first-level cache.
     private const int RowsAtOnce = 1024;
@@ -138,8 +136,6 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         Digits.AddCount(into[OthersAt..], others);
         Digits.AddReal(into[SumAt..], sum);
         Digits.AddReal(into[SquaresAt..], squares);
-        if (asNumber && others == 0)
-            CountSides(records, column, into);
         if (asNumber)
             return;
         var patients = WordsOf(records, column).ToDictionary();
@@ -159,10 +155,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
             words.Add(new ValueCount(value, Digits.Count(sums[(WordsAt + k * Digits.OfCount)..])));
         var isBinary = others == 0 && Input.Kind != ColumnKind.Category;
         return new ColumnSummary(
-            Input.Column, known, isBinary, mean, Math.Sqrt(Math.Max(0, variance)), words.ToImmutable())
-        {
-            SmallerSide = Math.Min(Digits.Count(sums[NoAt..]), Digits.Count(sums[YesAt..])),
-        };
+            Input.Column, known, isBinary, mean, Math.Sqrt(Math.Max(0, variance)), words.ToImmutable());
     }
 
     /// <summary>The summary of one hospital.</summary>
@@ -178,23 +171,6 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         table.Find(Input.Column) is var column && Input.Kind != ColumnKind.Category
         ? row => double.IsNaN(PreparedTable.NumberOf(Input, column!, row))
         : column!.IsMissing;
-
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void CountSides(Records records, Column column, Span<double> into)
-    {
-        var rows = records.HasSeveralRows ? records.Rows : records.InTableOrder.Rows;
-        int[] patients = [0, 0], lastPatients = [-1, -1];
-        for (var i = 0; i < rows.Length; i++)
-        {
-            var side = PreparedTable.NumberOf(Input, column, rows[i]);
-            if (double.IsNaN(side) || lastPatients[(int)side] == records.Patients[i])
-                continue;
-            lastPatients[(int)side] = records.Patients[i];
-            patients[(int)side]++;
-        }
-        Digits.AddCount(into[NoAt..], patients[0]);
-        Digits.AddCount(into[YesAt..], patients[1]);
-    }
 
     private static IEnumerable<(string, int)> WordsOf(Records records, Column column)
     {
@@ -240,11 +216,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
 /// <param name="Deviation">The standard deviation of the numbers.</param>
 /// <param name="Words">The declared values of a category, in their order.</param>
 public sealed record ColumnSummary(
-    string Column, long Known, bool IsBinary, double Mean, double Deviation, ImmutableArray<ValueCount> Words)
-{
-    /// <summary>If <see cref="IsBinary"/>: the patients with the rarer of the two values.</summary>
-    public long SmallerSide { get; init; }
-}
+    string Column, long Known, bool IsBinary, double Mean, double Deviation, ImmutableArray<ValueCount> Words);
 
 /// <summary>The patients who have a value in at least one record.</summary>
 public sealed record ValueCount(string Word, long Patients);

@@ -263,7 +263,7 @@ public static class PreparedTable
             labels[places[i]] = target.Kind switch
             {
                 _ when !IsLearnable(target, column, rows[i]) =>
-                    throw new FaultException(TargetFault(target.Kind!.Value, column, where)),
+                    throw new FaultException(TargetFault(target.Kind!.Value, column.Name, where)),
                 OutcomeKind.Real => Scaled(column.Number(rows[i]), target.Centre!.Value, target.Scale!.Value),
                 OutcomeKind.Class => target.Classes.IndexOf(column.Text(rows[i])!),
                 OutcomeKind.Binary or OutcomeKind.Survival => column.Number(rows[i]),
@@ -282,19 +282,19 @@ public static class PreparedTable
     }
 
     /// <summary>The target's column has values that a model of this kind cannot learn.</summary>
-    public static Fault TargetFault(OutcomeKind kind, Column column, string where) => kind switch
+    public static Fault TargetFault(OutcomeKind kind, string column, string where) => kind switch
     {
         OutcomeKind.Real =>
-            new Fault(FaultNumber.NotANumber, $"The target '{column.Name}' is not a number in every row.",
+            new Fault(FaultNumber.NotANumber, $"The target '{column}' is not a number in every row.",
                 where, "'fedactors data describe' shows the words. To leave their rows out, write: "
-                    + $"{Sql.Replacing(column.Name, $"TRY_CAST({Sql.Name(column.Name)} AS DOUBLE)")}. "
+                    + $"{Sql.Replacing(column, $"TRY_CAST({Sql.Name(column)} AS DOUBLE)")}. "
                     + "If the words are classes, choose the model softmax."),
         OutcomeKind.Class => new Fault(FaultNumber.ValueNotAllowed,
-            $"The target '{column.Name}' has a value that is not one of the job's classes.", where,
+            $"The target '{column}' has a value that is not one of the job's classes.", where,
             "Let the classes be the declared values of the column."),
         OutcomeKind.Binary or OutcomeKind.Survival => new Fault(FaultNumber.ValueNotAllowed,
-            $"The target '{column.Name}' has other values than true and false, or 1 and 0.", where,
-            $"Write a condition in the query: {Sql.Replacing(column.Name, $"{Sql.Name(column.Name)} = VALUE")}."),
+            $"The target '{column}' has other values than true and false, or 1 and 0.", where,
+            $"Write a condition in the query: {Sql.Replacing(column, $"{Sql.Name(column)} = VALUE")}."),
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "A model cannot learn this kind of target."),
     };
 }

@@ -70,11 +70,11 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
 
     /// <summary>The records that this preparation can use.</summary>
     /// <param name="leftOut">Receives the patients without any usable record, by reason.</param>
-    /// <param name="isPrivate">Whether the job has noise. A record with a value that the job does not expect is then
-    /// left out. Without noise, the hospital refuses the job and names the value's column.</param>
+    /// <param name="onlyLearnable">Whether to leave out a record whose target the model cannot learn. A trainer does
+    /// so, because a refusal would reveal that record. Without noise, the job's first sum reports such records.</param>
     /// <param name="lostRows">Receives the unusable records of the patients who stay.</param>
     public Records Usable(
-        Preparation preparation, IDictionary<string, int>? leftOut = null, bool isPrivate = false,
+        Preparation preparation, IDictionary<string, int>? leftOut = null, bool onlyLearnable = false,
         List<(int Patient, string Reason)>? lostRows = null)
     {
         var target = preparation.Target.Columns.Select(name => Table.Find(name)!).ToArray();
@@ -121,7 +121,7 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
                 if (column.IsMissing(row))
                     return $"no value in the target '{column.Name}'";
             }
-            if (isPrivate && target.Length > 0 && !PreparedTable.IsLearnable(preparation.Target, target[^1], row))
+            if (onlyLearnable && target.Length > 0 && !PreparedTable.IsLearnable(preparation.Target, target[^1], row))
                 return $"another value in the target '{target[^1].Name}'";
             foreach (var (input, column) in needed)
             {

@@ -9,21 +9,22 @@ using FedActors.Core.Studies;
 namespace FedActors.Analyses.Training;
 
 /// <summary>
-/// The first part of a training: one sum decides the scales and categories that the job leaves open. The same sum
-/// counts the patients, if the job does not give their number. Later parts get the completed job from
-/// <see cref="PlanIn"/>.
+/// One sum decides the scales that a training leaves open, and counts its patients if the job does not give their
+/// number. Later parts get the completed job from <see cref="PlanIn"/>.
 /// </summary>
-public sealed class PrepareInputs(JobPlan job) : IAnalysis
+/// <param name="allowedIn">The job without its small groups.</param>
+public sealed class PrepareInputs(JobPlan job, Func<State, JobPlan> allowedIn) : IAnalysis
 {
-    private readonly bool _isNeeded =
-        !job.Model.IsDecided || (PatientTotal.IsMissing(job) && job.Privacy.Mode == PrivacyMode.Off);
+    private readonly bool _isNeeded = !job.Model.IsDecided;
 
     private readonly ConditionalWeakTable<PreparedInputs, JobPlan> _plans = [];
 
     public Disclosure Limits => new(_isNeeded ? 1 : 0) { Sums = _isNeeded ? [PreparationStatistics.Sums] : [] };
 
     /// <summary>The job with its inputs decided. The same findings give the same object.</summary>
-    public JobPlan PlanIn(State state) => _isNeeded ? _plans.GetValue(state.Find<PreparedInputs>()!, Complete) : job;
+    public JobPlan PlanIn(State state) => _isNeeded
+        ? _plans.GetValue(state.Find<PreparedInputs>()!, found => Complete(allowedIn(state), found))
+        : allowedIn(state);
 
     public Step? NextStep(State state)
     {
@@ -32,16 +33,14 @@ public sealed class PrepareInputs(JobPlan job) : IAnalysis
         if (job.Privacy.Mode != PrivacyMode.Off)
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
                 "The job has noise, but does not say how to scale its inputs.", "job.inputs", "Give public constants."));
-        if (job.Model.IsDecided)
-            return new SumStep("prepare", job, new Questionnaire([new PatientsQuestion(Preparation.Of(job.Model))]));
-        return new SumStep("prepare", job, PreparationStatistics.Before(job));
+        var allowed = allowedIn(state);
+        return new SumStep("prepare", allowed, PreparationStatistics.Before(allowed));
     }
 
     public State Fold(State state, OpenSum sum)
     {
         var notes = new List<string>();
-        var totals = sum.Totals.AsSpan();
-        var plan = job.Model.IsDecided ? AddPatients(totals) : PreparationStatistics.Complete(job, totals, notes);
+        var plan = PreparationStatistics.Complete(allowedIn(state), sum.Totals.AsSpan(), notes);
         // Only now are the inputs, the classes and the length of an update known.
         if (ModelRules.Faults(plan, job.Name).Concat(PlanCheck.LayerFaults(plan, job.Name)).ToList() is [_, ..] faults)
             throw new FaultException(faults);
@@ -51,19 +50,9 @@ public sealed class PrepareInputs(JobPlan job) : IAnalysis
     public JobResult Finish(State state, JobResult result) => (state.Find<PreparedInputs>()?.Notes ?? [])
         .Aggregate(result, (soFar, note) => soFar.Warn(FaultNumber.InputsChanged, note));
 
-    private JobPlan AddPatients(ReadOnlySpan<double> totals)
+    private static JobPlan Complete(JobPlan allowed, PreparedInputs found)
     {
-        var (_, patients, rows) = PatientsQuestion.Read(totals);
-        if (rows == 0)
-            throw new FaultException(new Fault(FaultNumber.EmptyHospital,
-                "No hospital has a training patient that the job can use.", job.Name,
-                "Check job.where, and whether the patients have a value in the target."));
-        return job with { Patients = rows, DistinctPatients = patients < rows ? patients : 0 };
-    }
-
-    private JobPlan Complete(PreparedInputs found)
-    {
-        var plan = job.With(Preparation.Of(job.Model with { Meaning = found.Meaning }));
+        var plan = allowed.With(Preparation.Of(allowed.Model with { Meaning = found.Meaning }));
         return plan with { Patients = found.Patients, DistinctPatients = found.DistinctPatients };
     }
 }

@@ -23,10 +23,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
     // hospitals that trained at the same time.
     private static readonly ConcurrentBag<TrainingScratch> Idle = [];
 
-    private static readonly Fault NoPatients = new(FaultNumber.HospitalUnfit,
-        "No patient of this hospital has the job's target and passes its filter.", "job.target",
-        "Let the hospital's query return the target, or widen job.where.");
-
     private readonly Records? _records;
     private readonly Records? _testRecords;
     private PatientTable _table = null!;
@@ -68,9 +64,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
         // A derived clip has room for one row. It would shorten a sum of rows, and so lower the risks.
         _averagesRows = job.Privacy.DerivesClip;
         var misfit = Misfit(job.Model, job.Privacy.Mode != PrivacyMode.Off);
-        // An exact fit adds zeros for such a hospital. With noise, no refusal may depend on patients.
-        if (misfit is null && _table.Rows == 0 && job is { IsExactFit: false, Privacy.Mode: PrivacyMode.Off })
-            misfit = NoPatients;
         if (misfit is not null)
             return ValueTask.FromResult(new Readiness(misfit, 0));
         _model = ModelCatalog.Create(job.Model);
@@ -129,17 +122,17 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
                 "The hub must decide the inputs before the first round.");
         if (PreparedTable.Misfit(preparation, _records.Table, isPrivate) is { } misfit)
             return misfit;
-        if (isPrivate && IsTooWide(preparation))
+        if (IsTooWide(preparation))
             return new Fault(FaultNumber.HospitalUnfit, "The job has too many inputs for this hospital's memory.",
                 "job.inputs", "Use fewer inputs, or categories with fewer values.");
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
-        var usable = _records.Usable(preparation, leftOut, isPrivate);
+        var usable = _records.Usable(preparation, leftOut, onlyLearnable: true);
         // If this fails halfway, the tables belong to no job.
         _preparedFor = null;
         try
         {
             _table = PreparedTable.Of(preparation, usable, "the hospital's query");
-            _heldOut = _testRecords?.Usable(preparation, leftOut, isPrivate) is { Rows.Length: > 0 } tests
+            _heldOut = _testRecords?.Usable(preparation, leftOut, onlyLearnable: true) is { Rows.Length: > 0 } tests
                 ? PreparedTable.Of(preparation, tests, "the hospital's query")
                 : null;
         }
@@ -160,6 +153,12 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
     /// <inheritdoc />
     public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
     {
+        // A refusal would tell the hub that this hospital has none of the selected patients.
+        if (_table.Rows == 0)
+        {
+            update.Span.Clear();
+            return ValueTask.FromResult(TrainingResult.WithoutPatients);
+        }
         var (job, model, scratch) = (task.Job, Model, Idle.TryTake(out var idle) ? idle : new());
         try
         {

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Groups;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -15,7 +16,7 @@ public sealed class CountPatients(JobPlan job, Func<State, JobPlan> planIn) : IA
 
     public Disclosure Limits { get; } = new(MostRounds: 1)
     {
-        Sums = [CountSelection.Sums, PreparationStatistics.Sums, "counts of hospitals whose values look doubtful"],
+        Sums = [CountGroups.Sums, PreparationStatistics.Sums, "counts of hospitals whose values look doubtful"],
     };
 
     public Step? NextStep(State state) => state.Sums > 0 ? null : new SumStep("patients", planIn(state), Ask(state));

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Survival;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
@@ -68,6 +69,15 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         return plan.ListMetrics().IsEmpty ? "The job has no target, and declares nothing in evaluation.metrics." : null;
     }
 
+    /// <inheritdoc cref="FindObstacle(JobPlan)"/>
+    internal static string? FindObstacle(JobPlan plan, State state)
+    {
+        if (state.Find<AllowedGroups>() is not { HasSmallTest: true })
+            return FindObstacle(plan);
+        return $"They have fewer than {plan.MinimumCount} test patients, or fewer than {plan.MinimumCount} test patients "
+            + "have one of the outcomes. Hold out more patients, or none.";
+    }
+
     internal static string DescribeFailures(double hospitals) =>
         $"Hospitals that could not apply it: {hospitals}. The training diverged, or a program failed.";
 
@@ -93,7 +103,7 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         var plan = planIn(state);
         var census = state.Find<Census>()!;
         var sums = state.Find<TestSums>();
-        if (FindObstacle(plan) is { } obstacle)
+        if (FindObstacle(plan, state) is { } obstacle)
             return obstacle;
         if (sums?.Failures > 0)
             return DescribeFailures(sums.Failures);

@@ -18,7 +18,7 @@ public sealed class EvaluateOwnMetrics(Func<State, JobPlan> planIn) : IAnalysis
     public Step? NextStep(State state)
     {
         var plan = planIn(state);
-        if (state.Sums > 0 || EvaluateModel.FindObstacle(plan) is not null)
+        if (state.Sums > 0 || EvaluateModel.FindObstacle(plan, state) is not null)
             return null;
         return new SumStep("evaluate", plan, new OwnMetricsQuestion(plan, state.Weights));
     }
@@ -33,7 +33,7 @@ public sealed class EvaluateOwnMetrics(Func<State, JobPlan> planIn) : IAnalysis
         var obstacle = totals?.Failures > 0 ? EvaluateModel.DescribeFailures(totals.Failures) : null;
         if (totals is null || obstacle is not null)
             return result.Warn(FaultNumber.NotEvaluated, "The hospitals did not compute the job's own metrics for the "
-                + $"final model. {obstacle ?? EvaluateModel.FindObstacle(plan)}");
+                + $"final model. {obstacle ?? EvaluateModel.FindObstacle(plan, state)}");
         var fewest = FederatedEvaluation.FindFewestPatients(plan);
         foreach (var sums in FederatedEvaluation.ReadOwn(plan, totals.Counts))
             result = Publish(sums, fewest, result);

@@ -34,7 +34,7 @@ internal sealed class NoisyTestQuestion(JobPlan plan, GlobalModel weights) : ITa
     private IEnumerable<int[]> ListCells(Records records, int first)
     {
         var preparation = Preparation.Of(plan.Model);
-        var usable = records.Usable(preparation, isPrivate: true);
+        var usable = records.Usable(preparation, onlyLearnable: true);
         if (usable.Count == 0)
             return [];
         var table = PreparedTable.Of(preparation, usable, "the hospital's query");

@@ -56,7 +56,7 @@ public enum FaultNumber
     DatasetUnavailable = 2073,
     SnapshotLost = 2074,
     InputUnusable = 2075,
-    SelectionTooSmall = 2076,
+    GroupTooSmall = 2076,
     OutcomeNotChosen = 2077,
 
     OutputUnwritable = 3001,
@@ -114,6 +114,8 @@ public enum FaultNumber
     RowsLeftOut = 4093,
     ValuesFilledIn = 4094,
     MetricIncomplete = 4095,
+    TableTooLarge = 4100,
+    GroupHidden = 4101,
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,
@@ -260,8 +262,8 @@ public static class FaultNumbers
     /// <summary>The printed form, <c>FA-1001</c>.</summary>
     public static string Code(this FaultNumber number) => $"FA-{(int)number:0000}";
 
-    /// <summary>Whether the number means that a hospital's policy or privacy ledger refused a job. This is not a
-    /// failure, and the program exits with code 2.</summary>
+    /// <summary>Whether the number means that a policy, a privacy ledger or disclosure control refused a job. This
+    /// is not a failure, and the program exits with code 2.</summary>
     public static bool IsRefusal(this FaultNumber number) =>
         number is FaultNumber.BudgetExhausted or FaultNumber.ModeNotAllowed or FaultNumber.NoiseBelowPolicy
             or FaultNumber.SamplingAbovePolicy or FaultNumber.SurvivorsBelowPolicy or FaultNumber.RoundsAbovePolicy
@@ -270,6 +272,6 @@ public static class FaultNumbers
             or FaultNumber.LedgerUnavailable or FaultNumber.LedgerLocked or FaultNumber.LedgerDamaged
             or FaultNumber.LedgerRollback or FaultNumber.LedgerMissing or FaultNumber.LedgerOfAnotherScope
             or FaultNumber.PlanChanged or FaultNumber.AccountantDisagreement or FaultNumber.PolicyMissing
-            or FaultNumber.CountBelowPolicy
+            or FaultNumber.CountBelowPolicy or FaultNumber.GroupTooSmall or FaultNumber.TableTooLarge
             or FaultNumber.UnitMismatch or FaultNumber.UpdateAgainstPolicy or FaultNumber.LedgerOfAnotherVersion;
 }

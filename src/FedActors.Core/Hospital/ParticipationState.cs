@@ -105,7 +105,7 @@ public readonly record struct ParticipationState
         if (facts.Round is not { } round)
             return new OfferAnswer.Decline(DropReason.ModelUnavailable, $"The model {offer.Model} did not arrive.");
         var plan = round.Step.Plan;
-        if ((RefuseJob(offer, plan, facts) ?? RefusePlan(offer, plan, facts)) is { } refusal)
+        if ((RefuseTable(round, facts) ?? RefuseJob(offer, plan, facts) ?? RefusePlan(offer, plan, facts)) is { } refusal)
             return new OfferAnswer.Decline(DropReason.PrivacyRefused, refusal.ToString(), refusal.Number);
         if (facts.RequiresSecureSums && !offer.Plan.SecureAggregation.Enabled)
             return Refuse(FaultNumber.SecureSumsRequired,
@@ -142,6 +142,12 @@ public readonly record struct ParticipationState
     private static OfferAnswer.Decline Refuse(
         FaultNumber number, string what, DropReason reason = DropReason.Refused) =>
         new(reason, $"{number.Code()}: {what}", number);
+
+    private static PrivacyRefusal? RefuseTable(RoundTask round, HospitalFacts facts)
+    {
+        var limits = facts.Policy is null ? facts.Updates : facts.Policy.Updates;
+        return limits is null ? null : PolicyRules.CheckCells(limits, round.Run.Limits).Refusal;
+    }
 
     // The rules about the whole job. Its steps share one budget, and each serves the algorithm that the job names.
     private static PrivacyRefusal? RefuseJob(RoundProtocol.RoundOffered offer, JobPlan step, HospitalFacts facts)

@@ -35,6 +35,9 @@ public static class BlobProtocol
     {
         /// <summary>The running sums of a job. A new sum replaces all earlier ones.</summary>
         public static ModelsOf Sums(string job) => new($"sums-{job}", []);
+
+        /// <summary>The findings of a job's state. They hold open sums.</summary>
+        public static ModelsOf Findings(string journal) => new($"findings-{journal}", []);
     }
 
     /// <summary>Requester → store. Deletes the models that these owners no longer need, and gives the free space back

@@ -155,6 +155,8 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
     private void OnRecovered()
     {
         Effects.Add(new SetSuspended([.. State.Suspended.Keys]));
+        // The hub may have stopped between the end of a job and this deletion.
+        DeleteStates(State.Jobs);
         foreach (var job in State.Jobs.Where(job => job.Stage == JobStage.Waiting))
         {
             var launcher = AddLauncher(job.Name, isNew: false);
@@ -374,6 +376,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
         hub.Models.Forget(ended.Job);
         _uploaded.Remove(State.Find(ended.Job)!.Start.GetValueOrDefault());
         PruneStarts();
+        DeleteStates([State.Find(ended.Job)!]);
         LogEnd(ended);
         foreach (var follower in _launchers.Values.ToArray())
             follower.OnOtherEnded(ended);
@@ -416,6 +419,16 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read, Scheduling.
     {
         var named = State.Jobs.Where(job => job.Stage != JobStage.Done).Select(job => job.Start ?? job.GivenStart);
         return new BlobProtocol.ModelsOf("starts", [.. named.OfType<Digest>(), .. _uploaded]);
+    }
+
+    // A job that has failed or was aborted keeps its last state, because it continues from there if it is submitted
+    // again. The coordinator cannot delete the state itself: it needs it until this journal says that the job is done.
+    private void DeleteStates(IEnumerable<ScheduledJob> jobs)
+    {
+        var done = jobs.Where(job => job.Stage == JobStage.Done)
+            .Select(job => BlobProtocol.ModelsOf.Findings(NameJournal(job.Name))).ToList();
+        if (done.Count > 0)
+            Effects.Send(Peer.Blobs, new BlobProtocol.Prune([.. done]));
     }
 
     private void PruneStarts() => Effects.Send(Peer.Blobs, new BlobProtocol.Prune([ListNeededStarts()]));

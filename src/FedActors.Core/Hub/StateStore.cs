@@ -19,7 +19,7 @@ internal sealed class StateStore(string journal, ReactionBuilder effects)
     public void Save(State state, State committed, Action then)
     {
         var (findings, weights) = (state.Findings, state.Weights);
-        var oldFindings = new BlobProtocol.ModelsOf($"findings-{journal}", [committed.Findings.Hash]);
+        var oldFindings = BlobProtocol.ModelsOf.Findings(journal) with { Needed = [committed.Findings.Hash] };
         Save(findings.Hash, findings.Bytes, oldFindings, () =>
             Save(weights.Hash, weights.ToBytes(), ListModels(committed), then));
     }

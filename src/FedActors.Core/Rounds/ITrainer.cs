@@ -97,6 +97,9 @@ public readonly record struct TrainingProgress(int Done, int Total);
 /// <param name="HasFailed">Whether training ended early. The update is then the last finite one, or zeros.</param>
 public readonly record struct TrainingResult(long Patients, double Loss, bool HasFailed = false)
 {
+    /// <summary>A hospital without patients for the job sends zeros, with the smallest weight and no loss.</summary>
+    public static TrainingResult WithoutPatients => new(0, double.PositiveInfinity);
+
     /// <summary>The exception that ended training; null if there was none. Log only its type and where it was thrown.
     /// Its message may contain a patient's values.</summary>
     public Exception? Cause { get; init; }

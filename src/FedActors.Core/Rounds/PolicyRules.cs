@@ -181,6 +181,11 @@ public static class PolicyRules
             Verdict(key, holds, FaultNumber.UpdateAgainstPolicy, asked, allowed);
     }
 
+    /// <summary>Whether the hospital allows the size of the tables that an analysis publishes.</summary>
+    public static RuleVerdict CheckCells(UpdateLimits limits, Studies.Disclosure analysis) => Verdict("maximum-cells",
+        analysis.MostCells <= limits.MaximumCells, FaultNumber.TableTooLarge,
+        $"a table of up to {analysis.MostCells} cells", $"at most {limits.MaximumCells}");
+
     /// <summary>Whether the hospital allows the plan's algorithm.</summary>
     public static RuleVerdict CheckAlgorithm(UpdateLimits limits, JobPlan plan) => Verdict("algorithms",
         limits.Algorithms.Contains(plan.Training.Algorithm), FaultNumber.UpdateAgainstPolicy,

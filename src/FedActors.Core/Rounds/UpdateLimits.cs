@@ -36,6 +36,9 @@ public sealed record UpdateLimits(
     /// <summary>The smallest <see cref="JobPlan.MinimumCount"/>.</summary>
     public long MinimumCount { get; init; } = 5;
 
+    /// <summary>The largest <see cref="Studies.Disclosure.MostCells"/>.</summary>
+    public long MaximumCells { get; init; } = 10_000;
+
     /// <summary>The number of weights of the model in a plan. This does not create the model, which may be
     /// huge.</summary>
     public static double WeightsOf(ModelPlan model)

@@ -162,7 +162,7 @@ public sealed class PatientFolder
     /// <summary>The patients that have the target of a job, with the files that exist now.</summary>
     /// <param name="isPrivate">Whether the job has noise.</param>
     /// <exception cref="FaultException">FA-4010: the query does not return the target, or a network cannot learn its
-    /// values.</exception>
+    /// kind.</exception>
     public PatientFolder Of(ModelPlan model, bool isPrivate)
     {
         var preparation = Preparation.Of(model);
@@ -173,17 +173,16 @@ public sealed class PatientFolder
         if (isNetwork && preparation.Target.Kind is not (null or OutcomeKind.Binary))
             throw new FaultException(new Fault(FaultNumber.HospitalUnfit, "A network learns only yes or no.",
                 "job.target", "Choose a target with the values 0 and 1."));
-        var (train, heldOut) = (Usable(_train), Usable(_heldOut));
-        if (isNetwork && train.Table.Find(preparation.Target.Column) is { } target
-            && !train.Rows.Concat(heldOut.Rows).All(row => PreparedTable.IsLearnable(preparation.Target, target, row)))
-            throw new FaultException(PreparedTable.TargetFault(OutcomeKind.Binary, target, "job.target") with
-            {
-                Number = FaultNumber.HospitalUnfit,
-            });
-        return new PatientFolder(train, heldOut, _source);
+        return new PatientFolder(Usable(_train), Usable(_heldOut), _source);
 
-        Records Usable(Records records) =>
-            records.Usable(preparation, isPrivate: isNetwork && isPrivate);
+        Records Usable(Records records) => records.Usable(preparation, onlyLearnable: isNetwork);
+    }
+
+    /// <summary>All rows of the table, also those that a job does not select.</summary>
+    internal PatientFolder WithAllRows()
+    {
+        int[] rows = [.. Enumerable.Range(0, _train.Table.Rows)];
+        return new PatientFolder(new Records(_train.Table, rows, rows), new Records(_train.Table, [], []), _source);
     }
 
     /// <inheritdoc cref="ColumnChecks.WithoutTarget"/>

@@ -144,9 +144,10 @@ public sealed partial class ProgramTrainer : ITrainer
         {
             misfit = e.Faults[0];
         }
-        // With noise, no refusal may depend on a patient.
+        // No refusal may depend on the patients that the job selects. With noise, none may depend on any patient. A
+        // simulation has checked the files of all its hospitals already.
         if (!isPrivate)
-            misfit ??= _patients.MissingFiles(job.Model);
+            misfit ??= (_all.MayQuote ? _patients : _all.WithAllRows()).MissingFiles(job.Model);
         if (_patients.Gaps.Length > 0 && KeptLog is null)
             _log(_patients.Gaps + (misfit is null ? " Training goes on without them." : ""));
         if (isPrivate && job.Model.IsUnknownProgram)
@@ -174,6 +175,11 @@ public sealed partial class ProgramTrainer : ITrainer
     /// <inheritdoc />
     public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
     {
+        if (HasNobody(task.Job))
+        {
+            update.Span.Clear();
+            return TrainingResult.WithoutPatients;
+        }
         var result = await RunAsync(task, null, files => files.ReadResult(
             task.Job.Model.Layout, task.Model.Span, update.Span, _patients), stop);
         var unreadable = task.Job.Model.Network.Length == 0 ? 0 : _patients.TrainedRows - result.Patients;
@@ -194,6 +200,8 @@ public sealed partial class ProgramTrainer : ITrainer
     public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
     {
         var job = _job ?? throw new InvalidOperationException("The trainer was not prepared for a job.");
+        if (HasNobody(job))
+            return new ProgramTest(job, _patients.HeldOut).Read(null, null);
         if (_last is not { } last || last.Model.Target != MemoryOf(model))
             return await RunAsync(
                 new TrainingTask(job, 0, model, 0), null, files => files.ReadPredictions(job, _patients), stop);
@@ -226,6 +234,10 @@ public sealed partial class ProgramTrainer : ITrainer
         await _cleaning;
         _line?.Dispose();
     }
+
+    // Most programs fail without training patients, and the count of failures would tell of this hospital. With noise,
+    // the program must run all the same, because it may add the noise.
+    private bool HasNobody(JobPlan job) => _patients.Trained == 0 && job.Privacy.Mode == PrivacyMode.Off;
 
     private async Task CleanAsync(Func<Task> clean)
     {

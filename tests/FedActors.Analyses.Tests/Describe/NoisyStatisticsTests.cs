@@ -21,7 +21,7 @@ public class NoisyStatisticsTests
         new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 4), new EvaluationPlan(1, Metric.Auto));
 
-    private static readonly SumStep Step = (SumStep)new DescribePatients(Plan).NextStep(State.Empty)!;
+    private static readonly SumStep Step = (SumStep)new DescribePatients(Plan, _ => Plan).NextStep(State.Empty)!;
     private static readonly ImmutableArray<Question> Questions = ((Questionnaire)Step.Question).Questions;
 
     [Test]

@@ -132,19 +132,6 @@ public class PreparationStatisticsTests
     }
 
     [Test]
-    public void Values_count_over_all_hospitals_and_a_rare_one_is_named()
-    {
-        var input = new InputPlan("x") { Kind = ColumnKind.Category, Values = ["M", "F", "rare", "empty"] };
-        var north = WordsOf(("F", 3), ("M", 9), ("rare", 4));
-        var notes = new List<string>();
-
-        var prepared = Complete([input], notes, north, WordsOf(("F", 3))).Inputs.Single();
-
-        Assert.That(prepared.Values, Is.EqualTo(["M", "F"]));
-        Assert.That(notes.Single(), Does.EndWith("get no input: 'rare'. They count as 'M'."));
-    }
-
-    [Test]
     public void Counts_of_groups_are_those_of_the_pooled_table() =>
         Gen.Int[0, 9].Array[1, 30].Array[1, 5].Sample(hospitals =>
         {

@@ -153,7 +153,7 @@ public class PreparedTableTests
         var patients = MadeUpColumns.RecordsOf(
             3, MadeUpColumns.Words("sex", "M", "F", null), new Column("age", [1, 70, 0]));
         Assert.That(PreparedTable.Misfit(preparation, patients.Table, isPrivate: true), Is.Null);
-        var usable = patients.Usable(preparation, isPrivate: true);
+        var usable = patients.Usable(preparation, onlyLearnable: true);
         Assert.That(PreparedTable.Of(preparation, usable, "the query").Rows, Is.EqualTo(1),
             "one patient has another target, and one a gap");
     }

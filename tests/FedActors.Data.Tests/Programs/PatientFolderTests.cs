@@ -132,16 +132,12 @@ public sealed class PatientFolderTests
     [TestCase(null, false)]
     [TestCase(null, true)]
     [TestCase("unsure", true)]
+    [TestCase("2", false)]
     public void A_network_gets_no_image_whose_label_is_neither_yes_nor_no(string? label, bool isPrivate)
     {
         Labelled("1", label, "0").Of(Network("sick"), isPrivate).WriteTo(Target);
         Assert.That(File.ReadAllText(Path.Combine(Target, "patients.csv")), Is.EqualTo("file,sick,held_out\n0.png,1,0\n2.png,0,0\n"));
     }
-
-    [Test]
-    public void Without_noise_a_hospital_declines_labels_that_a_network_cannot_learn() => Assert.That(
-        () => Labelled("1", "2", "1").Of(Network("sick"), isPrivate: false),
-        Throws.TypeOf<FaultException>().With.Message.Contain("FA-4010").And.Message.Contain("'sick' has other values"));
 
     [Test]
     public void The_log_of_a_node_names_the_rows_without_a_label() => Assert.That(Labelled("1", null, null).WithoutTarget(Network("sick")),

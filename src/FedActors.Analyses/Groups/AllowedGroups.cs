@@ -1,0 +1,26 @@
+using System.Collections.Immutable;
+
+namespace FedActors.Analyses.Groups;
+
+/// <summary>The finding of <see cref="CountGroups"/>. It holds no small count.</summary>
+/// <param name="Meaning">The job's inputs and target, without small groups.</param>
+/// <param name="Excluded">The patients that the filter excludes.</param>
+/// <param name="Cohort">The patients that a model learns from, or that a table describes.</param>
+/// <param name="Rows">The rows of the cohort.</param>
+internal sealed record AllowedGroups(ImmutableArray<string> Meaning, long Excluded, long Cohort, long Rows)
+{
+    /// <summary>Whether a description must not divide its patients by the target.</summary>
+    public bool HasSmallOutcome { get; init; }
+
+    /// <summary>Whether the hospitals must not test a model.</summary>
+    public bool HasSmallTest { get; init; }
+
+    /// <summary>What a description lists without figures.</summary>
+    public ImmutableArray<HiddenColumn> Hidden { get; init; } = [];
+
+    /// <summary>What was left out, and why.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+}
+
+/// <param name="Values">The values that later sums count as one group; empty if no later sum reads the column.</param>
+internal sealed record HiddenColumn(string Column, ImmutableArray<string> Values);

@@ -1,0 +1,67 @@
+using System.Runtime.CompilerServices;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Groups;
+
+/// <summary>
+/// The first part of every job. Without noise, one sum counts the patients in each of the job's groups, and the
+/// <see cref="SmallGroupRule"/> decides what later sums may ask. Later parts get the job from <see cref="PlanIn"/>.
+/// With noise, nothing is counted or refused.
+/// </summary>
+public sealed class CountGroups(JobPlan job) : IAnalysis
+{
+    /// <inheritdoc cref="Disclosure.Sums"/>
+    internal const string Sums = "counts of patients in each group";
+
+    private readonly ConditionalWeakTable<AllowedGroups, JobPlan> _plans = [];
+
+    public Disclosure Limits { get; } = job.Privacy.Mode == PrivacyMode.Off
+        ? new(MostRounds: 1) { Columns = ReachedColumns.List(job), Sums = [Sums] }
+        : new(MostRounds: 0) { Columns = ReachedColumns.List(job) };
+
+    private GroupSizesQuestion Question => field ??= new GroupSizesQuestion(job.Model);
+
+    /// <summary>The job without its small groups. The same findings give the same object.</summary>
+    public JobPlan PlanIn(State state) =>
+        Limits.MostRounds == 0 ? job : _plans.GetValue(state.Find<AllowedGroups>()!, Restrict);
+
+    public Step? NextStep(State state) => state.Sums < Limits.MostRounds ? new SumStep("groups", job, Question) : null;
+
+    public State Fold(State state, OpenSum sum)
+    {
+        var allowed = new SmallGroupRule(job, Question.Read(sum.Totals)).Apply();
+        // For an open model, the next sum says more about the cause.
+        if (allowed.Cohort == 0 && job.Model.Kind != ModelKind.None && job.Model.IsDecided)
+            throw new FaultException(new Fault(FaultNumber.EmptyHospital,
+                "No hospital has a training patient that the job can use.", job.Name,
+                "Check job.where, and whether the patients have a value in the target."));
+        return state.With(allowed);
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var warning = job.Model.Kind == ModelKind.None ? FaultNumber.GroupHidden : FaultNumber.InputsChanged;
+        foreach (var note in state.Find<AllowedGroups>()?.Notes ?? [])
+            result = result.Warn(warning, note);
+        if (job.Where.Length == 0)
+            return result;
+        return result.Explain($"Patients were selected by: {job.Where}.") with { Where = job.Where };
+    }
+
+    private JobPlan Restrict(AllowedGroups allowed)
+    {
+        var plan = job;
+        if (!allowed.Meaning.SequenceEqual(job.Model.Meaning))
+            plan = plan with { Model = Preparation.Of(job.Model with { Meaning = allowed.Meaning }).In(job.Model) };
+        if (allowed.HasSmallTest)
+            plan = plan with { Evaluation = plan.Evaluation with { ByHospitals = false } };
+        if (!PatientTotal.IsMissing(job) || !job.Model.IsDecided)
+            return plan;
+        var distinct = allowed.Cohort < allowed.Rows ? allowed.Cohort : 0;
+        return plan with { Patients = allowed.Rows, DistinctPatients = distinct };
+    }
+}

@@ -1,0 +1,188 @@
+//  No sum holds values of a small group
+//      A group is small if it has more than 0 and fewer than minimum-count patients at all hospitals together.
+//      filter, cohort, outcome class:  the job ends. A description only stops dividing its patients by the outcome.
+//      input of a model:               its indicator is left out.
+//      column of a description:        its small levels are counted together with others, or the column is not asked.
+//      held-out patients:              the hospitals test no model.
+//  Limits:   docs/disclosure.md.
+
+using System.Collections.Immutable;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Groups;
+
+/// <summary>Decides from the sizes of a job's groups what the job may still ask. Use each object once.</summary>
+internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
+{
+    private readonly SmallCounts _small = new(job.MinimumCount);
+    private readonly Preparation _preparation = Preparation.Of(job.Model);
+    private readonly List<string> _notes = [];
+    private readonly List<HiddenColumn> _hidden = [];
+
+    private bool IsDescription => job.Model.Kind == ModelKind.None;
+
+    // The weights of an earlier model fit only its own inputs.
+    private bool HasFixedInputs => !IsDescription && (job.StartFrom is not null || job.Start is not null);
+
+    private string Few => $"fewer than {job.MinimumCount}";
+
+    /// <exception cref="FaultException">FA-2076: a small group ends the job.</exception>
+    public AllowedGroups Apply()
+    {
+        CheckCohort();
+        var hasSmallOutcome = CheckOutcomes();
+        var hasSmallTest = CheckTest();
+        ImmutableArray<InputPlan> inputs = [.. sizes.Inputs.Select(Screen).OfType<InputPlan>()];
+        if (inputs.IsEmpty && !sizes.Inputs.IsEmpty && !IsDescription)
+            throw Refuse($"No input is left. {string.Join(' ', _notes)}", "job.inputs", "Choose other inputs.");
+        var isChanged = !inputs.SequenceEqual(sizes.Inputs.Select(column => column.Input));
+        var model = isChanged ? new Preparation(inputs, _preparation.Target).In(job.Model) : job.Model;
+        return new AllowedGroups(model.Meaning, sizes.Excluded, sizes.Cohort, sizes.Rows)
+        {
+            HasSmallOutcome = hasSmallOutcome,
+            HasSmallTest = hasSmallTest,
+            Hidden = [.. _hidden],
+            Notes = [.. _notes],
+        };
+    }
+
+    private void CheckCohort()
+    {
+        if (job.Where.Length > 0 && sizes.Selected < job.MinimumCount)
+            throw Refuse($"The filter selects {Few} patients.", "job.where", "Select a larger group.");
+        if (_small.IsSmall(sizes.Excluded))
+            throw Refuse($"The filter excludes {Few} patients. A job without it would reveal them.", "job.where",
+                "Remove the filter, or exclude a larger group.");
+        if (_small.IsSmall(sizes.Cohort))
+            throw Refuse($"The job can use {Few} patients.", "job.inputs",
+                "Select more patients, hold fewer out, or remove missing = drop from an input that many patients lack.");
+    }
+
+    // Returns whether a description must not divide its patients by the outcome.
+    private bool CheckOutcomes()
+    {
+        var target = _preparation.Target;
+        if (sizes.Unlearnable > 0)
+            throw new FaultException(
+                PreparedTable.TargetFault(target.Kind ?? OutcomeKind.Binary, target.Name, "job.target"));
+        if (sizes.Outcomes.FirstOrDefault(HasSmallLevel) is not { } outcome)
+            return false;
+        var what = $"The target '{outcome.Input.Column}' {DescribeSmallLevel(outcome)}.";
+        // Without a division, a description only counts the classes. It would still add up the values of a number.
+        if (!IsDescription || outcome.Others > 0)
+            throw Refuse(what, "job.target", "Select more patients, or choose a more frequent outcome. In the query, "
+                + "correct misspelt classes, join rare ones, or make them NULL.");
+        _notes.Add($"{what} So no figure is given by this target.");
+        return true;
+    }
+
+    // Returns whether the hospitals must not test a model.
+    private bool CheckTest()
+    {
+        var isSmall = _small.IsSmall(sizes.HeldOut);
+        if (sizes.HeldOutOutcomes is [{ IsCategory: false, Others: 0 } outcome])
+        {
+            isSmall |= _small.IsSmall(outcome.Levels[ColumnSizes.Yes]);
+            // A test of survival describes the events, and not the patients without one.
+            isSmall |= _preparation.Target.Time.Length == 0 && _small.IsSmall(outcome.Levels[ColumnSizes.No]);
+        }
+        if (isSmall && job.Evaluation.Selects)
+            throw Refuse($"The job chooses its model by a test, but {Few} test patients have one of the outcomes.",
+                "job.evaluation.held-out", "Hold out more patients, or set evaluation.keep = last and patience = off.");
+        return isSmall;
+    }
+
+    // Returns the input as later sums may use it; null if they may not.
+    private InputPlan? Screen(ColumnSizes column)
+    {
+        var input = column.Input;
+        if (input.MarksMissing && _small.IsSmall(column.Gaps))
+            throw RefuseFixedInput($"The input '{input.Column}' is missing for {Few} patients.");
+        if (!HasSmallLevel(column))
+            return column.IsCategory && !IsDescription && !HasFixedInputs ? KeepLargeLevels(column) : input;
+        if (HasFixedInputs)
+            throw RefuseFixedInput($"The input '{input.Column}' {DescribeSmallLevel(column)}.");
+        if (!column.IsCategory)
+            return LeaveOut(column, DescribeSmallLevel(column));
+        return IsDescription ? PoolSmallLevels(column) : KeepLargeLevels(column);
+    }
+
+    private InputPlan? KeepLargeLevels(ColumnSizes column)
+    {
+        var input = column.Input;
+        ImmutableArray<string> large = [.. input.Values.Where((_, k) => column.Levels[k] >= job.MinimumCount)];
+        var rare = input.Values.Where((_, k) => _small.IsSmall(column.Levels[k])).ToList();
+        if (large.Length < 2 && rare.Count > 0)
+            return LeaveOut(column, $"has no two values with at least {job.MinimumCount} patients each");
+        // The next sum explains a column that has one value or none.
+        if (large.Length < 2 || large.Length == input.Values.Length)
+            return input;
+        var isMarked = PreparationStatistics.MarksGaps(input, column.Gaps, job.MinimumCount);
+        if (rare.Count > 0)
+            _notes.Add($"Values of '{input.Column}' with {Few} patients get no input: {Name(rare)}. "
+                + $"They count as {(isMarked ? "missing" : $"'{large[0]}'")}.");
+        if (large[0] != input.Values[0])
+            _notes.Add($"Too few patients have '{input.Values[0]}' in '{input.Column}', so the reference is "
+                + $"'{large[0]}'.");
+        return input with { Values = large, Shares = [] };
+    }
+
+    // The other levels would reveal a small level that is only left out. So the smallest levels become one group that
+    // is large enough. A patient can have several of them, so only a large level makes that certain.
+    private InputPlan? PoolSmallLevels(ColumnSizes column)
+    {
+        var input = column.Input;
+        var isLarge = false;
+        var patients = 0L;
+        var pooled = new HashSet<string>();
+        foreach (var (k, count) in column.Levels.Index().Where(level => level.Item > 0).OrderBy(level => level.Item))
+        {
+            if (isLarge && !_small.IsSmall(count))
+                break;
+            pooled.Add(input.Values[k]);
+            patients += count;
+            isLarge = (sizes.Rows > sizes.Cohort ? count : patients) >= job.MinimumCount;
+        }
+        if (!isLarge)
+            return LeaveOut(column, $"has no value with at least {job.MinimumCount} patients");
+        _hidden.Add(new HiddenColumn(input.Column, [.. input.Values.Where(pooled.Contains)]));
+        return input with { Values = input.Values.RemoveAll(pooled.Contains) };
+    }
+
+    private InputPlan? LeaveOut(ColumnSizes column, string why)
+    {
+        var input = column.Input;
+        // The column selects patients, as a filter does. Without it, they would silently return.
+        if (input.Missing == MissingRule.Drop && column.Gaps > 0)
+            throw Refuse($"The input '{input.Column}' {why}.", "job.inputs", "Remove it, or remove its missing = drop.");
+        _notes.Add($"'{input.Column}' {why}. {(IsDescription ? "Its figures are hidden." : "It is not an input.")}");
+        if (IsDescription)
+            _hidden.Add(new HiddenColumn(input.Column, Values: []));
+        return null;
+    }
+
+    private bool HasSmallLevel(ColumnSizes column) => column.Levels.Any(count => _small.IsSmall(count));
+
+    private string DescribeSmallLevel(ColumnSizes column)
+    {
+        if (column.IsCategory)
+        {
+            var rare = column.Input.Values.Where((_, k) => _small.IsSmall(column.Levels[k]));
+            return $"has {Few} patients with {Name(rare)}";
+        }
+        if (column.Levels.Max() < job.MinimumCount)
+            return $"has {Few} patients for each of its values";
+        return $"has the same value for all but {Few} patients";
+    }
+
+    private static string Name(IEnumerable<string> values) => HospitalChecks.Some([.. values.Select(one => $"'{one}'")]);
+
+    private static FaultException RefuseFixedInput(string what) => Refuse(what, "job.start-from",
+        "The earlier model needs this input. Select more patients, or train a new model.");
+
+    private static FaultException Refuse(string what, string where, string fix) =>
+        new(ExitCode.Refused, new Fault(FaultNumber.GroupTooSmall, what, where, fix));
+}

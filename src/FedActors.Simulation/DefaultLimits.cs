@@ -1,0 +1,27 @@
+using FedActors.Actors.Configuration;
+using FedActors.Analyses;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Simulation;
+
+/// <summary>Applies the default policy's disclosure control, so that no job first fails at the hospitals.</summary>
+internal static class DefaultLimits
+{
+    /// <param name="job">With its columns declared.</param>
+    /// <param name="notes">Receives a warning if the job's minimum count is too small. A policy may allow it.</param>
+    /// <exception cref="FaultException">FA-4100: the job publishes too large a table.</exception>
+    public static void Check(JobPlan job, string file, List<string> notes)
+    {
+        var limits = PolicyFile.DefaultUpdates;
+        if (job.MinimumCount < limits.MinimumCount)
+            notes.Add($"The job has minimum-count = {job.MinimumCount}. A hospital with the default policy refuses less "
+                + $"than {limits.MinimumCount} ({FaultNumber.CountBelowPolicy.Code()}).");
+        var cells = PolicyRules.CheckCells(limits, AnalysisCatalog.Create(job).Limits);
+        if (cells.Refusal is not null)
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.TableTooLarge,
+                $"The job publishes {cells.Asked}. A hospital with the default policy allows {cells.Allowed}.",
+                $"{file}: job.inputs", "List fewer inputs, or leave out categories with many values."));
+    }
+}

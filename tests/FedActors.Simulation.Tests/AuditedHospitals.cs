@@ -1,0 +1,136 @@
+using System.Collections.Concurrent;
+using FedActors.Actors.Configuration;
+using FedActors.Analyses;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+using FedActors.Data;
+
+namespace FedActors.Simulation.Tests;
+
+/// <summary>
+/// Three hospitals with 200 made-up patients each, as in the second security audit. They have a node's data layer and
+/// the limits of the default policy. Patient 201, at hospital b, is the only one who is older than 89.
+/// </summary>
+internal sealed class AuditedHospitals : IDisposable
+{
+    private const string Declared = """
+        age { type = number, minimum = 0, maximum = 110, step = 1 }
+        crea { type = number, minimum = 0, maximum = 2000 }
+        sex { type = category, values = [F, M] }
+        hiv.type = boolean
+        died.type = boolean
+        """;
+
+    private const string Columns = """
+        range AS patient, range % 5 = 4 AS held_out, if(range = 201, 97, 30 + hash(range * 7) % 60)::int AS age,
+        50 + hash(range * 7 + 1) % 1000 / 10 AS crea, if(hash(range * 7 + 2) % 2 = 0, 'F', 'M') AS sex,
+        hash(range * 7 + 3) % 5 = 0 AS hiv, range % 3 = 0 AS died
+        """;
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-audited-").FullName;
+    private readonly ConcurrentQueue<Answer> _answers = [];
+    private int _runs;
+
+    /// <summary>One more column of the query, named x.</summary>
+    public string X { get; set; } = "0";
+
+    /// <summary>The declaration of x.</summary>
+    public string DeclaredX { get; set; } = "type = number, step = 1";
+
+    /// <summary>The number of a patient's hospital, 0 to 2.</summary>
+    public string Place { get; set; } = "range // 200";
+
+    /// <summary>Each patient has this many equal rows.</summary>
+    public int Visits { get; set; } = 1;
+
+    /// <summary>What the hospitals have answered in the last job, before masking. Training is not among it.</summary>
+    public IReadOnlyList<Answer> Answers => [.. _answers];
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    /// <summary>The job as a hub reads it.</summary>
+    public JobPlan Read(string keys)
+    {
+        var options = WriteJob(keys);
+        return DeclaredInputs.Bind(JobFile.Open(options.JobFile, []).ReadOrThrow(), options.JobFile);
+    }
+
+    /// <summary>The same job and patients, for a simulation.</summary>
+    public SimulationOptions WriteJob(string keys)
+    {
+        var file = Path.Combine(_folder, "job.conf");
+        var query = $"SELECT 'h' || ({Place}) AS hospital, {SelectRows()}".ReplaceLineEndings(" ");
+        File.WriteAllText(file, $$"""
+            job {
+              name = audit, dataset = ward
+              data.query = "{{query}}"
+              dictionary {
+                {{Declared}}
+                x { {{DeclaredX}} }
+              }
+              {{keys}}
+            }
+            """);
+        return new SimulationOptions(file, null, Path.Combine(_folder, "out"), [], Fresh: true) { Compares = false };
+    }
+
+    public async Task<JobResult> RunAsync(string keys)
+    {
+        var job = Read(keys);
+        _answers.Clear();
+        var hospitals = new Dictionary<HospitalId, IHospitalData>();
+        foreach (var (number, name) in "abc".Index())
+            hospitals[new HospitalId($"{name}")] = new WatchedData($"{name}", Load(number), _answers);
+        var sizes = hospitals.Keys.Select(hospital => KeyValuePair.Create(hospital, 200L));
+        using var policies = SimulatedPrivacy.Open(
+            null, sizes, TimeProvider.System, (_, policy) => policy with { Updates = PolicyFile.DefaultUpdates });
+        return (await InProcessFederation.AnalyseAsync(job, AnalysisCatalog.Create, hospitals, policies)).Result;
+    }
+
+    private string SelectRows() =>
+        $"{Columns}, {X} AS x FROM range(600), (SELECT range AS visit FROM range({Visits}))";
+
+    private IHospitalData Load(int hospital)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(_folder, $"node-{_runs++}")).FullName;
+        var source = new PatientSource($"SELECT {SelectRows()} WHERE {Place} = {hospital}", "node.conf");
+        var dictionary = new DataDictionary(Read("analysis = describe").Dictionary);
+        var programs = new HospitalPrograms([], folder, _ => { });
+        var snapshots = new SnapshotFolder(folder, _ => { });
+        return HospitalTrainers.Load([new("ward", source, () => dictionary)], programs, new byte[32], snapshots).Data;
+    }
+
+    /// <param name="Columns">The columns that the hospital had opened for the job.</param>
+    public sealed record Answer(string Hospital, string Question, double[] Numbers, string[] Columns);
+
+    private sealed class WatchedData(string hospital, IHospitalData data, ConcurrentQueue<Answer> answers)
+        : IHospitalData
+    {
+        public async ValueTask<IJobData> OpenAsync(JobPlan job, CancellationToken stop) =>
+            new WatchedJob(hospital, (JobPatients)await data.OpenAsync(job, stop), answers);
+
+        public ValueTask DisposeAsync() => data.DisposeAsync();
+    }
+
+    private sealed class WatchedJob(string hospital, JobPatients patients, ConcurrentQueue<Answer> answers) : IJobData
+    {
+        public ITrainer Trainer => patients.Trainer;
+
+        public Readiness Check(IQuestion question) => patients.Check(question);
+
+        public async ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
+        {
+            await patients.AnswerAsync(question, answer, stop);
+            var columns = patients.Train.Table.Columns.Select(column => column.Name);
+            answers.Enqueue(new Answer(hospital, question.GetType().Name, answer.ToArray(), [.. columns]));
+        }
+
+        public ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
+            patients.SplitByPatientAsync(question, stop);
+
+        public ValueTask CloseAsync() => patients.CloseAsync();
+    }
+}

@@ -1,0 +1,348 @@
+using System.Text;
+using FedActors.Analyses;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Groups;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+using FedActors.Data;
+
+namespace FedActors.Simulation.Tests;
+
+/// <summary>The rules of docs/disclosure.md, and the attacks of the second security audit that they stop.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class DisclosureTests : IDisposable
+{
+    private const string Train = "target = died, training.rounds = 2";
+    private const string Describe = "analysis = describe";
+    private const string Boolean = "type = boolean";
+
+    private readonly AuditedHospitals _hospitals = new();
+
+    public void Dispose() => _hospitals.Dispose();
+
+    // The audit's model-leak: one weight for each name listed the patients with their HIV status. Here the hospitals
+    // even declare the names.
+    [Test]
+    public async Task A_model_gets_no_weight_for_the_name_of_a_patient()
+    {
+        _hospitals.X = "'person-' || range";
+        _hospitals.DeclaredX = DeclareValues("person-", 1200);
+
+        var result = await _hospitals.RunAsync("target = hiv, inputs = [age, x], training.rounds = 1");
+
+        Assert.That(result.Plan!.Model.Features, Is.EqualTo(["age"]));
+        Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.StartsWith("'x' has no two values"));
+    }
+
+    // The second half of model-leak, and one-patient: a job for the oldest patient alone.
+    [TestCase("model.kind = linear-regression, training.algorithm = newton, target = crea, inputs = [age]")]
+    [TestCase($"{Describe}, evaluation.minimum-patients = 1, inputs = [crea, hiv]")]
+    public void A_filter_for_one_patient_ends_the_job_after_the_count(string job) =>
+        AssertEndsAfterCount($"{job}, where = \"age > 96\"", "selects fewer than 5");
+
+    [TestCase("where = \"age <= 96\"", "excludes fewer than 5")]
+    [TestCase("inputs { crea {}, x.missing = drop }", "can use fewer than 5")]
+    [TestCase("inputs { crea {}, age { transform = log }, x { missing = drop, transform = log } }", "can use fewer")]
+    public void No_other_way_leads_to_one_patient(string keys, string cause)
+    {
+        _hospitals.X = "if(range = 201, 7, NULL)";
+
+        AssertEndsAfterCount($"{Describe}\n{keys}", cause);
+    }
+
+    [Test]
+    public void A_job_cannot_lower_the_minimum_count_of_the_hospitals()
+    {
+        var refusal = Fail($"{Describe}, minimum-count = 1, where = \"age > 96\"");
+
+        Assert.That((refusal.Faults[0].Number, refusal.ExitCode), Is.EqualTo((FaultNumber.CountBelowPolicy, ExitCode.Refused)));
+        Assert.That(_hospitals.Answers, Is.Empty);
+    }
+
+    [TestCase("age > 96.5", "not a multiple of 1")]
+    [TestCase("crea > 55", "no step")]
+    public void A_filter_cuts_only_at_declared_steps(string filter, string cause) =>
+        Assert.That(Fail($"{Describe}, where = \"{filter}\"").Message, Does.StartWith("FA-1070").And.Contains(cause));
+
+    // The audit's whole-table: the possible values of a measurement were the groups of a table.
+    [Test]
+    public async Task Groups_of_single_patients_divide_no_table()
+    {
+        _hospitals.X = "'v' || least(range, 7)";
+        _hospitals.DeclaredX = DeclareValues("v", 8);
+        const string Job = $"{Describe}, target = x, inputs = [age, sex, hiv]";
+
+        var result = await _hospitals.RunAsync(Job);
+        var totals = AddUpAnswers();
+        _hospitals.X = "'v' || least(599 - range, 7)";
+        await _hospitals.RunAsync(Job);
+
+        Assert.That(AddUpAnswers(), Is.EqualTo(totals), "no sum tells who is in the small groups");
+        Assert.That(PublishedStatistics.Read(result).Groups, Is.Empty);
+        Assert.That(ListCounts(result), Has.None.InRange(1, 4));
+    }
+
+    [Test]
+    public void Hospitals_and_a_simulation_refuse_a_table_with_too_many_cells()
+    {
+        _hospitals.X = "'v' || range";
+        _hospitals.DeclaredX = DeclareValues("v", 3400);
+        const string Job = $"{Describe}, target = died, inputs = [x]";
+
+        var simulated = Assert.Throws<FaultException>(() => SimulatedJob.Describe(_hospitals.WriteJob(Job), default))!;
+
+        foreach (var refusal in (FaultException[])[Fail(Job), simulated])
+            Assert.That((refusal.Faults[0].Number, refusal.ExitCode), Is.EqualTo((FaultNumber.TableTooLarge, ExitCode.Refused)));
+        Assert.That(_hospitals.Answers, Is.Empty);
+    }
+
+    // The audit's refusal: "a, c refused" told that b treats the person.
+    [Test]
+    public void The_end_of_a_job_does_not_tell_where_a_patient_is_or_whether_she_exists()
+    {
+        var ends = new List<string>();
+        foreach (var patient in (int[])[1, 201, 999])
+        {
+            _hospitals.X = $"(range = {patient})::int";
+            ends.Add(Fail($"{Train}, inputs = [age], where = \"x == 1\"").Message);
+        }
+
+        Assert.That(ends, Is.All.EqualTo(ends[0]).And.All.StartsWith("FA-2076"));
+    }
+
+    [TestCase("fedavg")]
+    [TestCase("newton")]
+    public async Task A_hospital_without_selected_patients_takes_part_as_it_does_in_a_simulation(string algorithm)
+    {
+        _hospitals.X = "range // 200";
+        var job = $"target = died, inputs = [age], where = \"x == 1\", training {{ algorithm = {algorithm}, rounds = 8 }}";
+
+        var result = await _hospitals.RunAsync(job);
+        var simulated = await SimulationRun.RunAsync(_hospitals.WriteJob(job), new Silence(), default);
+
+        Assert.That(result.Steps.Select(step => step.Hospitals), Has.All.EqualTo((string[])["a", "b", "c"]));
+        Assert.That(result.Metrics, Is.Not.Null);
+        Assert.That(result.Warnings.Select(warning => warning.Code), Has.None.EqualTo(FaultNumber.NotFinite.Code()));
+        Assert.That(simulated.Summary.ModelSha256, Is.EqualTo(result.ModelSha256));
+    }
+
+    [Test]
+    public void A_target_that_one_hospital_cannot_learn_ends_the_job_on_the_total()
+    {
+        _hospitals.X = "if(range = 201, 0.5, range % 2)";
+        _hospitals.DeclaredX = "type = number, minimum = 0, maximum = 1";
+
+        var end = Fail("target = x, inputs { age { centre = 60, scale = 20 } }");
+
+        Assert.That(end.Message, Does.StartWith("FA-2005").And.Not.Contains("refused"));
+        Assert.That(_hospitals.Answers, Has.Count.EqualTo(3));
+    }
+
+    [TestCase("inputs = [age]", 1, TestName = "A rare outcome ends a job with open inputs")]
+    [TestCase("patients = 480, inputs { age { centre = 60, scale = 20 } }", 1, TestName = "A rare outcome ends a decided job")]
+    [TestCase("inputs = [age]", 9, TestName = "A rare outcome ends a job although its patients have many rows")]
+    public void A_rare_outcome_ends_the_job(string keys, int visits)
+    {
+        _hospitals.X = "range < 4";
+        _hospitals.DeclaredX = Boolean;
+        _hospitals.Visits = visits;
+
+        AssertEndsAfterCount($"target = x, {keys}", "The target 'x' has the same value for all but fewer than 5");
+    }
+
+    [Test]
+    public async Task Five_patients_at_three_hospitals_are_enough()
+    {
+        _hospitals.X = "range % 120 = 0";
+        _hospitals.DeclaredX = Boolean;
+
+        var result = await _hospitals.RunAsync($"{Train}, inputs = [age, x]");
+
+        Assert.That(result.Plan!.Model.Features, Is.EqualTo(["age", "x"]));
+    }
+
+    [TestCase("RARE", Boolean, "inputs = [age, x]")]
+    [TestCase("NOT (RARE)", Boolean, "inputs { age { centre = 60, scale = 20 }, x { centre = 0, scale = 1 } }")]
+    [TestCase("if(RARE, 737, 0)", "type = number", "inputs = [age, x]")]
+    [TestCase("if(RARE, range, NULL)", "type = number", "inputs = [age, x]")]
+    [TestCase("if(RARE, 'rare', 'usual')", "type = category, values = [usual, rare]", "inputs = [age, x]")]
+    public async Task A_model_does_not_depend_on_who_has_a_rare_input(string x, string declared, string inputs)
+    {
+        _hospitals.DeclaredX = declared;
+        _hospitals.X = x.Replace("RARE", "range IN (0, 3, 6, 300)", StringComparison.Ordinal);
+        var result = await _hospitals.RunAsync($"{Train}, {inputs}");
+        var totals = AddUpAnswers();
+        var simulated = SimulatedJob.Load(_hospitals.WriteJob($"{Train}, {inputs}"), default);
+        _hospitals.X = x.Replace("RARE", "range IN (1, 2, 5, 301)", StringComparison.Ordinal);
+
+        var other = await _hospitals.RunAsync($"{Train}, {inputs}");
+
+        Assert.That(other.ToBytes(), Is.EqualTo(result.ToBytes()));
+        Assert.That(AddUpAnswers()[1..], Is.EqualTo(totals[1..]));
+        var warning = result.Warnings.Single(one => one.Code == FaultNumber.InputsChanged.Code()).Text;
+        Assert.That(warning, Does.StartWith("'x'").And.EndsWith("It is not an input."));
+        Assert.That(simulated.Notes, Has.Member(warning));
+    }
+
+    [Test]
+    public async Task A_model_has_no_input_for_rare_and_empty_values_or_for_few_gaps()
+    {
+        _hospitals.X = "CASE WHEN range < 3 THEN 'rare' WHEN range < 17 THEN NULL WHEN range % 2 = 0 THEN 'b' ELSE 'c' END";
+        _hospitals.DeclaredX = "type = category, values = [empty, b, rare, c]";
+
+        var result = await _hospitals.RunAsync($"{Train}, inputs = [x], minimum-count = 15");
+
+        Assert.That(result.Plan!.Model.Features, Is.EqualTo(["x=c"]));
+        Assert.That(result.Warnings.Select(one => one.Text), Has.One.EndsWith("no input: 'rare'. They count as 'b'."));
+    }
+
+    [Test]
+    public void A_job_that_continues_a_model_cannot_keep_a_rare_input()
+    {
+        var input = new InputPlan("x") { Kind = ColumnKind.Number };
+        var job = _hospitals.Read($"{Train}, inputs = [x]") with { StartFrom = "earlier" };
+        var sizes = new GroupSizes(600, 0, 600, 600) { Inputs = [new ColumnSizes(input, 0, 0, [597, 3])] };
+
+        Assert.That(() => new SmallGroupRule(job, sizes).Apply(),
+            Throws.TypeOf<FaultException>().With.Message.Contains("The earlier model needs this input"));
+    }
+
+    [Test]
+    public async Task A_description_hides_a_rare_level_and_no_sum_holds_its_outcomes()
+    {
+        const string Job = $"{Describe}, target = died, inputs = [x]";
+        const string Levels = "CASE WHEN range < 60 THEN 'small' WHEN range < 300 THEN 'large' ELSE 'largest' END";
+        _hospitals.DeclaredX = "type = category, values = [large, rare, small, empty, largest]";
+        _hospitals.X = $"if(range IN (0, 3), 'rare', {Levels})";
+        var result = await _hospitals.RunAsync(Job);
+        var totals = AddUpAnswers();
+        _hospitals.X = $"if(range IN (1, 2), 'rare', {Levels})";
+
+        await _hospitals.RunAsync(Job);
+
+        Assert.That(AddUpAnswers(), Is.EqualTo(totals), "whether the two patients died or not");
+        Assert.That(PublishedStatistics.Read(result).Columns.Single().Words.Select(word => $"{word.Word} {word.Patients}"),
+            Is.EqualTo(["large 240", "rare -1", "small -1", "largest 300"]));
+    }
+
+    [Test]
+    public void A_description_lists_a_rare_yes_without_figures()
+    {
+        _hospitals.X = "range < 2";
+        _hospitals.DeclaredX = Boolean;
+
+        var job = _hospitals.WriteJob($"{Describe}, target = died, inputs = [x, age]");
+        var result = SimulatedJob.Describe(job, default).Result;
+
+        var rows = result.FindTable("patients")!.Rows.ToLookup(row => row.Labels[0], row => row.Values[0]);
+        Assert.That(rows["x"], Is.Not.Empty.And.All.NaN);
+        Assert.That(rows["age"], Has.None.NaN);
+        Assert.That(result.Warnings.Select(warning => warning.Code), Has.Member(FaultNumber.GroupHidden.Code()));
+    }
+
+    [Test]
+    public async Task A_few_held_out_patients_test_no_model_not_even_during_the_training()
+    {
+        _hospitals.X = "(range % 5 < 4 OR range = 4)::int";
+        const string Job = $"{Train}, inputs = [age], where = \"x == 1\", evaluation {{ every = 1, minimum-patients = 1 }}";
+
+        var result = await _hospitals.RunAsync(Job);
+
+        Assert.That(result.FindCurve("training")!.Points.Select(point => point[2]), Is.Not.Empty.And.All.NaN);
+        Assert.That(result.Steps.Select(step => step.Name), Has.None.EqualTo("evaluate"));
+        AssertEndsAfterCount($"{Job}, evaluation.keep = best", "test patients");
+    }
+
+    [Test]
+    public async Task A_result_has_no_figure_of_a_single_hospital()
+    {
+        const string Table = $"{Describe}, target = died, inputs = [age, sex, hiv]";
+        const string Fit = "target = died, inputs = [sex, hiv], training.algorithm = newton";
+        var table = await _hospitals.RunAsync(Table);
+        var fit = await _hospitals.RunAsync(Fit);
+        _hospitals.Place = "least(range // 50, 2)";
+
+        var otherTable = await _hospitals.RunAsync(Table);
+        var otherFit = await _hospitals.RunAsync(Fit);
+
+        Assert.That(otherTable.ToBytes(), Is.EqualTo(table.ToBytes()));
+        Assert.That(ListNumbers(otherFit), Is.EqualTo(ListNumbers(fit)).Within(1e-6));
+    }
+
+    [TestCase($"{Train}, inputs = [age], where = \"sex == 'F'\"", "sex age died")]
+    [TestCase("model.kind = cox, target { time = age, event = died }, inputs = [HIV], training.rounds = 2", "hiv age died")]
+    [TestCase($"{Describe}, inputs = [crea]", "crea")]
+    [TestCase(Describe, "age crea died hiv sex x")]
+    public async Task A_hospital_opens_exactly_the_columns_that_the_limits_name(string job, string columns)
+    {
+        await _hospitals.RunAsync(job);
+
+        Assert.That(AnalysisCatalog.Create(_hospitals.Read(job)).Limits.Columns, Is.EquivalentTo(columns.Split(' ')));
+        Assert.That(_hospitals.Answers.Select(answer => answer.Columns), Is.Not.Empty.And.All.EquivalentTo(columns.Split(' ')));
+    }
+
+    [Test]
+    public void The_limits_of_a_program_name_its_files_and_patterns_and_a_pattern_reaches_no_other_entry()
+    {
+        DeclaredColumn[] declared = [new("f*", ColumnType.Number), new("scan", ColumnType.File)];
+        var model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 3"] };
+        var job = _hospitals.Read(Train) with { Model = model, Dictionary = [.. declared] };
+
+        Assert.That(AnalysisCatalog.Create(job).Limits.Columns, Is.EqualTo(["f*", "scan"]));
+        Assert.That(() => JobColumns.Admit(job, new DataDictionary([.. declared, new("fever", ColumnType.Boolean)])),
+            Throws.TypeOf<FaultException>().With.Message.Contains("'fever'"));
+    }
+
+    [Test]
+    public void The_limits_name_each_kind_of_sum_before_the_first_one()
+    {
+        var limits = AnalysisCatalog.Create(_hospitals.Read($"{Train}, inputs = [age, sex]")).Limits;
+
+        Assert.That(limits.Sums.Take(3), Is.EqualTo([
+            "counts of patients in each group", "sums and sums of squares of each column",
+            "changes of the model's weights (at most 5)"]));
+        Assert.That((limits.MostCells, limits.HasArithmetic), Is.EqualTo((0, false)));
+    }
+
+    private static string DeclareValues(string prefix, int count) =>
+        $"type = category, values = [{string.Join(", ", Enumerable.Range(0, count).Select(k => $"{prefix}{k}"))}]";
+
+    private static IEnumerable<double> ListCounts(JobResult result) =>
+        result.FindTable("patients")!.Rows.Where(row => row.Labels[2] == "patients").SelectMany(row => row.Values);
+
+    private static double[] ListNumbers(JobResult result)
+    {
+        var text = Encoding.UTF8.GetString((result with { ModelSha256 = null }).ToBytes());
+        var words = text.Split([' ', '\n', ','], StringSplitOptions.RemoveEmptyEntries);
+        return [.. words.Where(word => double.TryParse(word, out _)).Select(double.Parse)];
+    }
+
+    private FaultException Fail(string job) => Assert.ThrowsAsync<FaultException>(() => _hospitals.RunAsync(job))!;
+
+    // The open sums of the last job.
+    private List<double[]> AddUpAnswers()
+    {
+        var own = _hospitals.Answers.GroupBy(answer => answer.Hospital, answer => answer.Numbers)
+            .Select(answers => answers.ToList()).ToList();
+        return [.. own[0].Select((first, round) => first.Select((_, k) => own.Sum(one => one[round][k])).ToArray())];
+    }
+
+    private void AssertEndsAfterCount(string job, string cause)
+    {
+        var atHospitals = Fail(job);
+        var options = _hospitals.WriteJob(job);
+        var simulated = Assert.Throws<FaultException>(() =>
+        {
+            if (job.Contains(Describe, StringComparison.Ordinal))
+                SimulatedJob.Describe(options, default);
+            else
+                SimulatedJob.Load(options, default);
+        })!;
+
+        Assert.That(atHospitals.Message, Does.StartWith("FA-2076").And.Contains(cause));
+        Assert.That(simulated.Message, Is.EqualTo(atHospitals.Message));
+        Assert.That((atHospitals.ExitCode, simulated.ExitCode), Is.EqualTo((ExitCode.Refused, ExitCode.Refused)));
+        Assert.That(_hospitals.Answers.Select(answer => answer.Question), Is.EqualTo(Enumerable.Repeat(nameof(GroupSizesQuestion), 3)));
+    }
+}
