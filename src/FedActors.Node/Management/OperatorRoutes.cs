@@ -100,7 +100,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
     private async Task SendModelAsync(string job, HttpResponse response, CancellationToken cancel)
     {
         var asked = ForCaller(response.HttpContext);
-        var action = new HubAction("model download", $"job={job}", OperatorPalette.JobRoles, IsJournaled: true);
+        var action = new HubAction("model download", $"job={job}", [Role.Researcher], IsJournaled: true);
         var model = await CommandGuard.RunAsync(
             asked, action, () => OperatorPalette.ExportModelAsync(asked, job, cancel));
         var header = model.WriteHeader();
@@ -116,7 +116,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
     // The weights that a job will start from. The job names them by their SHA-256.
     private Task<NoContent> KeepStartAsync(string hash, HttpRequest request, CancellationToken cancel)
     {
-        var action = new HubAction("weights upload", $"sha256={hash}", OperatorPalette.JobRoles, IsJournaled: true);
+        var action = new HubAction("weights upload", $"sha256={hash}", [Role.Researcher], IsJournaled: true);
         return CommandGuard.RunAsync(
             ForCaller(request.HttpContext), action, () => ReadStartAsync(hash, request, cancel));
     }
