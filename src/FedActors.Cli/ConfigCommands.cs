@@ -3,6 +3,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Core.Faults;
 using FedActors.Data;
+using FedActors.Data.Programs;
 using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
@@ -44,7 +45,7 @@ internal static class ConfigCommands
         command.SetAction(parsed =>
         {
             var path = parsed.GetValue(file)!;
-            var kind = ConfigFile.Check(path);
+            var kind = ConfigFile.Check(path, ProgramFiles.DigestOf);
             terminal.Answer(parsed.GetValue(json), new { File = path, Kind = kind, Valid = true },
                 $"{path} is a valid {kind} file.");
         });

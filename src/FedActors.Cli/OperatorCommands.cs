@@ -20,23 +20,21 @@ namespace FedActors.Cli;
 /// </summary>
 internal static class OperatorCommands
 {
-    public static IEnumerable<Command> Create(Terminal terminal, Option<bool> json) =>
-        OperatorPalette.All.Where(command => command.Group is not ("privacy" or "members")).GroupBy(command =>
-            command.Group).Select(group =>
-        {
-            var commands = new Command(group.Key, group.Key switch
-            {
-                "job" => "At a hub: submits and manages jobs.",
-                "rounds" => "At a hub: shows a job's rounds.",
-                "hospitals" => "At a hub: shows, suspends and resumes hospitals.",
-                "audit" => "At a hub: shows who did what, and checks whether a job's journal was altered.",
-                "cluster" => "At a hub: shows the hub's own nodes.",
-                var other => throw new InvalidOperationException($"The command group {other} has no description."),
-            });
-            foreach (var command in group)
-                commands.Add(Create(command, terminal, json));
-            return commands;
-        });
+    public static IEnumerable<Command> Create(Terminal terminal, Option<bool> json)
+    {
+        var researcher = new ResearcherCommands(terminal, json);
+        Command[] groups =
+        [
+            new("job", "At a hub: runs and manages jobs.") { researcher.CreateRun(), researcher.CreateSubmit() },
+            new("rounds", "At a hub: shows a job's rounds."),
+            new("hospitals", "At a hub: shows, suspends and resumes hospitals."),
+            new("cluster", "At a hub: shows the hub's own nodes."),
+            new("audit", "At a hub: shows who did what, and checks whether a job's journal was altered."),
+        ];
+        foreach (var command in OperatorPalette.All.Where(command => command.RequestType != typeof(OperatorRequest.SubmitJob)))
+            Array.Find(groups, group => group.Name == command.Group)?.Add(Create(command, terminal, json));
+        return [researcher.CreateDatasets(), researcher.CreateStudies(), .. groups];
+    }
 
     /// <summary>Runs a command and prints each of its answers as a line or a JSON document.</summary>
     /// <returns>The exit code. It is not 0 if a watched job has failed, so that a script can stop.</returns>
@@ -71,13 +69,6 @@ internal static class OperatorCommands
         await foreach (var reply in OperatorClient.RunAsync(request, node, cancel))
             return reply.Document;
         throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
-    }
-
-    /// <summary>Submits a job file, as <c>job submit</c> does.</summary>
-    public static async Task SubmitAsync(HubEndpoint node, string file, Terminal terminal, CancellationToken cancel)
-    {
-        var request = await PrepareAsync(node, OperatorRequest.SubmitJob.Read(file), terminal, cancel);
-        await AnswerAsync(node, request, cancel);
     }
 
     /// <summary>The answers of <c>job watch</c>.</summary>
@@ -119,12 +110,6 @@ internal static class OperatorCommands
         {
             var request = command.Parse(argument => readers[argument](parsed));
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            if (request is OperatorRequest.SubmitJob job)
-            {
-                if (JobFile.Of(job.File, job.FilePath, []).QueryNotice is { } notice)
-                    terminal.Notes([notice]);
-                request = await PrepareAsync(endpoint, job, terminal, cancel);
-            }
             if (request is OperatorRequest.ExportJob export && parsed.GetValue(output) is { } folder)
                 return await ExportAsync(endpoint, export.Name, folder, terminal, parsed.GetValue(json), cancel);
             return await RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
@@ -155,7 +140,8 @@ internal static class OperatorCommands
         return parsed => parsed.GetValue(option);
     }
 
-    private static async Task<int> ExportAsync(
+    /// <summary>Does what <c>job export --out</c> does.</summary>
+    public static async Task<int> ExportAsync(
         HubEndpoint node, string job, string folder, Terminal terminal, bool isJson, CancellationToken cancel)
     {
         new ResultFolder(folder).ProtectSimulation();
@@ -164,17 +150,6 @@ internal static class OperatorCommands
         var document = new JsonObject { ["job"] = job, ["modelSha256"] = result.ModelSha256, ["folder"] = folder };
         terminal.OutputText.WriteLine(isJson ? document.ToJsonString() : $"The result of {job} is in {folder}.");
         return (int)ExitCode.Done;
-    }
-
-    // A job of the hospitals' own program starts from weights that only this machine has.
-    private static async Task<OperatorRequest.SubmitJob> PrepareAsync(
-        HubEndpoint node, OperatorRequest.SubmitJob job, Terminal terminal, CancellationToken cancel)
-    {
-        var submission = JobSubmission.Of(job.File, job.FilePath, ProgramFiles.DigestOf);
-        var progress = ShowProgress("Uploading the start weights", terminal);
-        if (submission.Start is { } start)
-            await OperatorClient.SendWeightsAsync(node, start, progress, cancel);
-        return job with { File = submission.Text };
     }
 
     private static TransferProgress ShowProgress(string activity, Terminal terminal) =>

@@ -49,6 +49,7 @@ internal static class PrivacyCommands
         LedgerCommands.HoldoutKey(terminal),
         LedgerCommands.Status(terminal, json),
         LedgerCommands.Reconcile(terminal, json),
+        new OfficerCommands(terminal, json).CreateNewPopulation(),
     };
 
     private sealed record Parameter(string Name, string Description, Func<double, IEnumerable<Fault>> Check)

@@ -1,15 +1,17 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Officer;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Cli;
 
 /// <summary>
-/// Plays the operators of a federation on this machine. It starts the nodes, and then uses the hub's commands: submit,
-/// watch and export. An exact job waits for a killed node, so the rehearsal starts that node again. Any other failure of
+/// Plays the people of a federation on this machine. It starts the nodes, proposes and approves a study, and then submits,
+/// watches and exports the job. An exact job waits for a killed node, so the rehearsal starts that node again. Any other failure of
 /// a node ends the rehearsal.
 /// </summary>
 internal sealed class Rehearsal : IAsyncDisposable
@@ -79,7 +81,9 @@ internal sealed class Rehearsal : IAsyncDisposable
 
             The nodes run until you press Ctrl+C. In another terminal, try:
               fedactors job list --node {Endpoint}
-              fedactors hospitals list --identity {_federation.IdentityOf(LocalFederation.Researcher)}
+              fedactors study show {RehearsedJob.Study} --identity {_federation.IdentityOf(LocalFederation.Researcher)}
+              fedactors study show {RehearsedJob.Study} --config {_federation.PathOf(Sites.First(), "node.conf")}
+              fedactors releases list --config {_federation.PathOf(Sites.First(), "node.conf")}
               fedactors doctor --config {_federation.PathOf(Sites.First(), "node.conf")}
             """);
         var ends = _federation.Nodes.Values.Select(async node =>
@@ -102,18 +106,23 @@ internal sealed class Rehearsal : IAsyncDisposable
     {
         var began = _terminal.Clock.GetTimestamp();
         await StartNodesAsync(cancel);
+        var laptop = _federation.IdentityOf(LocalFederation.Researcher);
         var file = _federation.PathOf(Hub, "job.conf");
         await File.WriteAllTextAsync(file, _job.Text, cancel);
+        using var hub = await HubEndpoint.ConnectAsync(laptop, _terminal, cancel);
+        var researcher = new Researcher(hub, _terminal);
+        await ApproveStudyAsync(hub, researcher, cancel);
         lock (_starting)
             _restartsNodes = _job.IsExact;
-        Say($"All hospitals are connected. Submitting {file}.");
+        Say($"All hospitals have approved the study. Submitting {file}.");
         var story = _job.Opened.Source.Story;
         var result = await RepeatIfHubIsAwayAsync(async () =>
         {
             // A second submission of the same job changes nothing.
-            await OperatorCommands.SubmitAsync(Loopback, file, _terminal, cancel);
-            await WatchAsync(_job.Plan.Name, cancel);
-            return await OperatorCommands.ExportAsync(Loopback, _job.Plan.Name, _folder, story, _terminal, cancel);
+            var request = await researcher.SignJobAsync(RehearsedJob.Study, file, text: null, cancel);
+            var name = $"{(await OperatorCommands.AnswerAsync(hub, request, cancel))["job"]}";
+            await WatchAsync(hub, name, cancel);
+            return await OperatorCommands.ExportAsync(hub, name, _folder, story, _terminal, cancel);
         }, cancel);
         var warnings = result.Warnings.Select(warning => $"{warning}").Concat(_dropouts.Values);
         var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
@@ -144,6 +153,18 @@ internal sealed class Rehearsal : IAsyncDisposable
             await WaitForAsync(async () => [.. sites.Except(await ListConnectedAsync(cancel))], cancel);
             Say($"Connected: {string.Join(", ", sites)}.");
         }
+    }
+
+    private async Task ApproveStudyAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
+    {
+        var file = _federation.PathOf(Hub, "study.conf");
+        await File.WriteAllTextAsync(file, _job.WriteStudy("job.conf", _terminal.Clock.GetUtcNow()), cancel);
+        await OperatorCommands.AnswerAsync(hub, researcher.SignStudy(file), cancel);
+        var officers = Sites.ToDictionary(
+            site => site, site => new DataOfficer(NodeFile.Read(_federation.PathOf(site, "node.conf")), "rehearsal", _terminal.Clock));
+        await WaitForAsync(() => Task.FromResult<string[]>([.. Sites.Where(site => officers[site].ListStudies().IsEmpty)]), cancel);
+        foreach (var officer in officers.Values)
+            await Task.Run(() => officer.Approve(RehearsedJob.Study, RehearsedJob.UnplannedJobs), cancel);
     }
 
     private NodeProcess Start(string site, string nodeFile, int restarts = 0)
@@ -223,9 +244,9 @@ internal sealed class Rehearsal : IAsyncDisposable
         }
     }
 
-    private async Task WatchAsync(string job, CancellationToken cancel)
+    private async Task WatchAsync(HubEndpoint hub, string job, CancellationToken cancel)
     {
-        await foreach (var reply in OperatorCommands.WatchAsync(Loopback, job, cancel))
+        await foreach (var reply in OperatorCommands.WatchAsync(hub, job, cancel))
         {
             var news = reply.Document;
             if (news["stage"] is { } stage)

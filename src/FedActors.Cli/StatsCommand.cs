@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Analyses.Describe;
 using FedActors.Core.Evaluation;
@@ -26,21 +27,25 @@ internal static class StatsCommand
         };
         var data = DataFolder();
         var output = Optional<string?>("--out", "DIR", "The folder for the page. Default: out/<job name>.patients.");
+        var study = Optional<string?>("--study", "NAME", "Asks the hospitals of this study.");
         var command = new CommandWithExample(
             "stats",
             "Describes the patients of all hospitals together: "
             + "counts, missing values, means, quantiles, shares and survival. "
             + "Small counts are not shown, but the hub sees them. Also writes a page for doctors. "
-            + "With --identity or --node, asks the hospitals of a federation instead of the job's own data.",
-            "fedactors stats samples/breast-tumour/job.conf") { job, data, output };
+            + "With --study, asks the hospitals of a federation instead of the job's own data.",
+            "fedactors stats samples/breast-tumour/job.conf") { job, data, output, study };
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancel) =>
         {
             var file = parsed.GetValue(job)!;
             var options = new SimulationOptions(file, parsed.GetValue(data), parsed.GetValue(output), [], Fresh: false);
-            using var endpoint = hub.AreGiven(parsed) ? await hub.ConnectAsync(parsed, terminal, cancel) : null;
+            if (hub.AreGiven(parsed) && parsed.GetValue(study) is null)
+                throw new FaultException(new Fault(FaultNumber.Usage, "Hospitals answer only within a study.",
+                    "command line", "Add --study NAME."));
+            using var endpoint = parsed.GetValue(study) is not null ? await hub.ConnectAsync(parsed, terminal, cancel) : null;
             var patients = endpoint is not null
-                ? await AskAsync(terminal, endpoint, file, cancel)
+                ? await AskAsync(terminal, endpoint, parsed.GetValue(study)!, file, cancel)
                 : SimulatedJob.Describe(options, cancel);
             Publish(patients, options.OutDirectory, terminal, parsed.GetValue(json));
         });
@@ -57,39 +62,23 @@ internal static class StatsCommand
 
     // Submits a statistics job with the same columns, and waits for its result.
     private static async Task<DescribedPatients> AskAsync(
-        Terminal terminal, HubEndpoint node, string file, CancellationToken cancel)
+        Terminal terminal, HubEndpoint node, string study, string file, CancellationToken cancel)
     {
-        var text = Actors.Configuration.JobSubmission.IncludeDictionary(OperatorRequest.SubmitJob.Read(file).File, file);
-        var read = Actors.Configuration.JobFile.Open(file, []);
+        var read = JobFile.Open(file, []);
         var plan = read.ReadOrThrow();
-        if (read.QueryNotice is { } notice)
-            terminal.Notes([notice]);
-        var name = DescribePatients.NameFor(plan);
-        text = Actors.Configuration.JobFile
-            .Of(text, file, [new("job.analysis", DescribePatients.Name), new("job.name", name)]).WriteForHub();
-        var submitted = await OperatorCommands.AnswerAsync(node, new OperatorRequest.SubmitJob(text, file), cancel);
-        terminal.ProgressText.WriteLine((bool?)submitted["new"] == false
-            ? $"Job {name} was submitted earlier, and the hospitals count only once. If their data have changed, give "
-                + "the job another name."
-            : $"Job {name} is submitted. The answer comes when the hospitals have counted.");
-        var last = "";
-        while (true)
+        var text = JobSubmission.ReadText(file);
+        // A job that describes patients stays as it is, because its study may have planned it.
+        if (plan.Analysis != DescribePatients.Name)
         {
-            var shown = await OperatorCommands.AnswerAsync(node, new OperatorRequest.ShowJob(name), cancel);
-            var stage = (string?)shown["stage"];
-            var exitCode = (bool?)shown["refused"] == true ? ExitCode.Refused : ExitCode.Failed;
-            if (stage is "failed" or "aborted")
-                throw new FaultException(exitCode, new Fault(FaultNumber.JobFailed,
-                    $"The statistics were not made: {(string?)shown["reason"]}", name,
-                    "Correct the cause, then run the command again."));
-            if (stage == "done")
-                break;
-            if ((string?)shown["reason"] is { Length: > 0 } reason && reason != last)
-                terminal.ProgressText.WriteLine(last = reason);
-            await Task.Delay(TimeSpan.FromSeconds(1), terminal.Clock, cancel);
+            terminal.Notes(read.QueryNotice is { } notice ? [notice] : []);
+            KeyValuePair<string, string>[] changes =
+                [new("job.analysis", DescribePatients.Name), new("job.name", DescribePatients.NameFor(plan))];
+            text = JobFile.Of(JobSubmission.IncludeDictionary(text, file), file, changes).WriteForHub();
         }
+        var researcher = new Researcher(node, terminal);
+        var name = await researcher.RunAsync(await researcher.SignJobAsync(study, file, text, cancel), cancel);
         var answer = await OperatorCommands.AnswerAsync(node, new OperatorRequest.ExportJob(name), cancel);
-        var result = answer.Deserialize<JobResult>(ResultJson.Indented)! with { Job = name };
+        var result = answer.Deserialize<JobResult>(ResultJson.Indented)!;
         // A job for a federation may have no data section. Its faults do not matter here.
         return new DescribedPatients(result, read.ReadPatients([]).Story, IsSimulation: false);
     }

@@ -12,15 +12,9 @@ namespace FedActors.Actors.Configuration;
 /// <param name="Start">The weights that the job starts from; null if the text is enough.</param>
 public sealed record JobSubmission(string Text, GlobalModel? Start)
 {
-    /// <summary>Reads a job file on the researcher's machine.</summary>
-    /// <param name="dataset">The study's dataset. A job that names none reads this one.</param>
-    /// <inheritdoc cref="Of" path="/param[@name='versionOf']|/exception"/>
-    public static JobSubmission Read(string path, string dataset, Func<TrainerProgram, Digest> versionOf)
-    {
-        var text = HoconStructure.ReadFile(path, FaultNumber.JobFileMissing,
-            "Give the path of a job file, for example samples/breast-tumour/job.conf.");
-        return Of(text, path, versionOf).Reading(dataset, path);
-    }
+    /// <exception cref="FaultException">The job file cannot be read.</exception>
+    public static string ReadText(string path) => HoconStructure.ReadFile(path, FaultNumber.JobFileMissing,
+        "Give the path of a job file, for example samples/breast-tumour/job.conf.");
 
     /// <summary>The same job, with this dataset unless it names another.</summary>
     /// <exception cref="FaultException">No hub would accept the job.</exception>

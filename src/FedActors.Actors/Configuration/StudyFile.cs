@@ -34,7 +34,10 @@ public static class StudyFile
         study.Done();
         if (faults.Count > 0)
             throw new FaultException(faults);
-        return plan with { Jobs = [.. files.Select(file => JobSubmission.Read(file, plan.Dataset, versionOf).Text)] };
+        return plan with { Jobs = [.. files.Select(ReadJob)] };
+
+        string ReadJob(string file) =>
+            JobSubmission.Of(JobSubmission.ReadText(file), file, versionOf).Reading(plan.Dataset, file).Text;
     }
 
     private static ImmutableArray<string> ReadList(HoconReader study, string key)
@@ -63,7 +66,7 @@ public static class StudyFile
             return null;
         var privacy = study.Section("privacy");
         var budget = new PrivacyBudget(
-            privacy.Number("epsilon", 1e-6, PrivacyRange.LargestEpsilon), privacy.Number("delta", 1e-300, 0.1));
+            privacy.Number("epsilon", 1e-6, PrivacyRange.LargestEpsilon), privacy.Number("delta", 1e-300, 0.5));
         privacy.Done();
         return budget;
     }

@@ -343,9 +343,9 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     {
         var check = $"study {study.Plan.Name}";
         var verdict = study.FindVerdict(clock.GetUtcNow());
-        if (verdict == Verdict.Pending)
+        if (verdict == Core.Studies.Verdict.Pending)
             Add(check, "waits for the data officer");
-        if (verdict != Verdict.Approved)
+        if (verdict != Core.Studies.Verdict.Approved)
             return;
         var approval = study.Approval!;
         if (File.Exists(Path.Combine(HospitalPatients.LocateSnapshots(plan).Path, $"{approval.Snapshot}.rows")))

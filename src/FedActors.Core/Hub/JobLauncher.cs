@@ -551,6 +551,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             Ledgers = HasNoise ? scheduler.State.Witness.Of(Members) : [],
             SubmittedAt = Job.SubmittedAt,
             Consent = Consent,
+            Origin = new JobProtocol.JobOrigin(Study, Job.Signed),
             AsksFirst = true,
         });
     }

@@ -86,6 +86,8 @@ public sealed record StudyReview(NodePlan Node, StudyReader Reader, StudyBook Bo
             yield return "It asks for plain sums, and node.hospital.secure-sums-only is on.";
         if (FindMisfit(plan) is { } misfit)
             yield return $"{misfit}";
+        if (PolicyRules.CheckCells(policy?.Updates ?? PolicyFile.DefaultUpdates, job.Limits).Refusal is { } tooLarge)
+            yield return $"{tooLarge}";
         if (policy is null && (job.HasNoise || Node.Hospital.WithoutNoise == WithoutNoise.Refuse))
             yield return "This hospital has no policy file that allows it.";
         if (policy is null)

@@ -218,7 +218,7 @@ public static class SecureAggregationBench
         {
             RoundOpen open => masking.Receive(open, _view),
             Roster1 roster => masking.Receive(roster),
-            Survivors survivors => masking.Receive(survivors, lastSigned: []),
+            Survivors survivors => masking.Receive(survivors),
             UnmaskRequest request => masking.Receive(request),
             _ => throw new InvalidOperationException($"{message.GetType().Name} is not a question of this phase."),
         });

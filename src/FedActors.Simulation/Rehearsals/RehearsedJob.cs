@@ -14,6 +14,12 @@ namespace FedActors.Simulation.Rehearsals;
 /// <summary>A simulation's job, divided for a federation: a job file for the hub, and rows for each hospital.</summary>
 public sealed class RehearsedJob
 {
+    /// <summary>The name of a rehearsal's study.</summary>
+    public const string Study = "rehearsal";
+
+    /// <summary>The officers allow this many other jobs, so that the user can go on with the running nodes.</summary>
+    public const int UnplannedJobs = 100;
+
     private readonly List<string> _notes = [];
 
     private RehearsedJob(JobFile file, OpenedJob opened, SimulatedJob? training)
@@ -61,7 +67,7 @@ public sealed class RehearsedJob
             throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
                 $"The job starts from the model of '{earlier}', but a rehearsal's hub is new and has no models.",
                 $"{file.Path}: job.start-from",
-                $"Rehearse '{earlier}' with --keep. Then send this job to that hub with 'fedactors job submit'."));
+                $"Rehearse '{earlier}' with --keep. Then send this job to that hub with 'fedactors job run --study {Study}'."));
         var isStatistics = written.Model.Kind == ModelKind.None;
         var opened = SimulatedJob.Open(options, isStatistics, cancel);
         if (opened.Program is { Command.IsEmpty: true } attached)
@@ -76,6 +82,23 @@ public sealed class RehearsedJob
         FederationJob.Parse(submitted, file.Path, [.. job.Hospitals.Select(one => new HospitalId(one.Site)).Order()]);
         return job;
     }
+
+    /// <summary>A study file that plans this job, and allows every declared column.</summary>
+    /// <param name="jobFile">The name of the file with <see cref="Text"/>.</param>
+    public string WriteStudy(string jobFile, DateTimeOffset now) => $$"""
+        study {
+          name = {{Study}}
+          purpose = "A rehearsal of the job {{Plan.Name}} on one machine."
+          ends = {{now.AddDays(30):yyyy-MM-dd}}
+          people = [{{LocalFederation.Researcher}}]
+          hospitals = {{HoconWriter.List(Hospitals.Select(one => one.Site)).ToJsonString()}}
+          dataset = {{JsonValue.Create(Dataset).ToJsonString()}}
+          columns = ["*"]
+          jobs = ["{{jobFile}}"]
+          privacy { epsilon = {{SimulatedPrivacy.EpsilonLifetime}}, delta = {{SimulatedPrivacy.DeltaLifetime}} }
+        }
+
+        """;
 
     private RehearsalMemory EstimateMemory()
     {

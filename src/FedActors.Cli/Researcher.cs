@@ -1,0 +1,113 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Studies;
+using FedActors.Data.Programs;
+
+namespace FedActors.Cli;
+
+/// <summary>What a researcher signs on her own machine and sends to the hub. Her key never leaves the machine.</summary>
+/// <exception cref="FaultException">FA-7206: the endpoint has no identity.</exception>
+internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    // A hub may restart while a job runs.
+    private static readonly TimeSpan LongestOutage = TimeSpan.FromMinutes(5);
+
+    private readonly MemberIdentity _person = hub.RequirePerson();
+
+    /// <summary>Reads a study file and its jobs, and signs them.</summary>
+    public OperatorRequest.ProposeStudy SignStudy(string file)
+    {
+        var plan = StudyFile.Read(file, ProgramFiles.DigestOf);
+        var study = SignedStudy.Sign(_person.Roster.Federation, plan, _person.Name, _person.SiteKey);
+        return new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(study, StudyJson.Options));
+    }
+
+    /// <summary>Signs a job for a study. If the job starts from weights of this machine, the hub gets them now.</summary>
+    /// <param name="path">The job's file. The files that it names are looked for beside it.</param>
+    /// <param name="text">Null for the text of that file.</param>
+    public async Task<OperatorRequest.SubmitJob> SignJobAsync(
+        string study, string path, string? text, CancellationToken cancel)
+    {
+        var signedStudy = await FetchStudyAsync(study, cancel);
+        text ??= JobSubmission.ReadText(path);
+        if (JobFile.Of(text, path, []).QueryNotice is { } notice)
+            terminal.Notes([notice]);
+        var submission = JobSubmission.Of(text, path, ProgramFiles.DigestOf).Reading(signedStudy.Plan.Dataset, path);
+        var progress = new TransferProgress("Uploading the start weights", terminal.ProgressText.WriteLine, terminal.Clock);
+        if (submission.Start is { } start)
+            await OperatorClient.SendWeightsAsync(hub, start, progress, cancel);
+        var job = SignedJob.Sign(signedStudy.Hash, submission.Text, _person.Name, _person.SiteKey);
+        return new OperatorRequest.SubmitJob(JsonSerializer.Serialize(job, StudyJson.Options), path);
+    }
+
+    /// <summary>Submits a job, and shows its progress until it is done.</summary>
+    /// <returns>The job's name at the hub.</returns>
+    /// <exception cref="FaultException">FA-4003: the job has failed or was aborted.</exception>
+    public async Task<string> RunAsync(OperatorRequest.SubmitJob request, CancellationToken cancel)
+    {
+        var submitted = await OperatorCommands.AnswerAsync(hub, request, cancel);
+        var job = $"{submitted["job"]}";
+        terminal.ProgressText.WriteLine((bool?)submitted["new"] == true
+            ? $"Job {job} is submitted."
+            : $"Job {job} was submitted earlier. A job runs only once. To ask again, give it another name.");
+        try
+        {
+            var end = await FollowAsync(job, cancel);
+            return $"{end["stage"]}" == "done" ? job : throw new FaultException(
+                OperatorPalette.ExitCodeOfFailure(end), new Fault(FaultNumber.JobFailed,
+                    $"Job '{job}' has {end["stage"]}: {end["reason"]}", "", "Correct the cause, then run the command again."));
+        }
+        catch (OperationCanceledException)
+        {
+            throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.Interrupted,
+                $"The command was interrupted. Job '{job}' goes on at the hub.", "",
+                "Run the same command again to get its result, or end the job with 'job abort'."));
+        }
+    }
+
+    // Returns the job's last document.
+    private async Task<JsonNode> FollowAsync(string job, CancellationToken cancel)
+    {
+        var shown = new HashSet<string>();
+        long? awaySince = null;
+        while (true)
+        {
+            try
+            {
+                await foreach (var reply in OperatorCommands.WatchAsync(hub, job, cancel))
+                {
+                    awaySince = null;
+                    if (reply.Document["stage"] is not null)
+                        return reply.Document;
+                    if (reply.Document["phase"] is null && shown.Add(reply.Text))
+                        terminal.ProgressText.WriteLine(reply.Text);
+                }
+            }
+            catch (FaultException e) when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady)
+            {
+                if (awaySince is null)
+                    terminal.ProgressText.WriteLine($"{e.Faults[0].What} Trying again.");
+                awaySince ??= terminal.Clock.GetTimestamp();
+                if (terminal.Clock.GetElapsedTime(awaySince.Value) > LongestOutage)
+                    throw;
+            }
+            await Task.Delay(Pause, terminal.Clock, cancel);
+        }
+    }
+
+    // She computes the study's hash herself. So the hub cannot make her sign a job for another study.
+    private async Task<SignedStudy> FetchStudyAsync(string name, CancellationToken cancel)
+    {
+        var shown = await OperatorCommands.AnswerAsync(hub, new OperatorRequest.ShowStudy(name), cancel);
+        var study = shown["signed"].Deserialize<SignedStudy>(StudyJson.Options);
+        return study?.Plan.Name == name ? study : throw new FaultException(ExitCode.VerificationFailed, new Fault(
+            FaultNumber.UnknownStudy, "The hub has sent another study.", name, "Tell the federation's office."));
+    }
+}

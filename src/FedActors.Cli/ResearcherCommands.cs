@@ -1,0 +1,160 @@
+using System.CommandLine;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Core.Faults;
+using FedActors.Simulation.Results;
+using static FedActors.Cli.CommandOptions;
+
+namespace FedActors.Cli;
+
+/// <summary>The commands about datasets and studies, and those that sign a job.</summary>
+internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
+{
+    private readonly Argument<string> _job = new("JOB.conf") { Description = "The job's HOCON file." };
+    private readonly Option<string> _study = Required("--study", "NAME", "The study that the job belongs to.");
+
+    private readonly Option<string?> _config =
+        Optional<string?>("--config", "NODE.conf", "At a hospital: the node file. The command then does not ask the hub.");
+
+    public Command CreateDatasets() => new("datasets", "Shows the hospitals' datasets and dictionaries.")
+    {
+        OperatorCommands.Create(OperatorPalette.Find(new OperatorRequest.ListDatasets()), terminal, json),
+        CreateShowDataset(),
+    };
+
+    public Command CreateStudies()
+    {
+        var officer = new OfficerCommands(terminal, json);
+        return new Command("study", "A researcher proposes a study. Each hospital's data officer decides about it.")
+        {
+            CreatePropose(), CreateList(officer), CreateShow(officer),
+            officer.CreateApprove(), officer.CreateRefuse(), officer.CreateWithdraw(), officer.CreateRenew(),
+        };
+    }
+
+    public Command CreateSubmit()
+    {
+        var command = Begin<OperatorRequest.SubmitJob>(_job, _study);
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            var request = await new Researcher(endpoint, terminal)
+                .SignJobAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, text: null, cancel);
+            return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
+        });
+        return command;
+    }
+
+    public Command CreateRun()
+    {
+        var output = Required("--out", "DIR", "The folder for the result, its report and the hospitals' signatures.");
+        var command = new CommandWithExample("run",
+            "Signs and submits a job, waits for its end, and fetches its result. If you interrupt the command, the job goes "
+                + "on, and the same command picks it up.",
+            "fedactors job run table-1.conf --study heparin --out table-1") { _job, _study, output };
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            var folder = parsed.GetValue(output)!;
+            new ResultFolder(folder).ProtectSimulation();
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            var researcher = new Researcher(endpoint, terminal);
+            var request = await researcher.SignJobAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, text: null, cancel);
+            var job = await researcher.RunAsync(request, cancel);
+            return await OperatorCommands.ExportAsync(endpoint, job, folder, terminal, parsed.GetValue(json), cancel);
+        });
+        return command;
+    }
+
+    // A command with the words of the hub's palette.
+    private static CommandWithExample Begin<TRequest>(params Symbol[] symbols)
+    {
+        var known = OperatorPalette.All.Single(command => command.RequestType == typeof(TRequest));
+        var command = new CommandWithExample(known.Name, known.Description, $"fedactors {known.Example}");
+        foreach (var argument in symbols.OfType<Argument>())
+            command.Add(argument);
+        foreach (var option in symbols.OfType<Option>())
+            command.Add(option);
+        return command;
+    }
+
+    private CommandWithExample CreateShowDataset()
+    {
+        var name = new Argument<string>("NAME") { Description = "The dataset's name." };
+        var write = Optional<string?>("--write", "FILE", "Writes the dictionary into this new file, for jobs and 'data mock'.");
+        var command = Begin<OperatorRequest.ShowDataset>(name, write);
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            var request = new OperatorRequest.ShowDataset(parsed.GetValue(name)!);
+            if (parsed.GetValue(write) is not { } file)
+                return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
+            DataCommands.RequireNew(file);
+            var dataset = await OperatorCommands.AnswerAsync(endpoint, request, cancel);
+            using (var writer = DataCommands.Create(file))
+                await writer.WriteAsync($"{dataset["dictionary"]}");
+            terminal.Notes(dataset["differences"]!.AsArray().Select(note => PeerText.Safe($"{note}")));
+            terminal.Answer(parsed.GetValue(json), dataset,
+                $"The dictionary is in {file}. To make up patients: fedactors data mock {file} --out made-up.csv");
+            return (int)ExitCode.Done;
+        });
+        return command;
+    }
+
+    private CommandWithExample CreatePropose()
+    {
+        var file = new Argument<string>("STUDY.conf") { Description = "The study's HOCON file. See hocon/study.conf." };
+        var command = Begin<OperatorRequest.ProposeStudy>(file);
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            var request = new Researcher(endpoint, terminal).SignStudy(parsed.GetValue(file)!);
+            return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
+        });
+        return command;
+    }
+
+    private CommandWithExample CreateList(OfficerCommands officer)
+    {
+        var command = Begin<OperatorRequest.ListStudies>(_config);
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            if (parsed.GetValue(_config) is { } config)
+            {
+                officer.List(config, parsed.GetValue(json));
+                return (int)ExitCode.Done;
+            }
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            var request = new OperatorRequest.ListStudies();
+            return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
+        });
+        return command;
+    }
+
+    private CommandWithExample CreateShow(OfficerCommands officer)
+    {
+        var name = new Argument<string>("NAME") { Description = "The study's name." };
+        var job = Optional<string?>("--job", "NAME", "With --config: shows this job's signed file.");
+        var command = Begin<OperatorRequest.ShowStudy>(name, _config, job);
+        command.Description += " With --config: the page for the data officer.";
+        var hub = new HubOptions(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            if (parsed.GetValue(_config) is { } config)
+            {
+                officer.Show(config, parsed.GetValue(name)!, parsed.GetValue(job), parsed.GetValue(json));
+                return (int)ExitCode.Done;
+            }
+            if (parsed.GetValue(job) is not null)
+                throw new FaultException(new Fault(FaultNumber.Usage, "--job needs --config.", "command line",
+                    "At the hub, use 'job show'."));
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            var request = new OperatorRequest.ShowStudy(parsed.GetValue(name)!);
+            return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
+        });
+        return command;
+    }
+}
