@@ -25,9 +25,12 @@ internal sealed class AllCommands
             DataCommands.Predict(terminal, json),
             StatsCommand.Create(terminal, json),
             PrivacyCommands.Create(terminal, json),
-            ProvisionCommands.Create(terminal, json),
+            OfficeCommands.Create(terminal, json),
+            JoinCommand.Create(terminal, json),
+            MembersCommands.Create(terminal, json),
             PolicyCommands.Create(terminal, json),
             ReleaseCommands.Create(terminal, json),
+            ResultCommands.Create(terminal, json),
             ConfigCommands.Config(terminal, json),
             ConfigCommands.Doctor(terminal, json),
         };

@@ -79,8 +79,8 @@ internal sealed class ReleaseListing(string? study, string? job)
             [
                 line.Number, line.Time.UtcDateTime.ToString("O", CultureInfo.InvariantCulture), EnumText.Of(entry.Kind),
                 entry.Person, entry.Study, entry.Job, entry.Round, entry.Attempt, entry.Snapshot,
-                string.Join(' ', entry.Columns), entry.Step, NameSum(entry), entry.Noise, entry.Bytes,
-                string.Join(' ', entry.Partners), entry.Epsilon, entry.Delta, entry.Note, line.Link,
+                string.Join(", ", entry.Columns), entry.Step, NameSum(entry), entry.Noise, entry.Bytes,
+                string.Join(", ", entry.Partners), entry.Epsilon, entry.Delta, entry.Note, line.Link,
             ];
             file.Write($"{string.Join(',', cells.Select(WriteCell))}\n");
         }

@@ -16,18 +16,20 @@ public sealed record ResultEvidence(
 
     /// <summary>Checks every signature of a person or a hospital.</summary>
     /// <param name="roster">Read from <see cref="Members"/>, under a fingerprint that the reader trusts.</param>
+    /// <param name="formerKeys">The revoked or replaced keys of a person. A study may outlast its author's key. The
+    /// hospitals' signatures show that the key was valid when they accepted the study or the job.</param>
     /// <returns>The first forgery; null if there is none.</returns>
-    public Fault? FindForgery(Roster roster)
+    public Fault? FindForgery(Roster roster, Func<string, IEnumerable<SitePublicKey>> formerKeys)
     {
         var study = Claim.Study;
+        var job = Claim.Job;
         if (study.Federation != roster.Federation)
             return Forged("The study belongs to another federation.");
-        // A study may outlast its author's membership. Each hospital checked the author when it approved the study.
-        if (roster.FindPerson(study.Author) is not null && !study.IsGenuine(roster))
-            return Forged("The study is not the one that its author signed.");
-        if (!Claim.Job.IsGenuine(roster))
+        if (!study.IsGenuine(roster) && !formerKeys(study.Author).Any(key => key.Verifies(study.Hash, study.Signature)))
+            return Forged("The study is not one that a researcher of this federation signed.");
+        if (!job.IsGenuine(roster) && !formerKeys(job.Author).Any(key => key.Verifies(job.ComputeHash(), job.Signature)))
             return Forged("The job is not one that a researcher of this federation signed.");
-        if (Claim.Job.Study != study.Hash || !study.Plan.People.Contains(Claim.Job.Author))
+        if (job.Study != study.Hash || !study.Plan.People.Contains(job.Author))
             return Forged("The job does not belong to this study.");
         if (Answers.DistinctBy(answer => answer.Hospital).Count() < Answers.Length)
             return Forged("A hospital has two answers.");

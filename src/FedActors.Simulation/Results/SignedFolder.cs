@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
+using System.Text.Json;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -47,7 +48,7 @@ public sealed class SignedFolder(string path)
         var bytes = Read(ResultFile, File.ReadAllBytes);
         if (Digest.Of(bytes) != claim.Result)
             throw Changed(ResultFile, "The file is not the one that the hospitals signed.");
-        var result = JobResult.Parse(bytes);
+        var result = Read(ResultFile, _ => JobResult.Parse(bytes));
         var weights = result.ModelSha256 is null ? null : Read(WeightsFile, ReadWeights);
         if (weights is not null && weights.Hash != claim.Model)
             throw Changed(WeightsFile, "The model is not the one that the hospitals signed.");
@@ -102,7 +103,7 @@ public sealed class SignedFolder(string path)
         {
             return read(Locate(name));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or JsonException)
         {
             throw Changed(name, "The file is missing, damaged or cannot be read.");
         }

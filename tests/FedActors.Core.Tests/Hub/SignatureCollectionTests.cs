@@ -62,7 +62,7 @@ public sealed class SignatureCollectionTests : IDisposable
 
         Assert.That(evidence.List(ResultVerdict.Computed), Is.EqualTo(Hospitals[..1]));
         Assert.That(evidence.List(ResultVerdict.Unsigned), Is.EqualTo(Hospitals[1..]));
-        Assert.That(evidence.FindForgery(_study.Roster), Is.Null);
+        Assert.That(evidence.FindForgery(_study.Roster, formerKeys: _ => []), Is.Null);
     }
 
     private SignatureCollection Begin(bool isAfterRestart) => new(_claim, Hospitals, Start, isAfterRestart);

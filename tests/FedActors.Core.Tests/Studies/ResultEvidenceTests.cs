@@ -28,7 +28,7 @@ public sealed class ResultEvidenceTests : IDisposable
 
         var read = SignatureFile.Parse(new SignatureFile(signed).ToBytes()).Evidence;
 
-        Assert.That(read.FindForgery(_study.Roster) ?? read.FindDispute() ?? read.FindLackOfSigners(), Is.Null);
+        Assert.That(FindForgery(read) ?? read.FindDispute() ?? read.FindLackOfSigners(), Is.Null);
         Assert.That(read.Answers, Is.EqualTo(signed.Answers));
         Assert.That(read.Members, Is.EqualTo(signed.Members));
     }
@@ -77,7 +77,7 @@ public sealed class ResultEvidenceTests : IDisposable
         var forged = claims.Select(claim => signed with { Claim = claim })
             .Concat(answers.Select(changed => signed with { Answers = changed }));
 
-        Assert.That(forged.Select(one => one.FindForgery(_study.Roster)?.Number), Is.All.EqualTo(FaultNumber.SignatureWrong));
+        Assert.That(forged.Select(one => FindForgery(one)?.Number), Is.All.EqualTo(FaultNumber.SignatureWrong));
     }
 
     [Test]
@@ -88,7 +88,8 @@ public sealed class ResultEvidenceTests : IDisposable
 
         var signed = new ResultEvidence(claim, [_study.Sign(claim, Hospitals[0], ResultVerdict.Computed)], []);
 
-        Assert.That(signed.FindForgery(_study.Roster), Is.Null);
+        Assert.That(signed.FindForgery(_study.Roster, name => name == "former" ? [_study.HubKey.Public] : []), Is.Null);
+        Assert.That(FindForgery(signed), Is.Not.Null, "The members file knows no such key.");
     }
 
     [Test]
@@ -102,6 +103,8 @@ public sealed class ResultEvidenceTests : IDisposable
         Assert.That(Sign(ResultVerdict.MissedLastSum).FindLackOfSigners()?.Number, Is.EqualTo(FaultNumber.ResultNotSigned));
         Assert.That(Sign().FindLackOfSigners()?.Number, Is.EqualTo(FaultNumber.ResultNotSigned));
     }
+
+    private Fault? FindForgery(ResultEvidence evidence) => evidence.FindForgery(_study.Roster, formerKeys: _ => []);
 
     private ResultEvidence Sign(params ResultVerdict[] verdicts) =>
         new(_claim, [.. verdicts.Select((verdict, index) => _study.Sign(_claim, Hospitals[index], verdict))], [1, 2]);
