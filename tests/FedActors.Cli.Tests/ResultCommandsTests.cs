@@ -1,0 +1,182 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json.Nodes;
+using FedActors.Actors.Operations.Palette;
+using FedActors.CommandLine;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+using FedActors.Simulation.Rehearsals;
+
+namespace FedActors.Cli.Tests;
+
+/// <summary>Exports a result with the keys of a real office, and verifies it before and after a change.</summary>
+public sealed class ResultCommandsTests
+{
+    private static readonly ImmutableArray<HospitalId> Hospitals = [new("berlin"), new("milan"), new("paris")];
+
+    private Office _office = null!;
+    private string _folder = "";
+    private string _notes = "";
+
+    [OneTimeSetUp]
+    public void FoundFederation() => _office = new Office("berlin", "milan", "paris");
+
+    [OneTimeTearDown]
+    public void DeleteFederation() => _office.Dispose();
+
+    [SetUp]
+    public void ChooseFolder() => _folder = _office.PathOf($"result-{Guid.NewGuid():N}");
+
+    [Test]
+    public void A_signed_result_names_who_asked_who_computed_it_who_is_missing_and_what_is_not_proven()
+    {
+        Export(_office, ResultVerdict.Computed, ResultVerdict.MissedLastSum);
+        File.WriteAllText(Path.Combine(_folder, "mine.csv"), "");
+
+        var (exit, output, error) = Verify(_office);
+        var document = JsonNode.Parse(Verify(_office, "--json").Output)!;
+
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(_notes, Does.Contain($"fedactors result verify {_folder} --fingerprint {_office.Federation.Fingerprint}"));
+        Assert.That(output, Does.Contain($"asked by {LocalFederation.Researcher}").And.Contain("Does heparin cause")
+            .And.Contain("berlin: computed this result").And.Contain("milan: took part").And.Contain("Not signed  paris")
+            .And.Contain("Not covered mine.csv").And.Contain("does not prove that the hub added honestly"));
+        Assert.That($"{document["computed"]!.ToJsonString()} {document["missing"]!.ToJsonString()}",
+            Is.EqualTo("""["berlin"] ["paris"]"""));
+    }
+
+    [Test]
+    public void With_plain_sums_the_signatures_attest_only_participation()
+    {
+        Export(_office, ResultVerdict.PlainSums);
+
+        Assert.That(Verify(_office).Output, Does.StartWith("The signatures are verified. They attest only participation"));
+    }
+
+    [TestCase("result.json")]
+    [TestCase("model.json")]
+    [TestCase("model.safetensors")]
+    [TestCase("model.onnx")]
+    [TestCase("terms.csv")]
+    [TestCase("report.html")]
+    public void A_changed_byte_in_any_file_is_found(string name)
+    {
+        Export(_office, ResultVerdict.Computed);
+        var path = Path.Combine(_folder, name);
+        var sound = File.ReadAllBytes(path);
+
+        foreach (var at in (int[])[0, 9, sound.Length / 3, sound.Length / 2, sound.Length - 3])
+        {
+            byte[] changed = [.. sound];
+            changed[at] ^= 1;
+            File.WriteAllBytes(path, changed);
+            AssertFails(Verify(_office), "FA-8212", name);
+        }
+    }
+
+    [Test]
+    public void A_result_without_its_model_or_its_signatures_fails([Values] bool losesModel)
+    {
+        Export(_office, ResultVerdict.Computed);
+
+        File.Delete(Path.Combine(_folder, losesModel ? "model.safetensors" : "signatures.json"));
+
+        AssertFails(Verify(_office), losesModel ? "FA-8212" : "FA-8211");
+    }
+
+    [Test]
+    public void A_changed_purpose_and_another_fingerprint_fail()
+    {
+        Export(_office, ResultVerdict.Computed);
+        AssertFails(Fedactors.RunHere("result", "verify", _folder, "--fingerprint", $"{Digest.Of([])}"), "FA-7013");
+        var path = Path.Combine(_folder, "signatures.json");
+
+        File.WriteAllText(path, File.ReadAllText(path).Replace("Does heparin", "Does aspirin", StringComparison.Ordinal));
+
+        AssertFails(Verify(_office), "FA-8213");
+    }
+
+    [Test]
+    public void A_result_that_nobody_signed_is_exported_with_a_note_and_fails()
+    {
+        Export(_office);
+
+        Assert.That(_notes, Does.Contain("berlin has not signed").And.Contain("FA-8211"));
+        AssertFails(Verify(_office), "FA-8211");
+    }
+
+    [Test]
+    public void A_hospital_with_another_result_fails_the_export_and_the_check()
+    {
+        var refused = Assert.Throws<FaultException>(() => Export(_office, ResultVerdict.Computed, ResultVerdict.Differs))!;
+
+        Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.VerificationFailed));
+        AssertFails(Verify(_office), "FA-8210", "milan computed another result");
+    }
+
+    [Test]
+    public void A_result_stays_valid_when_its_signer_and_its_author_are_revoked()
+    {
+        using var office = new Office("berlin", "milan", "paris");
+        office.Revoke(LocalFederation.Researcher);
+        Export(office, ResultVerdict.Computed);
+
+        office.Revoke("berlin");
+
+        Assert.That(Verify(office).Output, Does.StartWith("The result is verified."));
+    }
+
+    private static void AssertFails((int ExitCode, string Output, string Error) run, params string[] texts)
+    {
+        Assert.That(run.ExitCode, Is.EqualTo(6), run.Error);
+        foreach (var text in texts)
+            Assert.That(run.Error, Does.Contain(text));
+    }
+
+    private (int ExitCode, string Output, string Error) Verify(Office office, params string[] more) =>
+        Fedactors.RunHere(["result", "verify", _folder, "--fingerprint", $"{office.Federation.Fingerprint}", .. more]);
+
+    // The first hospitals give these verdicts. The others are away.
+    private void Export(Office office, params ResultVerdict[] verdicts)
+    {
+        var plan = PlanModel();
+        var weights = GlobalModel.Of([.. Enumerable.Repeat(0.5, plan.Model.Layout.Length)]);
+        var result = new JobResult("fit", "train", ["berlin", "milan", "paris"]).WithModel(plan) with
+        {
+            Terms = [new JobResult.Term("age", 0.5, 0.1, 0.3, 0.7, 0.01)],
+            ModelSha256 = $"{weights.Hash}",
+        };
+        using var researcher = office.Open(LocalFederation.Researcher);
+        var proposed = MadeUpStudy.Plan(Hospitals) with { People = [LocalFederation.Researcher] };
+        var study = SignedStudy.Sign(office.Federation.Fingerprint, proposed, LocalFederation.Researcher, researcher.SiteKey);
+        var job = SignedJob.Sign(study.Hash, "job { }", LocalFederation.Researcher, researcher.SiteKey);
+        var claim = new ResultClaim(study, job, Digest.Of(result.ToBytes()), weights.Hash);
+        var answers = Hospitals.Select((hospital, index) => index < verdicts.Length
+            ? Sign(office, claim, hospital, verdicts[index])
+            : ResultAnswer.WithoutSignature(hospital, "It was away."));
+        using var hub = office.Open(LocalFederation.Hub);
+        var signed = new SignedResult(result.ToBytes(), new(new ResultEvidence(claim, [.. answers], [.. hub.Members.Bytes])));
+        var notes = new StringBuilder();
+        var console = Terminal.ConsoleOn(new StringWriter(notes), plain: true, colours: false);
+        var terminal = new Terminal(console, console, IsLive: false, _ => null, TimeProvider.System);
+        new ResultExport(result, weights, signed).Write(_folder, DataStory.None, terminal);
+        _notes = notes.ToString();
+    }
+
+    private static ResultAnswer Sign(Office office, ResultClaim claim, HospitalId hospital, ResultVerdict verdict)
+    {
+        using var identity = office.Open($"{hospital}");
+        return new ResultAnswer(hospital, verdict, "", Link: default, Signature: default).Sign(claim, identity.SiteKey);
+    }
+
+    private static JobPlan PlanModel()
+    {
+        var plan = Plans.Small(1);
+        var inputs = plan.Model.Features.Select(column =>
+            new InputPlan(column) { Kind = ColumnKind.Number, Centre = 0, Scale = 1 });
+        return plan.With(new Preparation([.. inputs], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));
+    }
+}
