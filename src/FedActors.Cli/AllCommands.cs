@@ -30,6 +30,7 @@ internal sealed class AllCommands
             MembersCommands.Create(terminal, json),
             PolicyCommands.Create(terminal, json),
             ReleaseCommands.Create(terminal, json),
+            ResultCommands.Create(terminal, json),
             ConfigCommands.Config(terminal, json),
             ConfigCommands.Doctor(terminal, json),
         };

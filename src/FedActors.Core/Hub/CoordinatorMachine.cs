@@ -398,7 +398,9 @@ public sealed class CoordinatorMachine : StateMachine
     {
         if (_signing is not { } signing || !signing.Answers.IsOver(_hub.Hospitals, Now))
             return;
-        Record(new FederationEvent.ResultSigned(Now, signing.Answers.Close(_hub.Identity!.Roster, _hub.ReadMembersFile())));
+        var identity = _hub.Identity!;
+        var evidence = signing.Answers.Close(identity.Roster, [.. identity.ReadMembersFile()]);
+        Record(new FederationEvent.ResultSigned(Now, evidence));
         End(signing.Finished);
     }
 

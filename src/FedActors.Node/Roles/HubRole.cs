@@ -75,7 +75,10 @@ internal sealed class HubRole : IRole
 
     public async Task StartAsync(ActorSystem system)
     {
-        var identity = new HubIdentity(_identity.SiteKey, () => _identity.Roster);
+        var identity = new HubIdentity(_identity.SiteKey, () => _identity.Roster)
+        {
+            ReadMembersFile = () => _identity.Members.Bytes,
+        };
         if (_hub.Cluster is { } cluster)
         {
             system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");

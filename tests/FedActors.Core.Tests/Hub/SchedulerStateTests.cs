@@ -1,6 +1,7 @@
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Tests.Hub;
 
@@ -18,17 +19,14 @@ public sealed class SchedulerStateTests
         Assert.That(scheduler.LastEnded!.Name, Is.EqualTo("b"));
     }
 
-    [TestCase(JobStage.Done, false, 0)]
-    [TestCase(JobStage.Failed, false, 1)]
-    [TestCase(JobStage.Failed, true, 1)]
-    [TestCase(JobStage.Aborted, false, 1)]
-    [TestCase(JobStage.Aborted, true, 0)]
-    public void Resubmitting_resumes_a_failed_or_aborted_job_but_a_hub_start_resumes_no_aborted_job(
-        JobStage stage, bool isAtStart, int events)
+    [TestCase(JobStage.Done, 0)]
+    [TestCase(JobStage.Failed, 1)]
+    [TestCase(JobStage.Aborted, 1)]
+    public void Resubmitting_resumes_a_failed_or_aborted_job(JobStage stage, int events)
     {
         var scheduler = With(Submit("a"), End("a", stage, "why"));
 
-        var decision = scheduler.DecideSubmit("a", "text of a", isAtStart, Now);
+        var decision = scheduler.DecideSubmit("a", Sign("text of a"), Now);
 
         Assert.That(Events(decision), Has.Length.EqualTo(events));
         Assert.That(Then(scheduler, _ => decision).Find("a")!.Stage, Is.EqualTo(events == 1 ? JobStage.Waiting : stage));
@@ -39,25 +37,36 @@ public sealed class SchedulerStateTests
     {
         var scheduler = With(Submit("a"));
 
-        Assert.That(Events(scheduler.DecideSubmit("a", "text of a", false, Now)), Is.Empty);
+        Assert.That(Events(scheduler.DecideSubmit("a", Sign("text of a"), Now)), Is.Empty);
     }
 
     [Test]
     public void Another_file_under_a_known_name_is_refused() =>
-        Assert.That(With(Submit("a")).DecideSubmit("a", "another text", false, Now),
+        Assert.That(With(Submit("a")).DecideSubmit("a", Sign("another text"), Now),
             Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
 
     [Test]
-    public void A_file_beyond_the_limit_is_refused() => Assert.That(
-        SchedulerState.Empty.DecideSubmit("a", new string('#', SchedulerState.LongestText + 1), false, Now),
+    public void Only_its_author_can_resume_a_job() => Assert.That(
+        With(Submit("a"), End("a", JobStage.Failed, "")).DecideSubmit("a", Sign("text of a") with { Author = "eve" }, Now),
+        Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
+
+    [Test]
+    public void A_study_is_proposed_once_and_a_changed_one_needs_another_name()
+    {
+        var study = new SignedStudy(default, MadeUpStudy.Plan([]), "ada", default);
+        var scheduler = With(state => state.DecidePropose(study, Now));
+
+        Assert.That(Events(scheduler.DecidePropose(study with { }, Now)), Is.Empty);
+        Assert.That(scheduler.DecidePropose(study with { Plan = study.Plan with { Columns = ["hiv"] } }, Now),
             Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
+    }
 
     [Test]
     public void An_abort_is_noted_once_and_the_job_keeps_its_turn_until_it_has_ended()
     {
         var scheduler = With(Submit("a"), state => state.DecideAbort("a", "why", Now));
 
-        Assert.That(scheduler.Find("a"), Is.EqualTo(new ScheduledJob("a", "text of a", Now, JobStage.Waiting, "why", true)));
+        Assert.That(scheduler.Find("a"), Is.EqualTo(new ScheduledJob("a", Sign("text of a"), Now, JobStage.Waiting, "why", true)));
         Assert.That(Events(scheduler.DecideAbort("a", "why", Now)), Is.Empty);
     }
 
@@ -80,12 +89,11 @@ public sealed class SchedulerStateTests
     {
         var scheduler = With(Submit("a"), Submit("b"), state => state.DecidePause("a", "why", Now));
 
-        Assert.That(scheduler.Find("a"), Is.EqualTo(new ScheduledJob("a", "text of a", Now, JobStage.Waiting, "why", false, true)));
+        Assert.That(scheduler.Find("a"), Is.EqualTo(new ScheduledJob("a", Sign("text of a"), Now, JobStage.Waiting, "why", false, true)));
         Assert.That(Events(scheduler.DecidePause("a", "why", Now)), Is.Empty);
-        Assert.That(Events(scheduler.DecideSubmit("a", "text of a", true, Now)), Is.Empty,
-            "The job stays paused after a restart.");
+        Assert.That(Events(scheduler.DecideSubmit("a", Sign("text of a"), Now)), Is.Empty);
         Assert.That(Then(scheduler, state => state.DecideResume("a", Now)).Find("a"), Is
-            .EqualTo(new ScheduledJob("a", "text of a", Now, JobStage.Waiting, "", false)));
+            .EqualTo(new ScheduledJob("a", Sign("text of a"), Now, JobStage.Waiting, "", false)));
         Assert.That(Events(scheduler.DecideResume("b", Now)), Is.Empty);
     }
 
@@ -101,7 +109,7 @@ public sealed class SchedulerStateTests
         Assert.That(over.DecidePause("a", "why", Now), Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
         Assert.That(over.DecideResume("a", Now), Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
         Assert.That(over.DecideResume("b", Now), Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
-        Assert.That(Then(over, state => state.DecideSubmit("a", "text of a", false, Now)).Find("a")!.IsPaused, Is.False);
+        Assert.That(Then(over, state => state.DecideSubmit("a", Sign("text of a"), Now)).Find("a")!.IsPaused, Is.False);
     }
 
     [Test]
@@ -124,16 +132,18 @@ public sealed class SchedulerStateTests
             SchedulerState.Empty.Apply(new SchedulerEvent.JobEnded(Now, "a", JobStage.Done, "")));
         Assert.Throws<InvalidOperationException>(() => SchedulerState.Empty.Apply(new SchedulerEvent.AbortAsked(Now, "a", "")));
         Assert.Throws<InvalidOperationException>(() =>
-            With(Submit("a")).Apply(new SchedulerEvent.JobSubmitted(Now, "a", "text of a")));
+            With(Submit("a")).Apply(new SchedulerEvent.JobSubmitted(Now, "a", Sign("text of a"))));
         Assert.Throws<InvalidOperationException>(() =>
             With(Submit("a")).Apply(new SchedulerEvent.JobEnded(Now, "a", JobStage.Running, "")));
     }
 
     private static Func<SchedulerState,
-        Decision<SchedulerEvent>> Submit(string job) => state => state.DecideSubmit(job, $"text of {job}", false, Now);
+        Decision<SchedulerEvent>> Submit(string job) => state => state.DecideSubmit(job, Sign($"text of {job}"), Now);
 
     private static Func<SchedulerState, Decision<SchedulerEvent>> End(string job, JobStage stage, string reason) =>
         _ => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobEnded(Now, job, stage, reason));
+
+    private static SignedJob Sign(string text) => new(Study: default, text, "ada", Signature: default);
 
     private static SchedulerState With(params Func<SchedulerState, Decision<SchedulerEvent>>[] steps) =>
         steps.Aggregate(SchedulerState.Empty, Then);

@@ -22,7 +22,7 @@ public sealed class PolicyRulesTests
         MinimumPatients: 500,
         MinimumNoiseMultiplier: 0.8, MaximumSamplingRate: 0.25, MaximumRounds: 30, MinimumSurvivors: 5,
         AssumedColluders: 1,
-        SecureAggregationRequired: true, AllowedJobs: null)
+        SecureAggregationRequired: true)
     {
         Updates = Updates,
     };
@@ -71,7 +71,6 @@ public sealed class PolicyRulesTests
         new(Policy, Plan with { SecureAggregation = Plan.SecureAggregation with { Enabled = false } },
             "secure-aggregation-required",
             FaultNumber.SecureSumsRequired),
-        new(Policy with { AllowedJobs = [] }, Plan, "allowed-jobs", FaultNumber.JobNotAllowed),
         Shaping("algorithms", training => training with { Algorithm = Algorithm.FedAdam }),
         Shaping("maximum-learning-rate", training => training with { LearningRate = 3.1 }),
         Shaping("maximum-local-steps", training => training with { LocalSteps = 21, LearningRate = 0.1 }),
@@ -161,7 +160,7 @@ public sealed class PolicyRulesTests
 
     [Test]
     public void A_job_with_an_unknown_privacy_cost_is_refused() =>
-        Assert.That(PolicyRules.Check(Policy, Plan, PlanHash.Of(Plan), terms: null)
+        Assert.That(PolicyRules.Check(Policy, Plan, terms: null)
             .Where(verdict => verdict.Refusal is not null).Select(verdict => verdict.Rule),
             Does.Contain("epsilon-per-job").And.Contain("minimum-noise-multiplier"));
 
@@ -173,7 +172,7 @@ public sealed class PolicyRulesTests
     [Test]
     public void A_cohort_smaller_than_the_policy_asks_for_is_refused_whatever_the_plan_says() =>
         Assert.That(
-            PolicyRules.Check(Policy, Plan, PlanHash.Of(Plan), TermsOf(Plan), cohort: 3)
+            PolicyRules.Check(Policy, Plan, TermsOf(Plan), cohort: 3)
                 .Single(verdict => verdict.Refusal is not null).Rule,
             Is.EqualTo("minimum-cohort"));
 
@@ -185,7 +184,7 @@ public sealed class PolicyRulesTests
             Has.Length.EqualTo(12 + 11));
 
     private static RuleVerdict[] Refused(HospitalPolicy policy, JobPlan plan) =>
-        [.. PolicyRules.Check(policy, plan, PlanHash.Of(plan), TermsOf(plan))
+        [.. PolicyRules.Check(policy, plan, TermsOf(plan))
             .Where(verdict => verdict.Refusal is not null)];
 
     private static PrivacyTerms? TermsOf(JobPlan plan) =>
@@ -196,7 +195,7 @@ public sealed class PolicyRulesTests
         var berlin = new HospitalId("berlin");
         HospitalId[] others = [.. Enumerable.Range(0, 9).Select(i => new HospitalId($"h{i}"))];
         return ParticipationState.Of(berlin).AnswerTraining(
-            new RoundProtocol.RoundOffered(new RoundId("job", 1, 1), plan, PlanHash.Of(plan), default,
+            new RoundProtocol.RoundOffered(new RoundId("job", 1, 1), plan, default,
                 [berlin, .. others]),
             new HospitalFacts(Round: null, CanMask: true, RequiresSecureSums: false, policy));
     }

@@ -316,10 +316,11 @@ public class MaliciousCoordinatorTests
     }
 
     [Test]
-    public void Case_20_and_31_without_noise_hospitals_sign_only_the_survivor_set_that_they_signed_last()
+    public void Case_20_and_31_without_noise_hospitals_sign_only_a_sum_of_the_whole_cohort()
     {
         _play.Run();
-        using var retry = new Conversation(_consortium, _consortium.Spec(attempt: 2), id => _play.Hospitals[id].Ledger);
+        using var retry = new Conversation(
+            _consortium, _consortium.Spec(attempt: 2), id => _play.Hospitals[id].Ledger, Consortium.SameHospitals);
         retry.Run((id, phase) => id == Ids[4] && phase >= AggregationPhase.Masking);
 
         Assert.That(retry.Hub.Phase, Is.EqualTo(AggregationPhase.Aborted));
@@ -332,25 +333,6 @@ public class MaliciousCoordinatorTests
         using var whole = new Conversation(_consortium, _consortium.Spec(attempt: 3), id => retry.Hospitals[id].Ledger)
             .Run();
         Assert.That(whole.Hub.Sum!.Residues.ToArray(), Is.EqualTo(_play.Hub.Sum!.Residues.ToArray()));
-    }
-
-    [Test]
-    public void Case_20_a_sum_of_another_job_needs_the_same_hospitals_too()
-    {
-        _play.Run();
-        var spec = _consortium.Spec() with
-        {
-            Training = Consortium.Name("another training"),
-            Model = Consortium.Name("another model"),
-        };
-        using var retry = new Conversation(_consortium, spec, id => _play.Hospitals[id].Ledger)
-        {
-            View = _ => Consortium.View with { Model = spec.Model },
-        };
-        retry.Run((id, phase) => id == Ids[4] && phase >= AggregationPhase.Masking);
-        Assert.That(retry.Hub.Sum, Is.Null);
-        Assert.That(retry.Refusals.Select(refusal => refusal.Decision.Why.Code),
-            Is.All.EqualTo(AbortCode.LedgerConflict));
     }
 
     [TestCase(NoiseKind.None, WithoutNoise.SameHospitals, AggregationPhase.Aborted)]
@@ -371,36 +353,13 @@ public class MaliciousCoordinatorTests
         Assert.That(retry.Hub.Phase, Is.EqualTo(expected));
     }
 
-    // A hub that asks only a quorum for shares opens the first sum. The others must not open a second one without them.
-    [Test]
-    public void A_signature_binds_also_those_hospitals_that_were_never_asked_for_shares()
-    {
-        using var consortium = new Consortium(10);
-        using var all = new Conversation(consortium);
-        var unasked = consortium.Ids[7..];
-        all.Run((id, phase) => phase == AggregationPhase.Unmasking && unasked.Contains(id));
-        Assert.That(all.Hub.Sum!.Survivors, Is.EqualTo(consortium.Ids));
-
-        foreach (var id in unasked)
-        {
-            Assert.That(all.HospitalJournal.OfType<MaskingEvent.SharesReleased>(),
-                Has.None.Matches<MaskingEvent.SharesReleased>(released => released.Message.Hospital == id));
-            Assert.That(all.Hospitals[id].Ledger.LastSurvivors, Is.EqualTo(consortium.Ids));
-        }
-        using var less = new Conversation(
-            consortium, consortium.Spec(attempt: 2), id => all.Hospitals[id].Ledger);
-        less.Run((id, phase) => id == consortium.Ids[0] && phase >= AggregationPhase.Masking);
-        Assert.That(less.Hub.Sum, Is.Null);
-        Assert.That(less.Refusals.Select(refusal => refusal.Hospital), Is.SupersetOf(unasked));
-    }
-
     // A hub that asks only a quorum to sign could open the first sum, and then a second one over the hospitals that
     // signed nothing.
     [Test]
     public void Without_the_signature_of_every_survivor_hospitals_with_the_stricter_rule_release_nothing()
     {
         using var consortium = new Consortium(10);
-        using var all = new Conversation(consortium);
+        using var all = new Conversation(consortium, policy: Consortium.SameHospitals);
         var unasked = consortium.Ids[7..];
 
         all.Run((id, phase) => phase >= AggregationPhase.Agreeing && unasked.Contains(id));
@@ -411,18 +370,6 @@ public class MaliciousCoordinatorTests
         var few = consortium.Spec(attempt: 2, cohort: unasked.Length) with { Cohort = unasked };
         using var second = new Conversation(consortium, few, id => all.Hospitals[id].Ledger).Run();
         Assert.That(second.Hub.Sum!.Survivors, Is.EqualTo(unasked), "the first sum stayed closed");
-    }
-
-    [Test]
-    public void A_data_officer_who_clears_the_remembered_set_allows_another_one()
-    {
-        _play.Run();
-        using var retry = new Conversation(_consortium, _consortium.Spec(attempt: 2),
-            id => _play.Hospitals[id].Ledger.Apply(new MaskingEvent.SurvivorsCleared()));
-
-        retry.Run((id, phase) => id == Ids[4] && phase >= AggregationPhase.Masking);
-
-        Assert.That(retry.Hub.Sum!.Survivors, Is.EqualTo(Ids[..4]));
     }
 
     [Test]

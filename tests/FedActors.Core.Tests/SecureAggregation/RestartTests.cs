@@ -202,7 +202,6 @@ public class RestartTests
         var again = (MaskingDecision.Accepted)_play.Ask(First, request);
         Assert.That(again.Journal, Is.Empty);
         Assert.That(again.Send, Is.EqualTo(new[] { released }));
-        Assert.That(_play.Hospitals[First].Ledger.LastSurvivors, Is.EqualTo(_consortium.Ids));
     }
 
     [Test]
@@ -212,7 +211,7 @@ public class RestartTests
         Assert.That(HospitalMasking.Recover(First, _consortium.Keys[First], _consortium.Roster, Consortium.Policy,
             MaskingLedger.Empty, _play.Hub.Session), Is.Null);
         using var reborn = Restarted(MaskingLedger.Empty);
-        Assert.That(reborn.Receive((Survivors)_play.Hub.MessagesFor(First)[0], reborn.Ledger.LastSurvivors),
+        Assert.That(reborn.Receive((Survivors)_play.Hub.MessagesFor(First)[0]),
             Is.InstanceOf<MaskingDecision.Rejected>());
     }
 
@@ -249,12 +248,11 @@ public class RestartTests
     }
 
     [Test]
-    public void A_closed_session_is_forgotten_but_its_survivor_set_is_not()
+    public void A_closed_session_is_forgotten_but_its_round_is_not()
     {
         _play.Run();
         var ledger = _play.Hospitals[First].Ledger.Close(_play.Hub.Session);
         Assert.That(ledger.Sessions, Is.Empty);
-        Assert.That(ledger.LastSurvivors, Is.EqualTo(_consortium.Ids));
         Assert.That(ledger.IsAhead(_play.Spec), Is.False);
     }
 

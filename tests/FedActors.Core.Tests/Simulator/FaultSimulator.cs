@@ -4,6 +4,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Machines;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Tests.Simulator;
 
@@ -20,12 +21,15 @@ namespace FedActors.Core.Tests.Simulator;
 /// </summary>
 internal sealed class FaultSimulator : IDisposable
 {
+    public const string Researcher = "ada";
+
     private static readonly TimeSpan FaultsEnd = TimeSpan.FromSeconds(40);
     private static readonly TimeSpan LongestAct = TimeSpan.FromMinutes(20);
 
     private readonly ulong _seed;
     private readonly List<SiteKey> _keys = [];
     private readonly Operator _operator;
+    private readonly SiteKey _researcher;
 
     /// <param name="scenario">Null: the seed chooses one.</param>
     /// <param name="trace">Gets every line of the history.</param>
@@ -42,7 +46,11 @@ internal sealed class FaultSimulator : IDisposable
         var hubKey = CreateKey();
         var keys = Scenario.Hospitals.ToDictionary(hospital => hospital, _ => CreateKey());
         var members = keys.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Public));
-        Identity = new HubIdentity(hubKey, new Roster(hubKey.Public, members));
+        _researcher = CreateKey();
+        Person[] people = [new(Researcher, Role.Researcher, _researcher.Public)];
+        Identity = new HubIdentity(hubKey, new Roster(hubKey.Public, members) { People = [.. people] });
+        Studies = Scenario.PlanStudies().ToDictionary(
+            study => study.Name, study => SignedStudy.Sign(federation: default, study, Researcher, _researcher));
         var agreements = new SharedAgreements();
         foreach (var (hospital, key) in keys)
             Hospitals.Add(hospital, new HospitalNode(this, hospital, key, agreements));
@@ -63,6 +71,8 @@ internal sealed class FaultSimulator : IDisposable
     public HubDatabase Database { get; }
 
     public HubIdentity Identity { get; }
+
+    public Dictionary<string, SignedStudy> Studies { get; }
 
     /// <summary>The newest leader.</summary>
     public HubNode Hub { get; private set; } = null!;
@@ -105,6 +115,10 @@ internal sealed class FaultSimulator : IDisposable
         HasHadFaults |= strikes;
         return strikes;
     }
+
+    /// <param name="job">Its name in the scenario.</param>
+    public Scheduling.Submit Sign(string job) =>
+        new(SignedJob.Sign(Studies[Scenario.ChooseStudy(job)].Hash, job, Researcher, _researcher), $"{job}.conf");
 
     public void StartLeader()
     {
@@ -167,6 +181,8 @@ internal sealed class FaultSimulator : IDisposable
             _operator.Disturb();
         if (Strikes(Faults.FaultyPolicy))
             _operator.BreakPolicy();
+        if (Strikes(Faults.Withdrawal))
+            Time.Choose(Hospitals.Values).Officer.Disturb();
     }
 
     private void RunUntil(TimeSpan end)
@@ -185,8 +201,7 @@ internal sealed class FaultSimulator : IDisposable
         {
             RunUntil(Time.Elapsed + TimeSpan.FromSeconds(16));
             _operator.Restore();
-            _operator.FollowAdvice();
-            var open = Scenario.Jobs.Select(job => job.Name).Except(Invariants.Ends.Keys);
+            var open = Scenario.JobsInStudies.Select(job => job.Name).Except(Invariants.Ends.Keys);
             Invariants.Require(Time.Elapsed < end, $"These jobs do not end: {string.Join(", ", open)}.");
         }
         while (Invariants.Ends.Count < Scenario.Jobs.Length);
@@ -195,12 +210,11 @@ internal sealed class FaultSimulator : IDisposable
     private void RepeatFailedJobs()
     {
         RunUntil(Time.Elapsed + TimeSpan.FromSeconds(30));
-        var unlucky = Scenario.Jobs.Where(job => !IsFinal(Invariants.Ends[job.Name])).ToList();
+        var unlucky = Scenario.JobsInStudies.Where(job => !IsFinal(Invariants.Ends[job.Name])).ToList();
         Invariants.Require(HasHadFaults || Invariants.Failures.All(IsAboutPolicy), "An attempt failed without a fault.");
         foreach (var job in unlucky)
         {
-            _operator.ClearHospitals();
-            _operator.Submit(job.Name);
+            _operator.Submit(job.ShortName);
             FinishJobs();
             var end = Invariants.Ends[job.Name];
             Invariants.Require(IsFinal(end), $"Job {job.Name} fails again, without any fault: {end.Reason}");
@@ -208,7 +222,8 @@ internal sealed class FaultSimulator : IDisposable
     }
 
     private static bool IsFinal(SchedulerEvent.JobEnded end) => end.Stage == JobStage.Done
-        || end.Number is FaultNumber.RoundsAbovePolicy or FaultNumber.BudgetExhausted or FaultNumber.GrantExhausted;
+        || end.Number is FaultNumber.RoundsAbovePolicy or FaultNumber.BudgetExhausted or FaultNumber.GrantExhausted
+            or FaultNumber.JobRunsOnce;
 
     private static bool IsAboutPolicy(FederationEvent.AttemptFailed failure) =>
         failure.Dropped.Any(dropout => dropout.Number is FaultNumber.RoundsAbovePolicy or FaultNumber.BudgetExhausted);

@@ -1,10 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Core.Tests.Simulator;
 
@@ -43,13 +45,13 @@ public sealed class FaultSimulatorTests
         var run = Run(1, Calm with
         {
             Jobs = [network, Scenario.Exact("table"), Scenario.Train("regression", secure: true)],
-            LongestWork = job => job.Name == "network" ? 600 : 1,
+            LongestWork = job => job.ShortName == "network" ? 600 : 1,
         });
 
         var ends = run.Invariants.Ends;
         Assert.That(ends.Values.Select(end => end.Stage), Is.All.EqualTo(JobStage.Done));
-        Assert.That(ends["network"].At - ends["table"].At, Is.GreaterThan(TimeSpan.FromMinutes(4)));
-        Assert.That(ends["network"].At - ends["regression"].At, Is.GreaterThan(TimeSpan.FromMinutes(4)));
+        Assert.That(ends[Scenario.Qualify("network")].At - ends[Scenario.Qualify("table")].At, Is.GreaterThan(TimeSpan.FromMinutes(4)));
+        Assert.That(ends[Scenario.Qualify("network")].At - ends[Scenario.Qualify("regression")].At, Is.GreaterThan(TimeSpan.FromMinutes(4)));
     }
 
     [Test]
@@ -61,7 +63,7 @@ public sealed class FaultSimulatorTests
         var run = Run(1, Calm with
         {
             Jobs = [slow, Scenario.Program("quick", isSecure)],
-            LongestWork = job => job.Name == "slow" ? 200 : 1,
+            LongestWork = job => job.ShortName == "slow" ? 200 : 1,
         });
 
         Assert.That(ListRounds(run, "quick").Select(round => round.Included.Length), Is.EqualTo((int[])[4, 4]));
@@ -73,7 +75,7 @@ public sealed class FaultSimulatorTests
     {
         var run = Run(1, Calm with { Jobs = [Scenario.Forbidden(Calm.Hospitals)] });
 
-        Assert.That(run.Invariants.Ends[Scenario.Refused].Number, Is.EqualTo(FaultNumber.RoundsAbovePolicy));
+        Assert.That(run.Invariants.Ends[Scenario.Qualify(Scenario.Refused)].Number, Is.EqualTo(FaultNumber.RoundsAbovePolicy));
         Assert.That(run.Hospitals.Values.Select(hospital => hospital.Ledger.Ledger.Spent.Epsilon), Is.All.Zero);
         Assert.That(run.Invariants.Failures, Has.Count.EqualTo(1));
         Assert.That(run.HubWarnings, Has.One.Contains("FA-6015"));
@@ -115,7 +117,7 @@ public sealed class FaultSimulatorTests
         {
             Jobs = [first, Scenario.Noisy("second", secure: true)],
             Budget = new PrivacyBudget(4.5, 1e-3),
-            LongestWork = job => job.Name == "first" ? 9 : 1,
+            LongestWork = job => job.ShortName == "first" ? 9 : 1,
         });
 
         Assert.That(run.Invariants.Failures, Is.Empty);
@@ -130,6 +132,24 @@ public sealed class FaultSimulatorTests
         var run = Run(2, Calm with { Jobs = [.. jobs], LongestWork = _ => 8 });
 
         Assert.That(run.Invariants.Ends.Values.Select(end => end.Stage), Has.Exactly(count).EqualTo(JobStage.Done));
+    }
+
+    [Test]
+    public void No_hospital_computes_or_pays_until_enough_officers_have_approved(
+        [Values(WithoutNoise.SameHospitals, WithoutNoise.AnyHospitals)] WithoutNoise rule)
+    {
+        var jobs = (JobPlan[])[Scenario.Exact("exact"), Scenario.Noisy("noisy", secure: true).NeedingAll(Calm.Hospitals)];
+
+        var run = Run(1, Calm with { Jobs = [.. jobs], LongestDecision = 600, WithoutNoise = rule });
+
+        var entries = run.Hospitals.Values.SelectMany(hospital => hospital.Officer.Events).ToList();
+        foreach (var begun in entries.OfType<StudyEvent.JobBegun>())
+        {
+            var approvals = entries.OfType<StudyEvent.StudyApproved>().Where(e => begun.Job.StartsWith(e.Study, StringComparison.Ordinal));
+            Assert.That(begun.At, Is.GreaterThan(approvals.Max(approval => approval.At)));
+        }
+        Assert.That(run.Invariants.Ends.Values.Select(end => end.Stage), Is.All.EqualTo(JobStage.Done));
+        Assert.That(run.Invariants.Failures, Is.Empty);
     }
 
     /// <summary>The Cake target Faults runs this method: new seeds for some minutes, or one seed with its whole history.
@@ -174,6 +194,6 @@ public sealed class FaultSimulatorTests
     }
 
     private static IEnumerable<RoundRecord> ListRounds(FaultSimulator run, string job) =>
-        run.Database.Open(SchedulerMachine.NameJournal(job)).Events.OfType<FederationEvent.RoundCommitted>()
+        run.Database.Open(SchedulerMachine.NameJournal(Scenario.Qualify(job))).Events.OfType<FederationEvent.RoundCommitted>()
             .Select(committed => committed.Record);
 }

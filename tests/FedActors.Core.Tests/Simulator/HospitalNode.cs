@@ -1,3 +1,4 @@
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
@@ -6,6 +7,7 @@ using FedActors.Core.Machines;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 
 namespace FedActors.Core.Tests.Simulator;
 
@@ -14,6 +16,7 @@ internal sealed class HospitalNode : Node
 {
     private HospitalSite _site;
     private SitePrivacy? _told;
+    private StudyBook? _toldBook;
 
     public HospitalNode(FaultSimulator world, HospitalId id, SiteKey key, SharedAgreements agreements) : base(world)
     {
@@ -25,15 +28,24 @@ internal sealed class HospitalNode : Node
         var masking = new MaskingPolicy(WithoutNoise: scenario.WithoutNoise);
         var security = new SiteSecurity(
             key, world.Identity.Roster, masking, random, new SimulatedSpool(world), RequiresSecureSums: false, agreements);
+        Officer = new Officer(world, id);
         _site = new HospitalSite(id, Data: new MadeUpData(id), security)
         {
             Analyses = Scenario.Analyse,
+            Studies = new SiteStudies(Officer, new StudyReader(scenario.ReadJob, Scenario.Analyse), world.Time),
+            ReadPrivacy = () => _site!.Privacy!,
             Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time) { HidesTime = false },
         };
+        Officer.Add(new StudyEvent.PopulationRecorded(default, Population.Identify(Ledger.Ledger), "", ""));
     }
 
     /// <summary>Whether the agent has heard that its policy is faulty.</summary>
     public bool IsForbidden { get; private set; }
+
+    public Officer Officer { get; }
+
+    /// <summary>How many entries of the book the agent has heard of.</summary>
+    public int KnownEntries { get; private set; }
 
     public HospitalId Id { get; }
 
@@ -75,6 +87,9 @@ internal sealed class HospitalNode : Node
 
     public override object AddNews(object input)
     {
+        if (!ReferenceEquals(_toldBook, Officer.Read()))
+            input = new HospitalMachine.BookChanged(_toldBook = Officer.Read(), input);
+        KnownEntries = Officer.Events.Count;
         if (ReferenceEquals(_told, _site.Privacy))
             return input;
         _told = _site.Privacy;
@@ -99,7 +114,10 @@ internal sealed class HospitalNode : Node
             case HospitalMachine.DeleteMasked delete:
                 _site.Security!.Spool.Remove(delete.Session);
                 break;
-            case not (HospitalMachine.DeleteClearMark or HospitalMachine.KeepForApproval):
+            case HospitalMachine.StartInbox start:
+                actor.Adopt(start.Child, new Inbox(this, actor));
+                break;
+            default:
                 throw new InvalidOperationException($"The simulated hospital cannot carry out {effect}.");
         }
     }
@@ -107,6 +125,7 @@ internal sealed class HospitalNode : Node
     protected override SimulatedActor CreateRoot()
     {
         _told = null;
+        _toldBook = null;
         return new(this, "agent", parent: null, () => new HospitalMachine(_site, Models), Journal);
     }
 
@@ -121,7 +140,7 @@ internal sealed class HospitalNode : Node
         PerJob: scenario.Budget, new CompositionRule(null, 0), MadeUpData.PatientsEach, MinimumCohort: 1,
         MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1,
         MaximumRounds: Id == scenario.Hospitals[0] ? Scenario.MostRounds : 1000, MinimumSurvivors: 3,
-        AssumedColluders: 1, SecureAggregationRequired: false, AllowedJobs: null);
+        AssumedColluders: 1, SecureAggregationRequired: false);
 
     // The ledger is charged when the work begins. The answer comes later, if the node still lives.
     private sealed class Trainer(HospitalNode hospital, string name, SimulatedActor agent) : Mailbox(hospital, name, agent)
@@ -157,6 +176,18 @@ internal sealed class HospitalNode : Node
                 Finish();
             });
         }
+    }
+
+    private sealed class Inbox(HospitalNode hospital, SimulatedActor agent) : Mailbox(hospital, "studies", agent)
+    {
+        private readonly StudyInbox _inbox = new(hospital._site, _ => { });
+
+        protected override void Receive(object message, Mailbox? sender) => Later(Time.UpTo(0.03), () =>
+        {
+            if (_inbox.Receive((StudyProtocol.IQuestion)message) is { } answer)
+                hospital.World.Send(this, sender!, answer, this);
+            Finish();
+        });
     }
 
     private sealed class Masker(HospitalNode hospital, SimulatedActor agent) : Mailbox(hospital, "masker", agent)

@@ -126,7 +126,7 @@ internal sealed class HubNode : Node, IHospitalView
 
     protected override SimulatedActor CreateRoot() => new(
         this, "scheduler", parent: null,
-        () => new SchedulerMachine(_context, (text, _) => World.Scenario.Jobs.Single(job => job.Name == text), own: null),
+        () => new SchedulerMachine(_context, World.Scenario.ReadJob),
         World.Database.Open("scheduler"));
 
     protected override void Restart() => World.Time.After(World.Time.UpTo(4), () =>

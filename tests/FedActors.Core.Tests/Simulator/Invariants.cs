@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Hospital;
 using FedActors.Core.Hub;
@@ -21,6 +22,7 @@ namespace FedActors.Core.Tests.Simulator;
 /// committed once.</item>
 /// <item>Invariant 3: a ledger is charged before anything leaves, never decreases, and stays within its limit.</item>
 /// <item>Invariant 7: nothing acknowledged is lost. A model is saved before anything is computed from it.</item>
+/// <item>Invariant 10: a hospital answers only a job that a named person signed, within a study that it approved.</item>
 /// </list>
 /// </summary>
 internal sealed class Invariants(FaultSimulator world)
@@ -30,7 +32,7 @@ internal sealed class Invariants(FaultSimulator world)
     private readonly Dictionary<Digest, RoundId> _sessions = [];
     private readonly Dictionary<string, Digest> _results = [];
     private readonly Dictionary<HospitalId, PrivacyBudget> _spent = [];
-    private readonly Dictionary<HospitalId, ImmutableArray<HospitalId>> _lastSigned = [];
+    private readonly Dictionary<(string Job, HospitalId Hospital), Digest> _snapshots = [];
     private readonly Dictionary<(Digest Session, HospitalId Hospital), Digest> _masked = [];
 
     /// <summary>How each job has ended. A job that was submitted again is missing until it ends again.</summary>
@@ -71,7 +73,8 @@ internal sealed class Invariants(FaultSimulator world)
         var (id, plan) = (task.Offer.Id, task.Offer.Plan);
         var price = plan.Privacy.Mode == PrivacyMode.Off ? 0 : 1;
         Require(charges == price, $"Invariant 3: {hospital} made an update for {id} with {charges} charges.");
-        Require(plan.Name != Scenario.Refused, $"{hospital} paid for a job that a required hospital refuses.");
+        Require(plan.ShortName != Scenario.Refused, $"{hospital} paid for a job that a required hospital refuses.");
+        CheckPermit(hospital, task);
         if (id.Round > 1)
         {
             var before = _committed.GetValueOrDefault(id.Job)?.ElementAtOrDefault(id.Round - 2);
@@ -110,9 +113,6 @@ internal sealed class Invariants(FaultSimulator world)
             case SchedulerEvent.StartChosen chosen:
                 CheckStart(chosen.Job, journal);
                 break;
-            case MaskingEvent.SurvivorsCleared:
-                _lastSigned.Remove(((HospitalNode)node).Id);
-                break;
             case MaskingEvent.SurvivorSetSigned signed:
                 CheckSurvivors(signed, (HospitalNode)node);
                 break;
@@ -124,7 +124,8 @@ internal sealed class Invariants(FaultSimulator world)
     {
         var isWritten = world.Database.Open("scheduler").Events.Any(@event => (command, @event) switch
         {
-            (Scheduling.Submit submit, SchedulerEvent.JobSubmitted e) => e.Job == submit.Text,
+            (Scheduling.Submit submit, SchedulerEvent.JobSubmitted e) => e.Signed.Hash == submit.Job.Hash,
+            (Scheduling.Propose propose, SchedulerEvent.StudyProposed e) => e.Study.Hash == propose.Study.Hash,
             (Scheduling.Abort abort, SchedulerEvent.AbortAsked e) => e.Job == abort.Job,
             (Scheduling.Pause pause, SchedulerEvent.JobPaused e) => e.Job == pause.Job,
             (Scheduling.Resume resume, SchedulerEvent.JobResumed e) => e.Job == resume.Job,
@@ -161,6 +162,8 @@ internal sealed class Invariants(FaultSimulator world)
     {
         var isRelease = message is Masked or MaskedChunk or RoundProtocol.UpdateChunk;
         Require(!isRelease || !hospital.IsForbidden, $"{hospital} releases an update although its policy is faulty.");
+        if (FindReleasingJob(message) is { } job)
+            CheckApproval(hospital, job, hospital.Officer.Events.Take(hospital.KnownEntries).ToList());
         var events = hospital.Journal.Events;
         var isWritten = message switch
         {
@@ -176,6 +179,40 @@ internal sealed class Invariants(FaultSimulator world)
             return;
         _masked.TryAdd((masked.Session, hospital.Id), masked.Vector);
         Require(_masked[(masked.Session, hospital.Id)] == masked.Vector, $"{hospital} masks twice in one session.");
+    }
+
+    private string? FindReleasingJob(IWireMessage message) => message switch
+    {
+        RoundProtocol.UpdateChunk chunk => chunk.Id.Job,
+        Masked or MaskedChunk or UnmaskResponse => _sessions[((FromHospital)message).Session].Job,
+        _ => null,
+    };
+
+    // A trainer reads patients. The release itself is checked when it leaves.
+    private void CheckPermit(HospitalNode hospital, JobTrainer.Train task)
+    {
+        var job = task.Offer.Id.Job;
+        Require(task.Permit?.Job.IsGenuine(world.Identity.Roster) == true && task.Permit.Job.Text == task.Offer.Plan.ShortName,
+            $"Invariant 10: {hospital} computes {job}, which nobody has signed.");
+        _snapshots.TryAdd((job, hospital.Id), task.Permit.Snapshot);
+        Require(hospital.Officer.Events.OfType<StudyEvent.JobBegun>().Count(begun => begun.Job == job) == 1,
+            $"Invariant 10: {hospital} computes {job}, but its book does not say so once.");
+    }
+
+    /// <param name="book">The entries that the hospital's agent could know.</param>
+    private void CheckApproval(HospitalNode hospital, string job, List<StudyEvent> book)
+    {
+        var plan = world.Scenario.JobsInStudies.Single(one => one.Name == job);
+        var decision = book.LastOrDefault(entry =>
+            (entry as StudyEvent.StudyApproved)?.Study == plan.Study || (entry as StudyEvent.StudyRefused)?.Study == plan.Study);
+        Require(decision is StudyEvent.StudyApproved, $"Invariant 10: {hospital} releases for {job} without an approved study.");
+        Require(((StudyEvent.StudyApproved)decision).Snapshot == _snapshots[(job, hospital.Id)],
+            $"Invariant 10: {hospital} releases for {job} after its snapshot was replaced.");
+        var decided = book.OfType<StudyEvent.JobDecided>().Select(entry => entry.Job);
+        var unasked = book.OfType<StudyEvent.JobBegun>().Select(entry => entry.Job).Except(decided).Where(world.Scenario.IsUnplanned);
+        var withoutNoise = world.Scenario.JobsInStudies.Where(one => one.Study == plan.Study && one.Privacy.Mode == PrivacyMode.Off);
+        Require(withoutNoise.IntersectBy(unasked, one => one.Name).Count() <= world.Scenario.Allowance,
+            $"Invariant 10: {hospital} answers more unplanned jobs than its officer has allowed.");
     }
 
     private RoundId FindAttempt(RoundSpec spec)
@@ -228,14 +265,13 @@ internal sealed class Invariants(FaultSimulator world)
         var masked = hospital.Journal.Events.OfType<MaskingEvent.MaskedReady>().Single(e => e.Session == signed.Session);
         if (masked.Spec.Noise.Kind != NoiseKind.None || world.Scenario.WithoutNoise != WithoutNoise.SameHospitals)
             return;
-        _lastSigned.TryAdd(hospital.Id, signed.Hospitals);
-        Require(_lastSigned[hospital.Id].SequenceEqual(signed.Hospitals),
-            $"{hospital} signs two different sets without noise. Their difference reveals a hospital's update.");
+        Require(signed.Hospitals.SequenceEqual(world.Scenario.Hospitals),
+            $"{hospital} signs a sum without noise that lacks a hospital of the study.");
     }
 
     private void CheckStart(string job, Journal journal)
     {
-        var end = Ends[world.Scenario.Jobs.Single(plan => plan.Name == job).StartFrom!];
+        var end = Ends[world.Scenario.JobsInStudies.Single(plan => plan.Name == job).StartFrom!];
         var submitted = journal.Events.OfType<SchedulerEvent.JobSubmitted>().Last(e => e.Job == job);
         Require(end.Stage == JobStage.Done || submitted.At >= end.At, $"Job {job} starts unasked from an unfinished model.");
     }
@@ -243,7 +279,7 @@ internal sealed class Invariants(FaultSimulator world)
     private void CheckEnd(SchedulerEvent.JobEnded ended, Journal journal)
     {
         Ends.Add(ended.Job, ended);
-        var plan = world.Scenario.Jobs.Single(job => job.Name == ended.Job);
+        var plan = world.Scenario.JobsInStudies.Single(job => job.Name == ended.Job);
         var isTrue = ended.Stage switch
         {
             JobStage.Done => _committed.GetValueOrDefault(ended.Job)?.Count == Scenario.Analyse(plan).Limits.MostRounds,
@@ -260,18 +296,23 @@ internal sealed class Invariants(FaultSimulator world)
     private bool IsTrueReason(SchedulerEvent.JobEnded ended, JobPlan plan)
     {
         var ledgers = world.Hospitals.Values.Select(hospital => hospital.Ledger.Ledger);
+        var decisions = world.Hospitals.Values.SelectMany(hospital => hospital.Officer.Events);
         return ended.Number switch
         {
-            FaultNumber.RoundsAbovePolicy => plan.Name == Scenario.Refused,
+            FaultNumber.RoundsAbovePolicy => plan.ShortName == Scenario.Refused,
             FaultNumber.BudgetExhausted =>
                 ledgers.Any(ledger => ledger.Spent.Epsilon + plan.Privacy.Epsilon > world.Scenario.Budget.Epsilon),
             FaultNumber.GrantExhausted =>
                 ledgers.Any(ledger => ledger.Grants.Any(grant => grant.Job == plan.Name && grant.Left == 0)),
+            FaultNumber.ApprovalRefused => decisions.OfType<StudyEvent.StudyRefused>().Any(e => e.Study == plan.Study),
+            FaultNumber.JobRunsOnce => world.Hospitals.Values.Any(hospital => hospital.Officer.Events
+                .OfType<StudyEvent.StudyApproved>().Where(e => e.Study == plan.Study).DistinctBy(e => e.Snapshot).Count() > 1),
             FaultNumber.NoModelToStartFrom => Ends.GetValueOrDefault(plan.StartFrom!)?.Stage != JobStage.Done,
             FaultNumber.TooFewHospitals or FaultNumber.HospitalRequired or FaultNumber.SecaggTooFew
                 or FaultNumber.SecaggNotEnoughSignatures or FaultNumber.SecaggLedgerConflict
                 or FaultNumber.SecaggModelChainBroken or FaultNumber.LedgerUnavailable
-                or FaultNumber.PolicyUnusable => world.HasHadFaults,
+                or FaultNumber.PolicyUnusable or FaultNumber.StudyBookUnusable or FaultNumber.SignerUnknown
+                or FaultNumber.ApprovalPending => world.HasHadFaults,
             _ => false,
         };
     }

@@ -5,20 +5,26 @@ using FedActors.Core.Rounds;
 
 namespace FedActors.Core.Tests.Simulator;
 
-/// <summary>The person at the hub, and the data officers whom that person calls.</summary>
+/// <summary>The people at the hub: the researcher, and the operator.</summary>
 internal sealed class Operator(FaultSimulator world)
 {
-    /// <summary>Submits a job, and repeats the command until the hub acknowledges it.</summary>
-    public void Submit(string job) => Insist(new Scheduling.Submit(job, $"{job}.conf", IsAtStart: false));
+    /// <summary>Proposes a job's study and submits the job. Repeats each command until the hub acknowledges it.</summary>
+    /// <param name="job">Its name in the scenario.</param>
+    public void Submit(string job)
+    {
+        var study = world.Studies[Scenario.ChooseStudy(job)];
+        Insist(new Scheduling.Propose(study), then: () => Insist(world.Sign(job), then: () => { }));
+    }
 
     /// <summary>Pauses or aborts a job, or suspends a hospital. <see cref="Restore"/> undoes this.</summary>
     public void Disturb()
     {
-        var job = world.Time.Choose(world.Scenario.Jobs).Name;
+        var name = world.Time.Choose(world.Scenario.Jobs).Name;
+        var job = Scenario.Qualify(name);
         var hospital = $"{world.Time.Choose(world.Scenario.Hospitals)}";
         Command(world.Time.Choose<object>(
             new Scheduling.Pause(job, "A test."), new Scheduling.Resume(job), new Scheduling.Resume(job),
-            new Scheduling.Abort(job, "A test."), new Scheduling.Submit(job, $"{job}.conf", IsAtStart: false),
+            new Scheduling.Abort(job, "A test."), world.Sign(name),
             new Scheduling.Suspend(hospital, "A test."), new Scheduling.Suspend(hospital, null),
             new Scheduling.Ask(job, new JobProtocol.RecordsWanted())));
     }
@@ -31,38 +37,30 @@ internal sealed class Operator(FaultSimulator world)
         world.Time.After(world.Time.UpTo(1), () => hospital.ChangePolicy(isFaulty: false));
     }
 
-    /// <summary>Resumes all jobs and hospitals.</summary>
+    /// <summary>Resumes all jobs and hospitals. All officers return to their studies.</summary>
     public void Restore()
     {
         foreach (var hospital in world.Scenario.Hospitals)
             Command(new Scheduling.Suspend($"{hospital}", null));
-        foreach (var job in world.Scenario.Jobs)
+        foreach (var job in world.Scenario.JobsInStudies)
             Command(new Scheduling.Resume(job.Name));
-    }
-
-    /// <summary>Does what a job asks for that waits for the hospitals of the last sum.</summary>
-    public void FollowAdvice() => Command(new Scheduling.ViewWanted(), answer =>
-    {
-        var waiting = ((Scheduling.View)answer).Jobs.Where(job => job.Stage == JobStage.Waiting);
-        if (waiting.Any(job => job.Job.Reason.Contains(FaultNumber.SameHospitalsOnly.Code(), StringComparison.Ordinal)))
-            ClearHospitals();
-    });
-
-    /// <summary>All data officers clear the hospitals of their last sums.</summary>
-    public void ClearHospitals()
-    {
         foreach (var hospital in world.Hospitals.Values)
-            hospital.Root?.Post(new HospitalMachine.ClearingOrdered(Next: "nothing"), null);
+            hospital.Officer.Restore();
     }
 
-    private void Insist(object command)
+    private void Insist(object command, Action then)
     {
         var isAccepted = false;
-        Command(command, answer => isAccepted = answer is Scheduling.Accepted);
-        world.Time.After(TimeSpan.FromSeconds(3), () =>
+        Command(command, answer =>
+        {
+            isAccepted = answer is Scheduling.Accepted;
+            if (isAccepted)
+                then();
+        });
+        world.Time.After(TimeSpan.FromSeconds(6), () =>
         {
             if (!isAccepted)
-                Insist(command);
+                Insist(command, then);
         });
     }
 

@@ -14,9 +14,10 @@ namespace FedActors.Core.Tests.Simulator;
 /// <param name="KillAtWrite">For each write of a journal: the node dies just before or just after it.</param>
 /// <param name="Kill">For each second, as are all that follow.</param>
 /// <param name="Command">An operator pauses or aborts a job, or suspends a hospital.</param>
+/// <param name="Withdrawal">A data officer leaves a study, or renews its snapshot.</param>
 internal sealed record FaultRates(
     double Loss = 0, double Repeat = 0, double Delay = 0, double WriteFailure = 0, double KillAtWrite = 0,
-    double Kill = 0, double NewLeader = 0, double Command = 0, double FaultyPolicy = 0)
+    double Kill = 0, double NewLeader = 0, double Command = 0, double FaultyPolicy = 0, double Withdrawal = 0)
 {
     public static FaultRates None { get; } = new();
 
@@ -24,7 +25,7 @@ internal sealed record FaultRates(
         Loss: time.Choose(0, 0, 0.002, 0.02), Repeat: time.Choose(0, 0.02, 0.2), Delay: time.Choose(0, 0.01, 0.1),
         WriteFailure: time.Choose(0, 0, 0.005, 0.03), KillAtWrite: time.Choose(0, 0.005, 0.03),
         Kill: time.Choose(0, 0.05, 0.3), NewLeader: time.Choose(0, 0, 0.1), Command: time.Choose(0, 0.1, 0.4),
-        FaultyPolicy: time.Choose(0, 0, 0.3));
+        FaultyPolicy: time.Choose(0, 0, 0.3), Withdrawal: time.Choose(0, 0.1, 0.5));
 }
 
 /// <summary>The federation, the jobs and the faults of one run.</summary>
@@ -36,9 +37,23 @@ internal sealed record Scenario(ImmutableArray<HospitalId> Hospitals, ImmutableA
 
     public const int MostRounds = 20;
 
+    private const string Dataset = "patients";
+
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
 
     public WithoutNoise WithoutNoise { get; init; } = WithoutNoise.AnyHospitals;
+
+    /// <summary>The names of the jobs that their studies have not planned.</summary>
+    public ImmutableArray<string> Unplanned { get; init; } = [];
+
+    /// <summary>How many unplanned jobs without noise each approval allows.</summary>
+    public int Allowance { get; init; }
+
+    /// <summary>The longest time that a data officer needs for a decision, in seconds.</summary>
+    public double LongestDecision { get; init; }
+
+    /// <summary>The jobs as the nodes know them.</summary>
+    public IEnumerable<JobPlan> JobsInStudies => Jobs.Select(job => job.Within(ChooseStudy(job.Name)));
 
     /// <summary>Each job with noise costs an epsilon of 2.</summary>
     public PrivacyBudget Budget { get; init; } = new(10, 1e-3);
@@ -48,6 +63,24 @@ internal sealed record Scenario(ImmutableArray<HospitalId> Hospitals, ImmutableA
 
     public static ImmutableArray<HospitalId> Name(int hospitals) =>
         [.. Enumerable.Range(1, hospitals).Select(number => new HospitalId($"h{number}"))];
+
+    /// <summary>Two studies run side by side.</summary>
+    public static string ChooseStudy(string job) => job is "exact" or "plain" or "own-noise" or "program-2" ? "other" : "main";
+
+    /// <summary>A job's name at the nodes.</summary>
+    public static string Qualify(string job) => $"{ChooseStudy(job)}.{job}";
+
+    /// <param name="job">A job's name at the nodes.</param>
+    public bool IsUnplanned(string job) => Unplanned.Select(Qualify).Contains(job);
+
+    /// <summary>Stands for the reader of job files. A job's text is its name.</summary>
+    public JobPlan ReadJob(string text, string where) => Jobs.Single(job => job.Name == text);
+
+    public IEnumerable<StudyPlan> PlanStudies() =>
+        from job in Jobs
+        group job.Name by ChooseStudy(job.Name) into study
+        select new StudyPlan(study.Key, "A test.", "", DateOnly.MaxValue, [FaultSimulator.Researcher], Hospitals, Dataset,
+            ["*"], [.. study.Except(Unplanned)], new PrivacyBudget(100, 0.1));
 
     public static Scenario Draw(Timeline time)
     {
@@ -71,12 +104,19 @@ internal sealed record Scenario(ImmutableArray<HospitalId> Hospitals, ImmutableA
         {
             WithoutNoise = time.Choose(WithoutNoise.AnyHospitals, WithoutNoise.SameHospitals),
             Budget = new PrivacyBudget(time.Choose(3, 10, 10), 1e-3),
+            Unplanned = [.. jobs.Select(job => job.Name).Where(_ => time.Chance(0.25))],
+            Allowance = time.Choose(0, 0, 1),
+            LongestDecision = time.Choose(0, 2, 12),
         };
     }
 
     public static JobPlan Train(string name, bool secure, int rounds = 3)
     {
-        var plan = Plans.Small(rounds, deadline: Deadline, secure: secure, attempts: 3) with { Name = name };
+        var plan = Plans.Small(rounds, deadline: Deadline, secure: secure, attempts: 3) with
+        {
+            Name = name,
+            Dataset = Dataset,
+        };
         var inputs = plan.Model.Features.Select(column =>
             new InputPlan(column) { Kind = ColumnKind.Number, Centre = 0, Scale = 1 });
         return plan.With(new Preparation([.. inputs], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));

@@ -1,0 +1,36 @@
+using System.CommandLine;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using static FedActors.Cli.CommandOptions;
+
+namespace FedActors.Cli;
+
+/// <summary><c>fedactors result verify</c>: checks an exported result without a hub.</summary>
+internal static class ResultCommands
+{
+    public static Command Create(Terminal terminal, Option<bool> json) =>
+        new("result", "Checks exported results.") { Verify(terminal, json) };
+
+    private static CommandWithExample Verify(Terminal terminal, Option<bool> json)
+    {
+        var folder = new Argument<string>("DIR") { Description = "The folder of an exported result." };
+        var fingerprint = Required("--fingerprint", "HEX",
+            "The federation's fingerprint. Take it from the federation's office, not from the folder.");
+        var command = new CommandWithExample(
+            "verify",
+            "Shows who asked for a result, and which hospitals computed it. Needs no network. Exit code 6: a file was "
+                + "changed, or the signatures do not confirm the result.",
+            "fedactors result verify out/heparin --fingerprint $FINGERPRINT") { folder, fingerprint };
+        command.SetAction(parsed =>
+        {
+            var verified = VerifiedResult.Check(parsed.GetValue(folder)!, ReadFingerprint(parsed.GetValue(fingerprint)!));
+            terminal.Answer(parsed.GetValue(json), verified.ToDocument(), string.Join('\n', verified.Describe()));
+        });
+        return command;
+    }
+
+    private static Digest ReadFingerprint(string text) => Digest.TryParse(text, out var fingerprint)
+        ? fingerprint
+        : throw new FaultException(new Fault(FaultNumber.Usage, $"'{text}' is not a fingerprint.", "--fingerprint",
+            "Write the 64 hex digits that the federation's office gave you."));
+}

@@ -1,0 +1,107 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+using FedActors.Simulation.Results;
+
+namespace FedActors.Cli;
+
+/// <summary>An exported result whose signatures and files are checked.</summary>
+/// <param name="Members">The members of the federation when the job ended.</param>
+internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Members, CheckedFiles Files)
+{
+    private ResultEvidence Evidence => Signatures.Evidence;
+
+    private SignedStudy Study => Evidence.Claim.Study;
+
+    private ImmutableArray<ResultAnswer> Signed =>
+        Evidence.Answers.RemoveAll(answer => answer.Verdict == ResultVerdict.Unsigned);
+
+    // The signed result names its hospitals. Anybody could remove one from the list of answers.
+    private ImmutableArray<string> Missing => Files.Result.Hospitals.RemoveRange(Name(Signed));
+
+    /// <exception cref="FaultException">With exit code 6: the folder is not a confirmed result of this federation.
+    /// </exception>
+    public static VerifiedResult Check(string path, Digest fingerprint)
+    {
+        var folder = new SignedFolder(path);
+        var signatures = folder.ReadSignatures();
+        var evidence = signatures.Evidence;
+        var where = Path.Combine(path, SignatureFile.Name);
+        var members = MembersFile.Open([.. evidence.Members], fingerprint, where);
+        var fault = evidence.FindForgery(members.Roster, person => ListFormerKeys(members.List, person))
+            ?? evidence.FindDispute() ?? evidence.FindLackOfSigners();
+        if (fault is not null)
+            throw new FaultException(ExitCode.VerificationFailed, fault with { Where = where });
+        return new VerifiedResult(signatures, members.List, folder.Compare(signatures, SoftwareVersion.Text));
+    }
+
+    public object ToDocument() => new
+    {
+        Verified = true,
+        Members.Federation,
+        Members = new { Members.Version, Members.Issued },
+        Study = new { Study.Plan.Name, Study.Plan.Purpose, Study.Plan.Ethics, Study.Author, Hash = $"{Study.Hash}" },
+        Files.Result.Job,
+        AskedBy = Evidence.Claim.Job.Author,
+        Computed = Name(Signed.Where(HasComputed)),
+        TookPart = Name(Signed.Where(answer => !HasComputed(answer))),
+        Missing,
+        ResultSha256 = $"{Evidence.Claim.Result}",
+        Files = new { Files.Matching, Files.Absent, NotCovered = Files.Others },
+        NotProven = ListLimits(),
+    };
+
+    /// <summary>The lines for people.</summary>
+    public IEnumerable<string> Describe() => ListLines().Select(PeerText.Safe);
+
+    private IEnumerable<string> ListLines()
+    {
+        var issued = Members.Issued.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
+        yield return Signed.Any(HasComputed)
+            ? "The result is verified."
+            : "The signatures are verified. They attest only participation, not the figures.";
+        yield return $"Federation  {Members.Federation}, by its members file of version {Members.Version}, issued {issued}";
+        yield return $"Study       {Study.Plan.Name}, proposed by {Study.Author}. Ethics: {Study.Plan.Ethics}";
+        yield return $"Purpose     {Study.Plan.Purpose}";
+        yield return $"Job         {Files.Result.Job}, asked by {Evidence.Claim.Job.Author}";
+        foreach (var group in Signed.GroupBy(answer => answer.Verdict).OrderBy(group => group.Key))
+            yield return $"Signed      {string.Join(", ", Name(group))}: {ResultAnswer.Describe(group.Key)}";
+        if (!Missing.IsEmpty)
+            yield return $"Not signed  {string.Join(", ", Missing)}";
+        yield return $"Unchanged   {string.Join(", ", Files.Matching)}";
+        if (!Files.Absent.IsEmpty)
+            yield return $"Absent      {string.Join(", ", Files.Absent)}";
+        if (!Files.Others.IsEmpty)
+            yield return $"Not covered {string.Join(", ", Files.Others)}";
+        yield return "";
+        foreach (var limit in ListLimits())
+            yield return limit;
+    }
+
+    private IEnumerable<string> ListLimits()
+    {
+        yield return "This does not prove that the hub added honestly. Hospitals cannot check the hub's sums.";
+        if (!Signed.Any(HasComputed))
+            yield return "The sums were plain, so only the hub computed the figures.";
+        yield return "The members file is that of the job's end. Ask the office whether it has revoked a signer since.";
+        if (Signatures.Words is var words && words != DataStory.None)
+        {
+            string[] texts = [words.Title, words.Positive, words.Plural, words.Case, words.Attribution, words.Source];
+            var quoted = texts.Where(text => text.Length > 0).Select(text => $"'{text}'");
+            yield return $"Nobody signed these words of the report: {string.Join(", ", quoted)}.";
+        }
+    }
+
+    private static bool HasComputed(ResultAnswer answer) => answer.Verdict == ResultVerdict.Computed;
+
+    private static IEnumerable<string> Name(IEnumerable<ResultAnswer> answers) =>
+        answers.Select(answer => $"{answer.Hospital}");
+
+    private static IEnumerable<SitePublicKey> ListFormerKeys(MembersList members, string person) =>
+        members.Revoked.Where(revoked => revoked.Name == person).Select(revoked => Certificates.ParseKey(revoked.Key));
+}
