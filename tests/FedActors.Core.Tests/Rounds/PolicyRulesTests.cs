@@ -138,7 +138,6 @@ public sealed class PolicyRulesTests
     {
         Assert.That(Refused(Policy, Plan), Is.Empty);
         Assert.That(Refused(Policy, Plan with { Privacy = Shared }), Is.Empty);
-        Assert.That(Refused(Policy with { AllowedJobs = [PlanHash.Of(Plan)] }, Plan), Is.Empty);
         Assert.That(
             Refused(
                 Policy with { WithoutNoise = WithoutNoise.AnyHospitals },
@@ -180,8 +179,8 @@ public sealed class PolicyRulesTests
     public void Every_rule_gets_a_verdict_even_if_other_rules_refuse() =>
         Assert.That(
             PolicyRules.Check(Policy with { Modes = [] },
-                Plan with { Patients = 1, Privacy = Shared with { MinimumSurvivors = 2 } }, default, null),
-            Has.Length.EqualTo(12 + 11));
+                Plan with { Patients = 1, Privacy = Shared with { MinimumSurvivors = 2 } }, null),
+            Has.Length.EqualTo(11 + 11));
 
     private static RuleVerdict[] Refused(HospitalPolicy policy, JobPlan plan) =>
         [.. PolicyRules.Check(policy, plan, TermsOf(plan))
