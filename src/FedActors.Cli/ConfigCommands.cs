@@ -18,7 +18,7 @@ internal static class ConfigCommands
         var config = Required("--config", "FILE.conf", "The node's HOCON file.");
         var command = new CommandWithExample(
             "doctor",
-            "Checks a node: its file, kit, key, clock, folder, disk, journal, ports, patients and policy. Exit code 3: "
+            "Checks a node: its file, identity, clock, folder, disk, journal, ports, patients and policy. Exit code 3: "
                 + "the node is not ready.",
             "fedactors doctor --config /etc/fedactors/node.conf") { config };
         command.SetAction(async (parsed, _) =>

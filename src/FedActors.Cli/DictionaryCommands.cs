@@ -64,7 +64,7 @@ internal static class DictionaryCommands
         return command;
     }
 
-    // Needs neither kit nor holdout key, so a hospital can check its data before it joins.
+    // Needs neither identity nor holdout key, so a hospital can check its data before it joins.
     private static Finding Examine(DatasetPlan dataset)
     {
         try

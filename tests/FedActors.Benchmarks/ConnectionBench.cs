@@ -22,6 +22,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Simulation.Rehearsals;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
 namespace FedActors.Benchmarks;
@@ -29,7 +30,6 @@ namespace FedActors.Benchmarks;
 /// <summary>The connection between hospitals and their hub, over TLS on loopback, with both ends in this process.</summary>
 internal static class ConnectionBench
 {
-    private static readonly TimeSpan Lifetime = TimeSpan.FromDays(1);
 
     /// <summary>How fast large files travel, compared with a bare TLS copy.</summary>
     public static async Task TransferAsync(int megabytes)
@@ -118,10 +118,10 @@ internal static class ConnectionBench
             new CohortPlan(Math.Max(3, hospitals * 9 / 10), 1, TimeSpan.FromHours(1), [], 0, 1),
             new SecureAggregationPlan(isSecure, RingBits: 32, Range: 8, WeightCap: 2, TimeSpan.FromHours(1)),
             new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1_000_000, Metric.Auroc));
-        var (hubKit, ids, files) = (Kit.Open(federation.KitOf("hub")), federation.Hospitals, new HospitalFiles());
+        var (hubMember, ids, files) = (federation.Open("hub"), federation.Hospitals, new HospitalFiles());
         using var hubKey = SiteKey.Own(federation.KeyOf("hub"));
         using var hub = ActorSystem.Create("hub", NodeSettings());
-        var identity = new HubIdentity(hubKey, hubKit.Roster);
+        var identity = new HubIdentity(hubKey, hubMember.Roster);
         var gateway = hub.ActorOf(HospitalGateway.Props(identity, TimeProvider.System, files));
         await using var port = await federation.ListenAsync(gateway, files, hub);
         var members = System.Collections.Immutable.ImmutableArray.CreateRange(ids);
@@ -171,7 +171,7 @@ internal static class ConnectionBench
         // A node has one thread for masking. Here all hospitals share the threads.
         using var sites = ActorSystem.Create("sites", NodeSettings(
             $"fedactors.masking-dispatcher.dedicated-thread-pool.thread-count = {Environment.ProcessorCount}"));
-        var roster = Kit.Open(federation.KitOf("hub")).Roster;
+        var roster = federation.Open("hub").Roster;
         foreach (var id in federation.Hospitals)
         {
             var (key, cache) = (SiteKey.Own(federation.KeyOf($"{id}")), new ModelCaches());
@@ -199,7 +199,7 @@ internal static class ConnectionBench
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         using var key = federation.KeyOf("hub");
-        using var certificate = Kit.Open(federation.KitOf("hub")).Certificate.CopyWithPrivateKey(key);
+        using var certificate = federation.Open("hub").Certificate.CopyWithPrivateKey(key);
         var sending = Task.Run(async () =>
         {
             using var client = await listener.AcceptTcpClientAsync();
@@ -265,7 +265,7 @@ internal static class ConnectionBench
         }
     }
 
-    /// <summary>An office and the kits of all sites, in a temporary folder.</summary>
+    /// <summary>An office and the identities of all sites, in a temporary folder.</summary>
     private sealed class Federation : IDisposable
     {
         private const string Host = "127.0.0.1";
@@ -284,13 +284,8 @@ internal static class ConnectionBench
                 free.Start();
                 Port = ((IPEndPoint)free.LocalEndpoint).Port;
             }
-            var office = CertificateAuthority.Init(
-                Path.Combine(Folder, "office"), "bench", "hub", Host, Port, TimeProvider.System);
-            string[] sites = ["hub", .. Hospitals.Select(id => $"{id}")];
-            foreach (var site in sites)
-                office.Sign(CertificateAuthority.Request(Path.Combine(Folder, site), site), isRotation: false, Lifetime);
-            foreach (var site in sites)
-                office.Package(site, KitOf(site));
+            var local = new LocalFederation("bench", Path.Combine(Folder, "office"), Folder, Port, TimeProvider.System);
+            local.Enrol([LocalFederation.Hub, .. Hospitals.Select(id => $"{id}")]);
         }
 
         public int Port { get; }
@@ -299,16 +294,18 @@ internal static class ConnectionBench
 
         public HospitalId[] Hospitals { get; }
 
-        public string KitOf(string site) => Path.Combine(Folder, site, "kit");
+        public MemberIdentity Open(string site) => MemberIdentity.Open(FolderOf(site).Location);
 
-        public ECDsa KeyOf(string site) => PrivateFile.Read(Path.Combine(Folder, site, $"{site}.key"));
+        public IdentityFolder FolderOf(string site) => new(Path.Combine(Folder, site, IdentityFolder.UsualName));
+
+        public ECDsa KeyOf(string site) => PrivateFile.Read(FolderOf(site).KeyFile);
 
         public HubClient ClientOf(string site) =>
-            new(Kit.Open(KitOf(site)), KeyOf(site), [new HostPort(Host, Port)], new ProxyPlan(null, "", ""),
+            new(Open(site), [new HostPort(Host, Port)], new ProxyPlan(null, "", ""),
                 TimeProvider.System);
 
         public Task<HospitalPort> ListenAsync(IActorRef gateway, HospitalFiles files, ActorSystem system) =>
-            HospitalPort.OpenAsync(Host, Port, Kit.Open(KitOf("hub")), KeyOf("hub"), gateway, files,
+            HospitalPort.OpenAsync(Host, Port, Open("hub"), gateway, files,
                 TimeProvider.System, system.Log);
 
         public void Dispose()

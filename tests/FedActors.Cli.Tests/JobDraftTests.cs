@@ -84,7 +84,7 @@ public sealed class JobDraftTests
             }
             """);
         File.WriteAllText(In("node.conf"), """
-            node { role = hospital, identity { kit = kit, key = a.key }
+            node { role = hospital
               hospital.datasets.ward { query = "SELECT * EXCLUDE (hospital) FROM 'm.csv'", dictionary = d.conf } }
             """);
         Fedactors.RunHere("data", "mock", In("d.conf"), "--out", In("m.csv"));

@@ -10,7 +10,7 @@ using FedActors.Simulation.Rehearsals;
 namespace FedActors.Cli.Tests;
 
 /// <summary>
-/// Runs provisioning, a hub and operator commands as processes, from the first certificate to a finished job.
+/// Runs the office, a hub and operator commands as processes, from the first certificate to a finished job.
 /// </summary>
 public sealed class OperatorCommandsTests
 {
@@ -23,20 +23,20 @@ public sealed class OperatorCommandsTests
         {
             var (port, management) = (FreePorts.Reserve(), FreePorts.Reserve());
             string At(string name) => Path.Combine(folder, name);
-            Done("provision", "init", "--office", At("office"), "--federation", "demo", "--host", "127.0.0.1",
-                "--port", $"{port}");
-            foreach (var site in (string[])["hub", "berlin", "madrid", "paris"])
-            {
-                Done("provision", "csr", "--name", site, "--dir", At(site));
-                Done("provision", "sign", Path.Combine(At(site), site + ".csr"), "--office", At("office"));
-            }
-            Done("provision", "package", "--office", At("office"), "--site", "hub", "--out",
-                Path.Combine(At("hub"), "kit"));
+            Done("office", "init", "--office", At("office"), "--federation", "demo", "--hub", $"127.0.0.1:{port}",
+                "--out", folder);
+            Done("office", "invite", "berlin", "madrid", "paris", "--role", "hospital", "--office", At("office"),
+                "--out", folder);
+            string[] sites = ["hub", "berlin", "madrid", "paris"];
+            foreach (var site in sites)
+                Done("join", At($"{site}.invite"), "--dir", At(site));
+            var requests = sites.Select(site => At($"{site}/identity/request.json"));
+            Done(["office", "admit", .. requests, "--office", At("office"), "--out", At("members.json")]);
+            Done("members", "import", At("members.json"), "--identity", At("hub/identity"));
             var node = Path.Combine(At("hub"), "node.conf");
             File.WriteAllText(node, $$"""
                 node {
                   role = hub
-                  identity { kit = "kit", key = "hub.key" }
                   hub { management { port = {{management}} } }
                 }
                 """);

@@ -86,8 +86,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var berlin = await _federation.StartHospital("berlin", Member());
         await attached;
 
-        _federation.Office.Federation.Revoke("berlin");
-        _federation.Office.Federation.Package("hub", _federation.Office.KitOf("hub"));
+        _federation.Office.Revoke("berlin");
 
         await berlin.System.WhenTerminated.WaitAsync(Patience);
     }
@@ -106,8 +105,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
             await ClusterMember.IsUp(members[^1]);
         }
 
-        _federation.Office.Federation.Revoke("berlin");
-        _federation.Office.Federation.Package("hub", _federation.Office.KitOf("hub"));
+        _federation.Office.Revoke("berlin");
 
         await members[0].System.WhenTerminated.WaitAsync(Patience);
         Assert.That((await Ask(hub, new OperatorRequest.ShowCluster()))["nodes"]!.AsArray()
@@ -122,9 +120,8 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var (office, berlin) = (_federation.Office, await _federation.StartHospital("berlin", Member()));
         await ClusterMember.IsUp(berlin);
 
-        office.Federation.Sign(Actors.Membership.CertificateAuthority.Request(office.PathOf("new-hub"), "hub"),
-            isRotation: true, TimeSpan.FromDays(30));
-        office.Federation.Package("berlin", office.KitOf("berlin"));
+        office.ReplaceKey("hub", "new-hub");
+        office.Local.Publish("berlin");
 
         await berlin.System.WhenTerminated.WaitAsync(Patience);
     }
@@ -170,14 +167,14 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     {
         var job = _federation.WriteJob();
         var hub = await StartHub("hospitals = [berlin]");
-        var kit = Kit.Open(_federation.Office.KitOf("berlin"));
+        var identity = _federation.Office.Open("berlin");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
         var training = hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience);
         var madrid = new HospitalId("madrid");
         var round = "/user/hub/scheduler/scheduler/coordinator-small/round-1-1";
         await using (var attacker = new Attacker(
-            kit, _federation.Office.KeyOf("berlin"), new HostPort("127.0.0.1", int.Parse(_hub.Split(':')[1]))))
+            identity, new HostPort("127.0.0.1", int.Parse(_hub.Split(':')[1]))))
         {
             do
             {
@@ -254,7 +251,6 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         File.WriteAllText(file, $$"""
             node {
               role = hub, data = aggregator, hub.management.port = off
-              identity { kit = "kit", key = "hub.key" }
               hub.cluster {
                 nodes = ["{{_hub}}"], self = "127.0.0.1:{{FreePorts.Reserve()}}", roles = [aggregator]
               }

@@ -119,8 +119,7 @@ public sealed class FederationTests : IAsyncDisposable
     public async Task A_hub_starts_although_its_job_needs_a_hospital_that_was_revoked()
     {
         _federation.WriteJob(keys: "cohort.require = [paris]");
-        _federation.Office.Federation.Revoke("paris");
-        _federation.Office.Federation.Package("hub", _federation.Office.KitOf("hub"));
+        _federation.Office.Revoke("paris");
 
         var hub = await _federation.StartHub("job = small.conf");
 
@@ -345,28 +344,10 @@ public sealed class FederationTests : IAsyncDisposable
         await _federation.StartHub("");
         await attached;
 
-        var refused = LogLine.Of(berlin, "The hub's certificate does not fit this kit");
-        office.Federation.Sign(
-            CertificateAuthority.Request(office.PathOf("new-hub"), "hub"), isRotation: true, TimeSpan.FromDays(30));
-        office.Federation.Package("berlin", office.KitOf("berlin"));
+        var refused = LogLine.Of(berlin, "The hub's certificate does not fit the members file");
+        office.ReplaceKey("hub", "new-hub");
+        office.Local.Publish("berlin");
         await refused;
-    }
-
-    [Test]
-    public async Task A_slowly_copied_kit_takes_effect_when_its_last_file_arrives()
-    {
-        var (office, berlin) = (_federation.Office, (await _federation.StartHospital("berlin")).System);
-        office.Federation.Sign(office.PathOf("berlin", "berlin.csr"), isRotation: true, TimeSpan.FromDays(30));
-        office.Federation.Revoke("paris");
-        office.Federation.Package("berlin", office.PathOf("new-kit"));
-
-        foreach (var (files, expected) in new[] { ("manifest.*", "FA-7031"), ("*", "Left: paris") })
-        {
-            var said = LogLine.Of(berlin, expected);
-            foreach (var file in Directory.GetFiles(office.PathOf("new-kit"), files))
-                File.Copy(file, Path.Combine(office.KitOf("berlin"), Path.GetFileName(file)), overwrite: true);
-            await said;
-        }
     }
 
     private async Task EndsWithTheModelOf(string job, Node hub)

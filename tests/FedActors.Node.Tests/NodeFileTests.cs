@@ -30,10 +30,9 @@ public sealed class NodeFileTests
         yield return Case("node { role = hub, data = [1] }", FaultNumber.WrongType, "node.data");
         yield return Case("node { role = hub, data = \"\" }", FaultNumber.MissingKey, "node.data");
         yield return Case("node { role = hub, identity = 3 }", FaultNumber.WrongType, "node.identity");
-        yield return Case("node { role = hub, identity { kit = \"\" } }", FaultNumber.MissingKey, "node.identity.kit");
-        yield return Case("node { role = hub, identity { key = \"\" } }", FaultNumber.MissingKey, "node.identity.key");
-        yield return Case("node { role = hub, identity { password = x } }", FaultNumber.UnknownKey,
-            "node.identity.password");
+        yield return Case("node { role = hub, identity = \"\" }", FaultNumber.MissingKey, "node.identity");
+        yield return Case("node { role = hub, hub { password = x } }", FaultNumber.UnknownKey,
+            "node.hub.password");
         yield return Case("node { role = hub, storage { provider = postgres } }", FaultNumber.UnknownName,
             "node.storage.provider");
         yield return Case("node { role = hub, storage { provider = SQLite.MS } }", FaultNumber.UnknownName,
@@ -206,8 +205,7 @@ public sealed class NodeFileTests
     {
         var plan = NodeFile.Read(Federation.NodeFile("berlin", Good));
 
-        Assert.That(plan.Kit, Is.EqualTo(Federation.KitOf("berlin")));
-        Assert.That(plan.Key, Is.EqualTo(Federation.KeyOf("berlin")));
+        Assert.That(plan.Identity, Is.EqualTo(Federation.IdentityOf("berlin")));
         Assert.That(plan.Hospital!.SecureSumsOnly, Is.True);
         Assert.That(plan.Hospital.WithoutNoise, Is.EqualTo(WithoutNoise.Refuse), "a hospital without a policy");
     }
@@ -245,13 +243,13 @@ public sealed class NodeFileTests
         Assert.That(() => NodeFile.Read(Federation.PathOf("nowhere.conf")), Refused(FaultNumber.NodeFileMissing));
 
     [Test]
-    public void A_node_with_the_kit_of_another_role_does_not_start()
+    public void A_node_with_the_identity_of_another_role_does_not_start()
     {
         var file = Federation.PathOf("hub", "as-hospital.conf");
-        File.WriteAllText(file, $"node {{ role = hospital, identity {{ key = \"hub.key\" }}\n{Good} }}");
+        File.WriteAllText(file, $"node {{ role = hospital\n{Good} }}");
 
-        Assert.That(() => NodeIdentity.Open(NodeFile.Read(file), TimeProvider.System),
-            Refused(FaultNumber.KitOfAnotherSite));
+        Assert.That(() => MemberIdentity.Open(NodeFile.Read(file), TimeProvider.System),
+            Refused(FaultNumber.IdentityOfAnotherRole));
     }
 
     [TestCase(-1, ExitCode.NotReady)]
@@ -259,20 +257,21 @@ public sealed class NodeFileTests
     public void A_service_may_start_a_node_again_only_if_its_certificate_will_become_valid(int days, ExitCode exit)
     {
         var file = Federation.PathOf("berlin", $"clock{days}.conf");
-        File.WriteAllText(file, $"node {{ role = hospital, identity {{ key = berlin.key }}\n{Good} }}");
+        File.WriteAllText(file, $"node {{ role = hospital\n{Good} }}");
         var clock = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(days));
 
-        Assert.That(Assert.Throws<FaultException>(() => NodeIdentity.Open(NodeFile.Read(file), clock))!.ExitCode,
+        Assert.That(Assert.Throws<FaultException>(() => MemberIdentity.Open(NodeFile.Read(file), clock))!.ExitCode,
             Is.EqualTo(exit));
     }
 
     [Test]
     public void A_node_with_the_key_of_another_does_not_start()
     {
-        var file = Federation.PathOf("berlin", "wrong-key.conf");
-        File.WriteAllText(file, $"node {{ role = hospital, identity {{ key = \"../paris/paris.key\" }}\n{Good} }}");
+        using var office = new Office("berlin", "paris");
+        var file = office.NodeFile("berlin", Good);
+        File.Copy(office.KeyOf("paris"), office.KeyOf("berlin"), overwrite: true);
 
-        Assert.That(() => NodeIdentity.Open(NodeFile.Read(file), TimeProvider.System),
+        Assert.That(() => MemberIdentity.Open(NodeFile.Read(file), TimeProvider.System),
             Refused(FaultNumber.KeyOfAnother));
     }
 

@@ -109,27 +109,17 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_hospital_with_an_old_kit_is_not_ready_and_its_doctor_and_its_hub_say_why()
+    public async Task A_hospital_with_an_old_members_file_fetches_the_new_one_and_is_ready()
     {
-        var office = _federation.Office;
-        office.Federation.Revoke("riga");
-        office.Federation.Package("hub", office.KitOf("hub"));
-        var hub = await _federation.StartHub("");
-        const string Advice = "Replace the kit of bonn";
-        var hubKnows = LogLine.Of(hub.System, Advice);
+        _federation.Office.Revoke("riga");
+        await _federation.StartHub("");
+
         var bonn = await _federation.StartHospital("bonn");
+
         async Task<string> Reasons() => string.Concat(await bonn.Health.CheckAsync(default));
-
-        Assert.That(Reasons, Does.Contain(Advice).After(60_000, 100));
-        await hubKnows;
-        var view = await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromMinutes(1));
-        Assert.That(view.Hospitals.Single(one => $"{one.Hospital}" == "bonn").OtherKit, Does.Contain(Advice));
-        var findings = await new Doctor(TimeProvider.System, FedActors.Data.HospitalTrainers.Load)
-            .ExamineAsync(office.PathOf("bonn", "node.conf"));
-        Assert.That(findings.Single(one => one.Code == "FA-7040").Fix, Does.Contain(Advice));
-
-        office.Federation.Package("bonn", office.KitOf("bonn"));
         Assert.That(Reasons, Is.Empty.After(60_000, 100));
+        using var stored = _federation.Office.Open("bonn");
+        Assert.That(stored.Roster.Contains(new("riga")), Is.False);
     }
 
     [Test]

@@ -89,7 +89,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         Office.NodeFile("hub", $"hub {{ {section} }}\n{node}");
 
     /// <summary>
-    /// Writes the node files of a clustered hub. The nodes share one site, kit and key. Each has its own folder.
+    /// Writes the node files of a clustered hub. The nodes share one identity. Each has its own folder.
     /// </summary>
     /// <param name="section">The settings in each node's hub section.</param>
     /// <param name="node">More sections of every node.</param>
@@ -101,6 +101,9 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         string[]? hosts = null)
     {
         var (nodes, gateways) = (addresses ?? Addresses(), Addresses());
+        // People find the hub's nodes in the members file.
+        Office.Federation.MoveHub([.. gateways.Select(address => HostPort.TryParse(address)!)]);
+        Office.Local.Publish(Office.Federation.State.List.Members.Select(member => member.Name));
         var files = new string[count];
         for (var i = 0; i < count; i++)
         {
@@ -108,7 +111,6 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             File.WriteAllText(files[i], $$"""
                 node {
                   role = hub, data = "state{{i + 1}}"
-                  identity { kit = "kit", key = "hub.key" }
                   hub {
                     {{section}}
                     address = "{{gateways[i]}}"

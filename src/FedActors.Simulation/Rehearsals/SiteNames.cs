@@ -12,7 +12,7 @@ public static partial class SiteNames
     public static Dictionary<HospitalId, string> Choose(IEnumerable<HospitalId> hospitals)
     {
         // Some file systems ignore upper and lower case.
-        var taken = new HashSet<string>(StringComparer.OrdinalIgnoreCase) { LocalFederation.Hub };
+        HashSet<string> taken = new(StringComparer.OrdinalIgnoreCase) { LocalFederation.Hub, LocalFederation.Researcher };
         var names = new Dictionary<HospitalId, string>();
         var renamed = new List<HospitalId>();
         foreach (var hospital in hospitals)

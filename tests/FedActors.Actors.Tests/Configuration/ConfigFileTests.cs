@@ -25,7 +25,7 @@ public sealed class ConfigFileTests : IDisposable
     public void All_faults_of_a_file_are_reported_together()
     {
         File.WriteAllText(_file,
-            "node { role = hub, tls = off, identity { pasword = x }\nhub { patience = 30, management { listen = "
+            "node { role = hub, tls = off, storage { pasword = x }\nhub { patience = 30, management { listen = "
                 + "\"0.0.0.0\" } } }");
 
         Assert.That(Faults(), Is.EquivalentTo((FaultNumber[])

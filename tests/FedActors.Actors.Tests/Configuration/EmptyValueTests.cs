@@ -7,7 +7,7 @@ namespace FedActors.Actors.Tests.Configuration;
 /// <summary>A template with an unset variable writes null into a file.</summary>
 public sealed class EmptyValueTests
 {
-    private const string Node = "node.identity { kit = kit, key = key.pem }\n";
+    private const string Node = "node.identity = identity\n";
 
     [TestCase("job", "job { name = small, target = sick, data.query = \"SELECT 1\" }")]
     [TestCase("policy", "policy { scope = ward, nominal-patients = 2000 }")]

@@ -29,7 +29,7 @@ public sealed class DatasetTests : IDisposable
         File.WriteAllText(In("d.conf"), Declared);
         File.WriteAllText(In("node.conf"), """
             node {
-              role = hospital, data = state, identity { kit = kit, key = a.key }
+              role = hospital, data = state
               hospital.datasets {
                 ward { query = "FROM 'ward.csv'", dictionary = d.conf }
                 other { query = "SELECT range AS age, 'M' AS sex, true AS died FROM range(30)", dictionary = d.conf }

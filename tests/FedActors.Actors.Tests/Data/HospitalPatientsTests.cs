@@ -146,7 +146,6 @@ public sealed class HospitalPatientsTests
         File.WriteAllText(file, $$"""
             node {
               role = hospital
-              identity { kit = kit, key = berlin.key }
               hospital {
                 {{section}}
                 datasets.ward { query = "{{query}}", dictionary { systolic.type = number } }

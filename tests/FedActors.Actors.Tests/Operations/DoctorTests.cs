@@ -106,20 +106,22 @@ public sealed class DoctorTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task The_doctor_reports_a_key_that_others_can_read_and_a_changed_kit()
+    public async Task The_doctor_reports_a_key_that_others_can_read_and_a_changed_members_file()
     {
         var (file, office) = (Hub(), _federation.Office);
         File.SetUnixFileMode(office.KeyOf("hub"),
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.OtherRead);
-        Assert.That(Code(await Examine(file), "key and certificate"), Is.EqualTo("fail FA-7019"));
-        File.AppendAllText(Path.Combine(office.KitOf("hub"), Kit.CertificateFile), "\n");
-        Assert.That(Code(await Examine(file), "kit"), Is.EqualTo("fail FA-7013"));
+        Assert.That(Code(await Examine(file), "identity"), Is.EqualTo("fail FA-7019"));
+        File.AppendAllText(Path.Combine(office.IdentityOf("hub"), MembersFile.UsualName), "x");
+        Assert.That(Code(await Examine(file), "identity"), Is.EqualTo("fail FA-7013"));
     }
 
     [TestCase(-1, "clock", "fail FA-7099")]
-    [TestCase(-1, "key and certificate", "fail FA-7015")]
+    [TestCase(-1, "identity", "fail FA-7015")]
     [TestCase(70, "certificate expiry", "warn FA-7030")]
-    [TestCase(91, "key and certificate", "fail FA-7015")]
+    [TestCase(70, "members file expiry", "warn FA-7201")]
+    [TestCase(91, "members file expiry", "fail FA-7200")]
+    [TestCase(91, "identity", "fail FA-7015")]
     public async Task The_doctor_reports_a_wrong_clock_and_an_expiring_certificate(
         int days, string check, string expected)
     {

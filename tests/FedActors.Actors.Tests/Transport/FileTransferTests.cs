@@ -140,19 +140,19 @@ public sealed class FileTransferTests : ActorTest
         var link = new Link { Port = _office.Port, CutAt = cutAt };
         _open.Add(link);
         link.Listen();
-        var key = PrivateFile.Read(_office.KeyOf("hub"));
-        _open.Add(key);
+        var identity = _office.Open("hub");
+        _open.Add(identity);
         _files.Open(_models);
-        _port = await HospitalPort.OpenAsync(Link.Behind, _office.Port, Kit.Open(_office.KitOf("hub")), key,
+        _port = await HospitalPort.OpenAsync(Link.Behind, _office.Port, identity,
             ActorRefs.Nobody, _files, TimeProvider.System, Sys.Log);
         return link;
     }
 
     private HubClient ClientOf(string site)
     {
-        var (kit, key) = (Kit.Open(_office.KitOf(site)), PrivateFile.Read(_office.KeyOf(site)));
-        var client = new HubClient(kit, key, [kit.HubAddress], new ProxyPlan(null, "", ""), TimeProvider.System);
-        _open.AddRange([client, key]);
+        var identity = _office.Open(site);
+        var client = new HubClient(identity, [identity.HubAddress], new ProxyPlan(null, "", ""), TimeProvider.System);
+        _open.AddRange([client, identity]);
         return client;
     }
 

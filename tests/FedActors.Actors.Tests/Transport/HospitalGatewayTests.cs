@@ -25,10 +25,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     public void AttachBerlin()
     {
         _gateway = Sys.ActorOf(HospitalGateway.Props(_consortium.Hub, Clock, new HospitalFiles()));
-        _hospitals = new RemoteHospitals(() => [Berlin, Paris], TimeSpan.FromMinutes(1), Clock)
-        {
-            Identity = _consortium.Hub,
-        };
+        _hospitals = new RemoteHospitals(() => [Berlin, Paris], TimeSpan.FromMinutes(1), Clock);
         _gateway.Tell(new HospitalGateway.Open(_hospitals, new ModelCaches(), default, 0));
         var challenge = Ask<Challenge>(new Hello(Berlin, default) { Version = "1.0" });
         var session = SessionOf(Berlin, default, challenge.HubNonce);
@@ -87,7 +84,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     [Test]
     public void An_exception_during_a_message_of_the_hub_does_not_shut_out_the_hospitals()
     {
-        _gateway.Tell(new KitWatch.Changed(null!));
+        _gateway.Tell(new MembersWatch.Changed(null!));
 
         Ask<Challenge>(new Hello(Paris, default));
     }
@@ -139,16 +136,13 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     }
 
     [Test]
-    public void A_hospital_that_reports_a_new_kit_in_each_question_does_not_fill_the_log()
+    public void A_hospital_that_keeps_asking_with_other_versions_does_not_fill_the_log()
     {
         var warnings = CreateTestProbe();
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
 
-        for (var kit = 2; kit < 3 * HospitalGateway.LinesPerMinute; kit++)
-        {
-            var pieces = WireSerializer.Seal(_berlin, 1, new RoundProtocol.UpdateReady(new("job", 1, 1), Berlin));
-            Ask<Heard>(new Posted(Berlin, [.. pieces]) { Roster = Digest.Of([]), Kit = kit });
-        }
+        for (var step = 1; step < 3 * HospitalGateway.LinesPerMinute; step++)
+            Ask<VersionRefused>(new Hello(Berlin, default) { Protocol = ProtocolVersion.Current + step });
 
         // The minute's first line said that berlin is attached.
         var last = (Warning)warnings.ReceiveN(HospitalGateway.LinesPerMinute - 1).Last();

@@ -25,16 +25,15 @@ public sealed class HospitalPortTests : ActorTest
     private readonly HospitalFiles _files = new();
     private readonly ModelCaches _models = new();
     private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
-    private Kit _kit = null!;
-    private ECDsa _key = null!;
+    private MemberIdentity _identity = null!;
     private HospitalPort _port = null!;
 
     [SetUp]
     public async Task Open()
     {
-        (_kit, _key) = (Kit.Open(_office.KitOf("hub")), PrivateFile.Read(_office.KeyOf("hub")));
+        _identity = _office.Open("hub");
         _port = await HospitalPort.OpenAsync(
-            "127.0.0.1", _office.Port, _kit, _key, TestActor, _files, _clock, Sys.Log);
+            "127.0.0.1", _office.Port, _identity, TestActor, _files, _clock, Sys.Log);
         _files.Open(_models);
     }
 
@@ -42,7 +41,7 @@ public sealed class HospitalPortTests : ActorTest
     public async Task Close()
     {
         await _port.DisposeAsync();
-        _key.Dispose();
+        _identity.Dispose();
         _office.Dispose();
     }
 
@@ -84,7 +83,7 @@ public sealed class HospitalPortTests : ActorTest
         var hub = FedActors.Simulation.ThrowawayConsortium.Of([new("a"), new("b"), new("c")]).Hub;
         var gateway = ActorOfAsTestActorRef<HospitalGateway>(HospitalGateway.Props(hub, TimeProvider.System, _files));
 
-        Assert.That(() => gateway.Receive(new KitWatch.Changed([new HospitalId("a")])), Throws.Nothing);
+        Assert.That(() => gateway.Receive(new MembersWatch.Changed([new HospitalId("a")])), Throws.Nothing);
     }
 
     [Test]
@@ -92,9 +91,8 @@ public sealed class HospitalPortTests : ActorTest
     {
         var errors = CreateTestProbe();
         Sys.EventStream.Subscribe(errors, typeof(Error));
-        using var key = PrivateFile.Read(_office.KeyOf("berlin"));
-        var kit = Kit.Open(_office.KitOf("berlin"));
-        using var berlin = new HubClient(kit, key, [kit.HubAddress], new ProxyPlan(null, "", ""), _clock);
+        using var identity = _office.Open("berlin");
+        using var berlin = new HubClient(identity, [identity.HubAddress], new ProxyPlan(null, "", ""), _clock);
         var hello = new SessionProtocol.Hello(new HospitalId("berlin"), Digest.Of([1]));
 
         var answer = berlin.AskAsync(hello, TimeSpan.FromMinutes(1), CancellationToken.None);
@@ -158,30 +156,10 @@ public sealed class HospitalPortTests : ActorTest
         Assert.That(await ReadSome(reading), Does.StartWith("HTTP/1.1 206"));
 
         _office.Federation.Revoke("berlin");
-        _office.Federation.Package("hub", _kit.Folder);
-        Assert.That(_kit.TakeUpMembers(), Is.Null);
+        AcceptNextFile();
 
         Assert.That((await ReadAll(reading)).Length, Is.LessThan(model.Bytes / 2));
         Assert.That(await Ask(waiting, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 403"));
-    }
-
-    [Test]
-    public async Task A_revocation_counts_at_once_even_if_the_same_kit_has_a_new_key_for_the_hub()
-    {
-        await using SslStream berlin = await Connect("berlin"), paris = await Connect("paris");
-        await AssertServed(berlin);
-        var revoked = Kit.Open(_office.KitOf("berlin")).Certificate;
-        _office.Federation.Revoke("berlin");
-        File.Move(_office.KeyOf("hub"), _office.KeyOf("hub") + ".old");
-        _office.Federation.Sign(
-            CertificateAuthority.Request(_office.PathOf("hub"), "hub"), isRotation: true, TimeSpan.FromDays(1));
-        _office.Federation.Package("hub", _kit.Folder);
-
-        Assert.That(_kit.TakeUpMembers()?.Fix, Does.StartWith("Restart this node"));
-
-        Assert.That(await Ask(berlin, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 403"));
-        Assert.That((_kit.Revokes(revoked), _kit.Revokes(_kit.Certificate)), Is.EqualTo((true, false)));
-        await AssertServed(paris);
     }
 
     [Test]
@@ -190,7 +168,7 @@ public sealed class HospitalPortTests : ActorTest
         await using var berlin = await Connect("berlin");
         await AssertServed(berlin);
 
-        _clock.SetUtcNow(Kit.Open(_office.KitOf("berlin")).Certificate.NotAfter.ToUniversalTime().AddMinutes(61));
+        _clock.SetUtcNow(_office.Open("berlin").Certificate.NotAfter.ToUniversalTime().AddMinutes(61));
 
         Assert.That(await Ask(berlin, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 403"));
     }
@@ -200,9 +178,8 @@ public sealed class HospitalPortTests : ActorTest
     {
         await using var before = await Connect("berlin");
         await AssertServed(before);
-        _office.Federation.Sign(_office.PathOf("hub", "hub.csr"), isRotation: true, TimeSpan.FromDays(200));
-        _office.Federation.Package("hub", _kit.Folder);
-        Assert.That(_kit.TakeUpMembers(), Is.Null);
+        _office.Renew("hub", TimeSpan.FromDays(200));
+        AcceptNextFile();
 
         await using var after = await Connect("berlin");
 
@@ -214,18 +191,16 @@ public sealed class HospitalPortTests : ActorTest
     [Test]
     public async Task A_hospital_learns_why_it_cannot_reach_its_hub()
     {
-        using var key = PrivateFile.Read(_office.KeyOf("berlin"));
-        var kit = Kit.Open(_office.KitOf("berlin"));
+        using var identity = _office.Open("berlin");
         using var other = new Office("berlin");
-        using var strangersKey = PrivateFile.Read(other.KeyOf("berlin"));
 
-        Assert.That(await FaultOf(kit, key, FreePorts.Reserve()), Is.EqualTo("FA-7101"));
-        Assert.That(await FaultOf(Kit.Open(other.KitOf("berlin")), strangersKey, _port.Port), Is.EqualTo("FA-7171"));
+        Assert.That(await FaultOf(identity, FreePorts.Reserve()), Is.EqualTo("FA-7101"));
+        Assert.That(await FaultOf(other.Open("berlin"), _port.Port), Is.EqualTo("FA-7171"));
 
-        static async Task<string> FaultOf(Kit kit, ECDsa key, int port)
+        static async Task<string> FaultOf(MemberIdentity identity, int port)
         {
             using var client = new HubClient(
-                kit, key, [new HostPort("127.0.0.1", port)], new ProxyPlan(null, "", ""), TimeProvider.System);
+                identity, [new HostPort("127.0.0.1", port)], new ProxyPlan(null, "", ""), TimeProvider.System);
             try
             {
                 await client.AskAsync(
@@ -240,6 +215,8 @@ public sealed class HospitalPortTests : ActorTest
         }
     }
 
+    private void AcceptNextFile() => _identity.Accept(_office.Federation.Issue(TimeSpan.FromDays(90)), "office");
+
     private static async Task AssertServed(SslStream hospital) => Assert.That(
         await Ask(hospital, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 404"));
 
@@ -247,7 +224,7 @@ public sealed class HospitalPortTests : ActorTest
     private async Task<SslStream> Connect(string site)
     {
         using var key = PrivateFile.Read(_office.KeyOf(site));
-        using var own = Kit.Open(_office.KitOf(site)).Certificate.CopyWithPrivateKey(key);
+        using var own = _office.Open(site).Certificate.CopyWithPrivateKey(key);
         var stream = new SslStream(new TcpClient("127.0.0.1", _port.Port).GetStream(), false, (_, shown, _, _) =>
             Certificates.NameOf((X509Certificate2)shown!) == "hub");
         await stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions

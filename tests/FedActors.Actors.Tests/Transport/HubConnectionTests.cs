@@ -127,16 +127,46 @@ public sealed class HubConnectionTests : VirtualTimeTest
     }
 
     [Test]
-    public async Task A_hospital_compares_the_kits_when_it_connects_and_when_its_kit_changes_without_waiting_for_mail()
+    public async Task A_hospital_fetches_a_newer_members_file_before_it_reads_the_hubs_answer()
     {
-        Connect(difference => TestActor.Tell(difference?.Code ?? "the same"));
+        var fetch = new TaskCompletionSource();
+        Connect(settings => settings with
+        {
+            FetchMembers = _ =>
+            {
+                TestActor.Tell("fetching");
+                return fetch.Task;
+            },
+        });
 
-        await _hub.Answer<Hello>(hello =>
-            LedBy("first", epoch: 1).Answer(hello) with { Roster = Digest.Of("other members"u8), Kit = 2 });
-        await ExpectMsgAsync("FA-7040", Patience);
+        await _hub.Answer<Hello>(hello => LedBy("first", epoch: 1).Answer(hello) with { MembersVersion = 2 });
+        await ExpectMsgAsync("fetching", Patience);
+        await Received(_connection);
+        var attach = _hub.Next<Posted>();
+        Assert.That(attach.IsCompleted, Is.False);
 
-        _connection.Tell(new KitWatch.Changed([]));
-        await ExpectMsgAsync("FA-7040", Patience);
+        fetch.SetResult();
+        await attach;
+    }
+
+    [Test]
+    public async Task A_hospital_whose_members_file_has_expired_takes_no_mail_and_begins_no_session()
+    {
+        Fault? expired = null;
+        Connect(settings => settings with { CheckExpiry = () => expired });
+        var hub = LedBy("first", epoch: 1);
+        await _hub.Answer<Hello>(hub.Answer);
+        await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
+        var (_, reply) = await _hub.Asked();
+
+        expired = new Fault(FaultNumber.MembersFileExpired, "Expired.", "", "");
+        var logged = LogLine.Of(Sys, "FA-7200");
+        reply.SetResult(new Mail([]));
+        await logged;
+        await Received(_connection);
+        Advance(TimeSpan.FromMinutes(1));
+
+        await _hub.Next<Hello>();
     }
 
     [TestCase(-2)]
@@ -266,12 +296,12 @@ public sealed class HubConnectionTests : VirtualTimeTest
         return message => _hub.Answer<MailWanted, Mail>(_ => new Mail([.. WireSerializer.Seal(end!, 1, message)]));
     }
 
-    private void Connect(Action<Fault?>? kitsCompared = null)
+    private void Connect(Func<HubConnection.Settings, HubConnection.Settings>? change = null)
     {
         var settings = new HubConnection.Settings(
             Berlin, _consortium.SecurityOf(Berlin, new MemorySpool()).Key, () => _consortium.Hub.Roster, _hub,
-            SecureRandomSource.Instance, Clock)
-        { KitsCompared = kitsCompared };
+            SecureRandomSource.Instance, Clock);
+        settings = change?.Invoke(settings) ?? settings;
         _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCaches(), _downloads.FullName));
     }
 

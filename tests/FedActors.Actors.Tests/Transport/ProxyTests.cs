@@ -65,9 +65,8 @@ public sealed class ProxyTests : IAsyncDisposable
     {
         if (isRunning)
             await StartProxy("");
-        using var key = PrivateFile.Read(_federation.Office.KeyOf("berlin"));
         using var client = new HubClient(
-            Kit.Open(_federation.Office.KitOf("berlin")), key, [new HostPort("127.0.0.1", 1)],
+            _federation.Office.Open("berlin"), [new HostPort("127.0.0.1", 1)],
             new ProxyPlan(new Uri($"http://user:secret407@127.0.0.1:{_port}"), "", ""), TimeProvider.System);
 
         var trouble = Assert.ThrowsAsync<HubException>(() => client.AskAsync(
@@ -83,9 +82,8 @@ public sealed class ProxyTests : IAsyncDisposable
     {
         using var proxy = new TcpListener(System.Net.IPAddress.Loopback, _port);
         proxy.Start();
-        using var key = PrivateFile.Read(_federation.Office.KeyOf("berlin"));
         using var client = new HubClient(
-            Kit.Open(_federation.Office.KitOf("berlin")), key, [new HostPort("127.0.0.1", 1)],
+            _federation.Office.Open("berlin"), [new HostPort("127.0.0.1", 1)],
             new ProxyPlan(new Uri($"http://127.0.0.1:{_port}"), "bob", ""), TimeProvider.System);
         var asked = client.AskAsync(
             new SessionProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromMinutes(1), default);
@@ -111,9 +109,8 @@ public sealed class ProxyTests : IAsyncDisposable
     public async Task A_proxy_whose_address_begins_with_https_is_named_instead_of_the_hub()
     {
         await StartProxy("");
-        using var key = PrivateFile.Read(_federation.Office.KeyOf("berlin"));
         using var client = new HubClient(
-            Kit.Open(_federation.Office.KitOf("berlin")), key, [new HostPort("127.0.0.1", 1)],
+            _federation.Office.Open("berlin"), [new HostPort("127.0.0.1", 1)],
             new ProxyPlan(new Uri($"https://127.0.0.1:{_port}"), "", ""), TimeProvider.System);
 
         var trouble = Assert.ThrowsAsync<HubException>(() => client.AskAsync(

@@ -145,7 +145,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     }
 
     private Attacker Attack() =>
-        new(Kit.Open(_federation.Office.KitOf("berlin")), _federation.Office.KeyOf("berlin"), _cluster);
+        new(_federation.Office.Open("berlin"), _cluster);
 
     // berlin impersonates madrid by signing messages itself, or by replaying madrid's messages.
     private static IEnumerable<(string What, Action<Attacker> Send)> InAnothersName(SiteLine madrid)
@@ -184,39 +184,35 @@ public sealed class RedTeamTests : IAsyncDisposable
     [TestCase("no more valid")]
     [TestCase("not yet valid")]
     [TestCase("revoked")]
-    [TestCase("of a hub")]
     [TestCase("of a name that is not in the roster")]
     [TestCase("with a key that the roster does not have")]
     public async Task An_invalid_certificate_is_refused_and_the_hub_stays_up(string kind)
     {
         var office = _federation.Office;
         using var other = new Office("berlin");
-        using var old = Kit.Open(office.KitOf("berlin")).Certificate;
+        using var old = office.Open("berlin").Certificate;
         if (kind == "revoked")
         {
-            File.Move(office.KeyOf("berlin"), office.KeyOf("berlin") + ".old");
-            var request = CertificateAuthority.Request(office.PathOf("berlin"), "berlin");
-            office.Federation.Sign(request, isRotation: true, TimeSpan.FromDays(1));
-            office.Federation.Package("hub", office.KitOf("hub"));
+            office.ReplaceKey("berlin", "berlin");
+            office.Local.Publish("hub");
         }
         _federation.WriteJob();
         await _federation.StartHub(WithAllPorts);
         var now = TimeProvider.System.GetUtcNow();
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var berlins = PrivateFile.Read(office.KeyOf("berlin") + (kind == "revoked" ? ".old" : ""));
-        using var rootKey = PrivateFile.Read(office.PathOf("office", Path.ChangeExtension(Kit.SiteRootFile, ".key")));
-        using var root = Kit.Open(office.KitOf("hub")).SiteRoot.CopyWithPrivateKey(rootKey);
+        using var rootKey = PrivateFile.Read(office.PathOf("office", CertificateAuthority.RootKeyName));
+        using var root = office.Open("hub").Members.Root.CopyWithPrivateKey(rootKey);
         using var certificate = kind switch
         {
             "no certificate" => null,
             "of itself" => Certificates.NewRoot("berlin", key, now, TimeSpan.FromDays(1)),
             "of another federation" => CertificateOf(other),
-            "no more valid" => Own(Leaf("berlin", berlins, null, now, TimeSpan.FromMinutes(-1)), berlins),
-            "not yet valid" => Own(Leaf("berlin", berlins, null, now.AddDays(9)), berlins),
+            "no more valid" => Own(Leaf("berlin", berlins, now, TimeSpan.FromMinutes(-1)), berlins),
+            "not yet valid" => Own(Leaf("berlin", berlins, now.AddDays(9)), berlins),
             "revoked" => Own(old, berlins),
-            "of a hub" => Own(Leaf("berlin", berlins, "127.0.0.1", now), berlins),
-            "of a name that is not in the roster" => Own(Leaf("rome", key, null, now), key),
-            _ => Own(Leaf("berlin", key, null, now), key),
+            "of a name that is not in the roster" => Own(Leaf("rome", key, now), key),
+            _ => Own(Leaf("berlin", key, now), key),
         };
 
         foreach (var port in Ports)
@@ -224,8 +220,8 @@ public sealed class RedTeamTests : IAsyncDisposable
         await using var line = await SiteLine.Attach(office, "madrid");
         await line.ProveAlive(kind);
 
-        X509Certificate2 Leaf(string name, ECDsa own, string? host, DateTimeOffset at, TimeSpan? lifetime = null) =>
-            Certificates.NewLeaf(name, new PublicKey(own), host, root, at, lifetime ?? TimeSpan.FromDays(1));
+        X509Certificate2 Leaf(string name, ECDsa own, DateTimeOffset at, TimeSpan? lifetime = null) =>
+            Certificates.NewLeaf(name, SitePublicKey.Of(own), false, root, at, lifetime ?? TimeSpan.FromDays(1));
     }
 
     [Test]
@@ -267,16 +263,14 @@ public sealed class RedTeamTests : IAsyncDisposable
         await attached;
         using var certificate = CertificateOf(office);
         await using var line = await SiteLine.Attach(office, "madrid");
-        var (cut, damaged) = (LogLine.Of(berlin, "FA-7172"), LogLine.Of(edge, "FA-7031"));
-        office.Federation.Revoke("berlin");
-
-        office.Federation.Package("hub", office.KitOf("hub"));
+        var (cut, damaged) = (LogLine.Of(berlin, "FA-7172"), LogLine.Of(edge, "FA-7013"));
+        office.Revoke("berlin");
 
         await cut;
         foreach (var port in Ports)
             Assert.That(await IsLetIn(port, certificate), Is.False);
-        // An unreadable manifest does not change which sites are admitted.
-        File.WriteAllText(Path.Combine(office.KitOf("hub"), Kit.ManifestFile), "{}");
+        // An unreadable members file does not change which sites are admitted.
+        File.WriteAllText(Path.Combine(office.IdentityOf("hub"), MembersFile.UsualName), "{}");
         await damaged;
         foreach (var port in Ports)
             Assert.That(await IsLetIn(port, certificate), Is.False);
@@ -303,8 +297,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     // sends nothing stays connected.
     private async Task<bool> IsLetIn(int port, X509Certificate2? certificate)
     {
-        using var hub = X509CertificateLoader.LoadCertificateFromFile(
-            Path.Combine(_federation.Office.KitOf("hub"), Kit.CertificateFile));
+        using var hub = _federation.Office.Open("hub").Certificate;
         using var socket = new TcpClient("127.0.0.1", port);
         await using var stream = new SslStream(
             socket.GetStream(), false, (_, shown, _, _) => shown?.GetCertHashString() == hub.GetCertHashString());
@@ -346,7 +339,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     private static X509Certificate2 CertificateOf(Office office)
     {
         using var key = PrivateFile.Read(office.KeyOf("berlin"));
-        return Own(Kit.Open(office.KitOf("berlin")).Certificate, key);
+        return Own(office.Open("berlin").Certificate, key);
     }
 
     private static X509Certificate2 Own(X509Certificate2 certificate, ECDsa key) => certificate.CopyWithPrivateKey(key);

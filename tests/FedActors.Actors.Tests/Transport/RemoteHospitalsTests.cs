@@ -55,26 +55,4 @@ public sealed class RemoteHospitalsTests
         hospitals.Hear(Berlin);
         Assert.That(hospitals.IsGone(Berlin), Is.False);
     }
-
-    [TestCase(7, "Replace the kit of berlin")]
-    [TestCase(9, "Replace the kit of the hub")]
-    public void The_site_with_the_older_kit_is_named_unless_both_kits_have_the_same_members(
-        int version, string fix)
-    {
-        var hub = ThrowawayConsortium.Of(Members).Hub;
-        var roster = new Roster(hub.Roster.Coordinator, Members.Select(one =>
-            KeyValuePair.Create(one, hub.Roster.KeyOf(one)!)))
-        { Version = 8 };
-        var hospitals = new RemoteHospitals(() => Members, Patience, _clock)
-        {
-            Identity = new HubIdentity(hub.Key, roster),
-        };
-        Assert.That(hospitals.OtherKitOf(Berlin), Is.Null, "the hospital has not named its kit yet");
-
-        hospitals.HearKit(Berlin, roster.Hash, version);
-        Assert.That(hospitals.OtherKitOf(Berlin), Is.Null);
-
-        hospitals.HearKit(Berlin, Digest.Of("others"u8), version);
-        Assert.That(hospitals.OtherKitOf(Berlin), Does.StartWith("FA-7040").And.Contain(fix));
-    }
 }

@@ -10,23 +10,23 @@ public class RosterTests
             _ => { using var key = SiteKey.Create(SecureRandomSource.Instance); return key.Public; })];
 
     [Test]
-    public void The_hash_depends_on_every_key_and_name_and_not_on_their_order()
+    public void The_hash_depends_on_the_keys_of_hub_and_cohort_and_not_on_other_members()
     {
-        var roster = Roster(Keys[0], ("a", Keys[1]), ("b", Keys[2]));
-        Assert.That(Roster(Keys[0], ("b", Keys[2]), ("a", Keys[1])).Hash, Is.EqualTo(roster.Hash));
-        Assert.That(Roster(Keys[3], ("a", Keys[1]), ("b", Keys[2])).Hash, Is.Not.EqualTo(roster.Hash));
-        Assert.That(Roster(Keys[0], ("a", Keys[3]), ("b", Keys[2])).Hash, Is.Not.EqualTo(roster.Hash));
-        Assert.That(Roster(Keys[0], ("a", Keys[1]), ("c", Keys[2])).Hash, Is.Not.EqualTo(roster.Hash));
-        Assert.That(Roster(Keys[0], ("a", Keys[1])).Hash, Is.Not.EqualTo(roster.Hash));
+        static Digest Hash(Roster roster) => roster.HashKeys([new("a"), new("b")]);
+        var hash = Hash(Roster(Keys[0], ("a", Keys[1]), ("b", Keys[2])));
+
+        Assert.That(Hash(Roster(Keys[0], ("b", Keys[2]), ("a", Keys[1]), ("c", Keys[3]))), Is.EqualTo(hash));
+        Assert.That(Hash(Roster(Keys[3], ("a", Keys[1]), ("b", Keys[2]))), Is.Not.EqualTo(hash));
+        Assert.That(Hash(Roster(Keys[0], ("a", Keys[3]), ("b", Keys[2]))), Is.Not.EqualTo(hash));
+        Assert.That(Hash(Roster(Keys[0], ("a", Keys[1]), ("c", Keys[2]))), Is.Not.EqualTo(hash));
     }
 
     [Test]
-    public void A_roster_with_a_duplicate_key_or_without_hospitals_is_refused()
+    public void A_roster_with_a_duplicate_key_is_refused()
     {
         Assert.That(() => Roster(Keys[0], ("a", Keys[1]), ("b", Keys[1])), Throws.ArgumentException, "two hospitals");
         Assert.That(() => Roster(Keys[0], ("a", Keys[0]), ("b", Keys[1])), Throws.ArgumentException,
             "the coordinator's own");
-        Assert.That(() => Roster(Keys[0]), Throws.ArgumentException, "nobody");
     }
 
     [Test]

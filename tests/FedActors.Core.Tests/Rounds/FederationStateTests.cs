@@ -103,22 +103,6 @@ public sealed class FederationStateTests
     }
 
     [Test]
-    public void Another_kit_excuses_each_hospital_once_in_a_round()
-    {
-        var state = Started();
-        SupervisionProtocol.RoundFailed By(string hospital) => new(state.Next, FaultNumber.MembersChanged, "",
-            [new Dropout(new(hospital), default, DropReason.OtherMembers, "")]);
-
-        Assert.That(state.IsChangeOfKits(By("berlin"), _ => false), Is.False);
-        Assert.That(state.IsChangeOfKits(By("berlin"), _ => true));
-        state = state.Apply(Events(state.DecideFailure(By("berlin"), Now)).Single());
-        Assert.That(state.IsChangeOfKits(By("berlin"), _ => true), Is.False);
-        Assert.That(state.IsChangeOfKits(By("paris"), _ => true));
-        state = state.Apply(Events(state.DecideCommit(Record(1, "one", attempt: 2), Now)).Single());
-        Assert.That(state.IsChangeOfKits(By("berlin"), _ => true));
-    }
-
-    [Test]
     public void A_journal_that_starts_with_a_commit_throws() =>
         Assert.Throws<InvalidOperationException>(
             () => FederationState.Empty.Apply(new FederationEvent.RoundCommitted(Now, Record(1, "one"))));

@@ -45,7 +45,7 @@ internal sealed class Consortium : IDisposable
         var invited = cohort is { } some ? Ids[..some] : Ids;
         var thresholds = Thresholds.For(invited.Length, corrupt);
         return new RoundSpec(
-            Name("training"), round, attempt, Roster.Hash, View.Model, View.Task, Digest.Of([]), invited,
+            Name("training"), round, attempt, Roster.HashKeys(invited), View.Model, View.Task, Digest.Of([]), invited,
             new RingSpec(wordBits, coordinates, coordinates - 1, 8, 1.0, 1000, 0),
             thresholds, GraphSpec.For(thresholds), NoiseSpec.None,
             new PhaseDeadlines(

@@ -435,10 +435,11 @@ public class MaliciousCoordinatorTests
             Ids[0], _consortium.Keys[Ids[0]], roster, new MaskingPolicy(), new TestRandom(1), MaskingLedger.Empty);
         Assert.That(Code(hospital.Receive(Opening(_play.Spec), Consortium.View)), Is.EqualTo(AbortCode.ViewMismatch),
             "the old roster");
-        Assert.That(Code(hospital.Receive(Opening(_play.Spec with { Roster = roster.Hash }), Consortium.View)),
+        var keys = roster.HashKeys(_play.Spec.Cohort);
+        Assert.That(Code(hospital.Receive(Opening(_play.Spec with { Roster = keys }), Consortium.View)),
             Is.EqualTo(AbortCode.ViewMismatch), "the new roster, the old cohort");
         Assert.That(() => new AggregationSession(
-            _play.Spec with { Roster = roster.Hash }, roster, _consortium.CoordinatorKey),
+            _play.Spec with { Roster = keys }, roster, _consortium.CoordinatorKey),
             Throws.ArgumentException, $"{struck} cannot be invited");
     }
 

@@ -99,13 +99,6 @@ public sealed class ProcessFederation(
         _nodes[hospital] = _files.WriteHospital(hospital, StorageOf(hospital));
     }
 
-    /// <summary>Installs the latest kit at the hub and at every member hospital.</summary>
-    public void LayKits()
-    {
-        foreach (var site in Office.Federation.Members)
-            Office.Federation.Package(site, Office.KitOf(site));
-    }
-
     /// <summary>Starts a node.</summary>
     public void Start(string node)
     {

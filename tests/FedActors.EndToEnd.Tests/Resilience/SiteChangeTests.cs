@@ -34,25 +34,20 @@ public sealed class SiteChangeTests
             federation.Start(node);
         await federation.WhoSaysAsync("Round 3 is committed", "hub");
 
-        // The key stays the same, so the other sites need no update.
-        office.Federation.Sign(office.PathOf("berlin", "berlin.csr"), isRotation: true, TimeSpan.FromDays(30));
-        office.Federation.Package("berlin", office.KitOf("berlin"));
+        office.Renew("berlin", TimeSpan.FromDays(60));
+        office.Local.Publish("hub");
         await federation.SaysNextAsync("is committed", "hub");
 
-        // New keys need a new member list. The other sites load that list without a restart.
+        // A node with a new key restarts. The other hospitals fetch the members file from the new hub.
         string[] changed = ["madrid", "hub"];
         foreach (var site in changed)
         {
-            File.Move(office.KeyOf(site), office.KeyOf(site) + ".old");
-            office.Federation.Sign(
-                CertificateAuthority.Request(office.PathOf(site), site), isRotation: true, TimeSpan.FromDays(30));
-        }
-        federation.LayKits();
-        foreach (var site in changed)
-        {
             Assert.That(await federation.EndAsync(site, "TERM"), Is.Zero);
-            federation.Start(site);
+            office.ReplaceKey(site, site);
         }
+        office.Local.Publish(changed);
+        foreach (var site in changed)
+            federation.Start(site);
 
         await federation.WhoSaysAsync(
             $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", "hub");
@@ -73,14 +68,12 @@ public sealed class SiteChangeTests
         Hold("STOP");
         federation.Join("zurich");
         federation.Start("zurich");
-        federation.LayKits();
         await federation.WhoSaysAsync("zurich is attached", "hub");
         Hold("CONT");
         await federation.WhoSaysAsync("is committed with 6 hospitals", "hub");
 
         Hold("STOP");
-        federation.Office.Federation.Revoke("paris");
-        federation.LayKits();
+        federation.Office.Revoke("paris");
         await federation.WhoSaysAsync("paris is not a member any more", "hub");
         Assert.That(await federation.EndAsync("hub", "KILL"), Is.EqualTo(ProcessFederation.Killed));
         federation.Start("hub");

@@ -14,7 +14,7 @@ using FedActors.Core.Identity;
 namespace FedActors.TestKit;
 
 /// <summary>
-/// An attacker who has a site's kit and key. The hub admits its actor system, which uses Akka's default serializers and
+/// An attacker who has a site's identity folder. The hub admits its actor system, which uses Akka's default serializers and
 /// sends frames of any length.
 /// </summary>
 public sealed class Attacker : IAsyncDisposable
@@ -23,9 +23,9 @@ public sealed class Attacker : IAsyncDisposable
     private readonly TaskCompletionSource _cut = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <param name="node">The hub's address in its cluster.</param>
-    public Attacker(Kit kit, string keyFile, HostPort node)
+    public Attacker(MemberIdentity identity, HostPort node)
     {
-        _key = PrivateFile.Read(keyFile);
+        _key = PrivateFile.Read(identity.Folder.KeyFile);
         Hub = $"akka.ssl.tcp://{HubCluster.Name}@{node}";
         var config = ConfigurationFactory.ParseString("""
             akka {
@@ -52,7 +52,7 @@ public sealed class Attacker : IAsyncDisposable
               }
             }
             """);
-        var tls = new DotNettySslSetup(kit.Certificate.CopyWithPrivateKey(_key), suppressValidation: true);
+        var tls = new DotNettySslSetup(identity.Certificate.CopyWithPrivateKey(_key), suppressValidation: true);
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), tls);
         System = ActorSystem.Create("attacker", setup);
         System.EventStream.Subscribe(System.ActorOf(Props.Create<Watch>(_cut)), typeof(DisassociatedEvent));

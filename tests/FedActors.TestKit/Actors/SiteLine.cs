@@ -26,14 +26,14 @@ internal sealed class SiteLine : IAsyncDisposable
 
     public static async Task<SiteLine> Attach(Office office, string site)
     {
-        var kit = Kit.Open(office.KitOf(site));
+        var identity = office.Open(site);
         var me = new HospitalId(site);
         var (tlsKey, key) = (PrivateFile.Read(office.KeyOf(site)), SiteKey.Own(PrivateFile.Read(office.KeyOf(site))));
-        var hub = new HubClient(kit, tlsKey, [kit.HubAddress], new ProxyPlan(null, "", ""), TimeProvider.System);
+        var hub = new HubClient(identity, [identity.HubAddress], new ProxyPlan(null, "", ""), TimeProvider.System);
         var nonce = Digest.Of(Guid.NewGuid().ToByteArray());
         var challenge = (SessionProtocol.Challenge)await hub.AskAsync(new SessionProtocol.Hello(me, nonce), Patience, default);
         var session = SessionProtocol.SessionOf(me, nonce, challenge.HubNonce);
-        var end = new SessionEndpoint(session, me, isHospital: true, key, kit.Roster.Coordinator, 1 << 20);
+        var end = new SessionEndpoint(session, me, isHospital: true, key, identity.Roster.Coordinator, 1 << 20);
         var line = new SiteLine(hub, tlsKey, key, end, me);
         var attach = new SessionProtocol.Attach(nonce);
         await line.Say(WireSerializer.ManifestOf(attach), WireSerializer.Write(attach));

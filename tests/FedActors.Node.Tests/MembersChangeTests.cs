@@ -1,0 +1,135 @@
+using Akka.Actor;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Actors.Operations;
+using FedActors.Core.Hub;
+using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
+using FedActors.Data;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>Members join, renew and leave while the nodes run.</summary>
+[Category("Slow")]
+public sealed class MembersChangeTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    [Test]
+    public async Task No_attempt_fails_while_a_fifth_hospital_joins_another_renews_and_a_person_is_revoked()
+    {
+        string[] four = ["berlin", "madrid", "milan", "paris"];
+        await using var federation = new SmallFederation(four);
+        var office = federation.Office;
+        office.Enrol(Role.Operator, "olga");
+        federation.WriteJob(keys: "training.rounds = 100000, cohort.minimum = 4");
+        var hub = await federation.StartHub("job = small.conf");
+        var running = LogLine.Of(hub.System, "is committed");
+        foreach (var hospital in four)
+            await federation.StartHospital(hospital);
+        await running;
+
+        // The node starts before the office has admitted it.
+        var invitation = office.Federation.Invite("rome", Role.Hospital, office.Folder, TimeSpan.FromDays(1));
+        Assert.That(Fedactors.RunHere("join", invitation, "--dir", office.PathOf("rome")).ExitCode, Is.Zero);
+        using var stop = new CancellationTokenSource();
+        var plan = NodeFile.Read(federation.WriteHospital("rome"));
+        var rome = Node.RunAsync(plan, TimeProvider.System, HospitalTrainers.Kind, stop.Token);
+        var attached = LogLine.Of(hub.System, "rome is attached");
+        office.Federation.Admit(hub.Operators!.Requests!.List(), TimeSpan.FromDays(90));
+        office.Renew("berlin", TimeSpan.FromDays(200));
+        office.Federation.Revoke("olga");
+        hub.Operators.Identity!.Accept(office.Federation.Issue(TimeSpan.FromDays(90)), "office");
+        await attached;
+        for (var round = 0; round < 3; round++)
+            await LogLine.Of(hub.System, "is committed");
+
+        var question = new Scheduling.Ask("small", new JobProtocol.RecordsWanted());
+        var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(question, Patience);
+        await stop.CancelAsync();
+        await rome;
+        Assert.That(records.Failures, Is.Empty);
+        Assert.That(records.Committed.SelectMany(record => record.Dropped), Is.Empty);
+        using var paris = office.Open("paris");
+        Assert.That(paris.Roster.Version, Is.EqualTo(office.Federation.State.List.Version));
+    }
+
+    [Test]
+    public async Task The_files_that_join_writes_start_a_hospital_once_it_has_described_its_dataset()
+    {
+        await using var federation = new SmallFederation();
+        var office = federation.Office;
+        var invitation = office.Federation.Invite("rome", Role.Hospital, office.Folder, TimeSpan.FromDays(1));
+        var joined = Fedactors.RunHere("join", invitation, "--dir", office.PathOf("rome"));
+        Assert.That(joined.Output, Does.Contain("The hub does NOT have the request"));
+        var carried = JoinRequest.ReadAll(new IdentityFolder(office.IdentityOf("rome")).RequestFile);
+        office.Federation.Admit(carried, TimeSpan.FromDays(90));
+        office.Local.Publish("rome");
+
+        var file = office.PathOf("rome", "node.conf");
+        await File.AppendAllTextAsync(file, $$"""
+            node.hospital.datasets.ward {
+              query = "SELECT range % 10 AS x, range % 3 = 0 AS y FROM range(30)"
+              {{SmallFederation.Dictionary}}
+            }
+            """);
+
+        var findings = await new Doctor(TimeProvider.System, HospitalTrainers.Load).ExamineAsync(file);
+        Assert.That(findings.Where(finding => finding.Health == Health.Fail), Is.Empty);
+        await federation.StartAsync(file);
+    }
+
+    [Test]
+    [Category(Needs.Programs)]
+    public async Task The_nodes_of_a_hub_share_requests_members_file_and_trail_and_a_person_finds_their_leader()
+    {
+        using var server = Postgres.Start();
+        server.CreateDatabase("hub");
+        await using var federation = new SmallFederation();
+        var office = federation.Office;
+        var auditor = office.Enrol(Role.Auditor, "anna");
+        var (files, _) = federation.WriteHubNodes(3, "", "stable-after = 1s", server.Section("hub"));
+        // The leader's address is the last one that people try.
+        office.Federation.MoveHub([.. office.Federation.State.List.Hubs.Reverse()]);
+        office.Local.Publish("hub", "anna", "researcher-1");
+        await using var first = await StartWithOwnFolder(files[0]);
+        await using var second = await StartWithOwnFolder(files[1]);
+        await using var third = await StartWithOwnFolder(files[2]);
+        await first.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), Patience);
+
+        var invitation = office.Federation.Invite("rita", Role.Researcher, office.Folder, TimeSpan.FromDays(1));
+        Fedactors.RunHere("join", invitation, "--identity", office.IdentityOf("rita"));
+        office.Federation.Admit(first.Operators!.Requests!.List(), TimeSpan.FromDays(90));
+        var everywhere = Task.WhenAll(LogLine.Of(first.System, "Joined: rita"), LogLine.Of(third.System, "Joined: rita"));
+        second.Operators!.Identity!.Accept(office.Federation.Issue(TimeSpan.FromDays(90)), "office");
+        await everywhere;
+
+        Assert.That(Fedactors.RunHere("job", "abort", "nothing", "--identity", office.IdentityOf("rita")).Error,
+            Does.Contain("FA-7093"));
+        Assert.That(Fedactors.RunHere("audit", "list", "--person", "rita", "--identity", auditor).Output,
+            Does.Contain("job abort").And.Not.Contain("anna"));
+
+        Task<Node> StartWithOwnFolder(string file)
+        {
+            var own = Directory.CreateDirectory($"{file}.identity").FullName;
+            foreach (var source in Directory.GetFiles(office.IdentityOf("hub")))
+                File.Copy(source, Path.Combine(own, Path.GetFileName(source)));
+            return SmallFederation.StartNode(NodeFile.Read(file) with { Identity = own });
+        }
+    }
+
+    [Test]
+    public async Task A_persons_command_finds_the_leader_behind_an_address_that_does_not_answer()
+    {
+        await using var federation = new SmallFederation();
+        var office = federation.Office;
+        office.Federation.MoveHub([new("127.0.0.1", 1), new("127.0.0.1", office.Port)]);
+        office.Local.Publish("hub", "researcher-1");
+        await federation.StartHub($"address = \"127.0.0.1:{office.Port}\"");
+
+        var (exit, output, error) = Fedactors.RunHere("hospitals", "list", "--identity", office.Researcher);
+
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(output, Does.Contain("berlin"));
+    }
+}

@@ -1,0 +1,190 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Transport;
+using FedActors.Core.Identity;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>People and invited members at the hub's public port: roles, revocations, and who did what.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class PeopleTests : IAsyncDisposable
+{
+    private readonly SmallFederation _federation = new();
+
+    private Office Office => _federation.Office;
+
+    public ValueTask DisposeAsync() => _federation.DisposeAsync();
+
+    [Test]
+    public async Task Each_role_is_refused_outside_its_rights_and_the_auditor_sees_who_tried_what()
+    {
+        var olga = Office.Enrol(Role.Operator, "olga");
+        var auditor = Office.Enrol(Role.Auditor, "anna");
+        await _federation.StartHub("");
+
+        Assert.That(Run(Office.Researcher, "hospitals suspend berlin"), Is.EqualTo("2 FA-7206"));
+        Assert.That(Run(Office.Researcher, "members pull"), Is.EqualTo("2 FA-7206"));
+        Assert.That(Run(olga, "audit list"), Is.EqualTo("2 FA-7206"));
+        Assert.That(Run(auditor, "job export small"), Is.EqualTo("2 FA-7206"));
+        Assert.That(Run(Office.IdentityOf("berlin"), "hospitals list"), Is.EqualTo("2 FA-7206"));
+        Assert.That(Run(Office.Researcher, "hospitals list"), Is.EqualTo("0"));
+        Assert.That(Run(olga, "hospitals suspend berlin --reason scanner"), Is.EqualTo("0"));
+        Assert.That(Run(olga, "job abort nothing"), Is.EqualTo("4 FA-7093"));
+        Assert.That(Fedactors.RunHere("audit", "list", "--node", $"127.0.0.1:{Office.Port + 1}").ExitCode, Is.EqualTo(2));
+
+        var trail = JsonNode.Parse(Fedactors.RunHere("audit", "list", "--json", "--identity", auditor).Output)!;
+        var entries = trail["entries"]!.AsArray().Select(entry =>
+            $"{entry!["person"]}|{entry["role"]}|{entry["command"]}|{entry["object"]}|{entry["outcome"]}");
+        Assert.That(entries, Is.EqualTo((string[])
+        [
+            "researcher-1|researcher|hospitals suspend|name=berlin|refused FA-7206",
+            "researcher-1|researcher|members pull||refused FA-7206",
+            "olga|operator|audit list||refused FA-7206",
+            "anna|auditor|job export|name=small|refused FA-7206",
+            "olga|operator|hospitals suspend|name=berlin reason=scanner|accepted",
+            "olga|operator|job abort|name=nothing|refused FA-7093",
+            "(hub's machine)|operator|audit list||refused FA-7206",
+            "anna|auditor|audit list||begun",
+        ]));
+    }
+
+    [Test]
+    public void An_auditor_can_change_nothing() => Assert.That(
+        OperatorPalette.All.Where(command => command.IsChange && command.Roles.Contains(Role.Auditor)), Is.Empty);
+
+    [Test]
+    public async Task An_invitation_a_hospital_and_a_person_each_reach_only_their_own_paths()
+    {
+        Office.Enrol(Role.Auditor, "anna");
+        await _federation.StartHub("");
+        // Even an invitation in the name of a member opens nothing but the path for joining.
+        var path = Office.Federation.Invite("researcher-1", Role.Researcher, Office.Folder, TimeSpan.FromDays(1));
+        using var invited = Connect(InvitationFile.Read(path).LoadCertificate());
+        using var hospital = ConnectAs("berlin");
+        using var auditor = ConnectAs("anna");
+        var file = $"v1/files/{Digest.Of([])}";
+
+        foreach (var other in (string[])["fed/job/list", "models/small", "v1/members?after=0", file])
+            Assert.That((await invited.GetAsync(other)).StatusCode, Is.EqualTo(HttpStatusCode.Forbidden), other);
+        Assert.That((await invited.PostAsync("v1/messages", null)).StatusCode, Is.EqualTo(HttpStatusCode.Forbidden));
+        Assert.That((await invited.PostAsync("v1/join", null)).StatusCode, Is.EqualTo(HttpStatusCode.BadRequest));
+        Assert.That((await hospital.GetAsync("fed/job/list")).StatusCode, Is.EqualTo(HttpStatusCode.NotFound));
+        Assert.That((await auditor.GetAsync("fed/job/list")).StatusCode, Is.EqualTo(HttpStatusCode.OK));
+        Assert.That((await auditor.GetAsync(file)).StatusCode, Is.EqualTo(HttpStatusCode.Forbidden));
+        Assert.That((await auditor.PostAsync("v1/messages", null)).StatusCode, Is.EqualTo(HttpStatusCode.Forbidden));
+        foreach (var answer in await Task.WhenAll(auditor.GetAsync("models/small"), auditor.PutAsync("weights/0", null)))
+            Assert.That(await answer.Content.ReadAsStringAsync(), Does.Contain("FA-7206"));
+    }
+
+    [Test]
+    public async Task A_person_joins_through_the_hub_and_nobody_can_use_her_invitation_again()
+    {
+        await _federation.StartHub("");
+        var office = Office.PathOf("office");
+        var requests = Office.PathOf("requests.json");
+        var members = Office.PathOf("members.json");
+        var loopback = $"127.0.0.1:{Office.Port + 1}";
+        var rita = Office.IdentityOf("rita");
+        Done("office", "invite", "rita", "--role", "researcher", "--office", office, "--out", Office.Folder);
+
+        var joined = Done("join", Office.PathOf("rita.invite"), "--identity", rita);
+        Assert.That(Run(rita, "members list"), Is.EqualTo("3 FA-7202"));
+        Done("members", "pull", requests, "--node", loopback);
+        var admitted = Done("office", "admit", requests, "--office", office, "--out", members);
+        Done("members", "push", members, "--node", loopback);
+
+        Assert.That($"{admitted["admitted"]![0]!["code"]}", Is.EqualTo($"{joined["code"]}"));
+        Assert.That(Run(rita, "members list"), Is.EqualTo("0"));
+        Assert.That(Done("members", "pull", requests, "--node", loopback)["requests"]!.AsArray(), Is.Empty);
+        Assert.That(Run(Office.IdentityOf("thief"), $"join {Office.PathOf("rita.invite")}"), Is.EqualTo("2 FA-7204"));
+    }
+
+    [Test]
+    public async Task A_revocation_ends_a_persons_open_stream_and_refuses_her_next_command()
+    {
+        _federation.WriteJob();
+        Office.Enrol(Role.Operator, "olga");
+        var hub = await _federation.StartHub("job = small.conf");
+        using var olga = ConnectAs("olga");
+        using var watch = await olga.GetAsync("fed/job/watch?name=small", HttpCompletionOption.ResponseHeadersRead);
+        Assert.That(watch.StatusCode, Is.EqualTo(HttpStatusCode.OK));
+
+        Office.Federation.Revoke("olga");
+        hub.Operators!.Identity!.Accept(Office.Federation.Issue(TimeSpan.FromDays(90)), "office");
+
+        Assert.That(() => watch.Content.ReadAsStringAsync().WaitAsync(TimeSpan.FromMinutes(1)),
+            Throws.TypeOf<HttpRequestException>());
+        Assert.That(Run(Office.IdentityOf("olga"), "job list"), Is.EqualTo("5 FA-7101"));
+        Assert.That(Run(Office.Researcher, "job list"), Is.EqualTo("0"));
+    }
+
+    [Test]
+    public async Task A_hospital_the_hub_and_a_person_ask_for_new_certificates_by_themselves()
+    {
+        string[] expiring = ["berlin", "hub", "researcher-1"];
+        foreach (var member in expiring)
+            Office.Renew(member, TimeSpan.FromDays(10));
+        Office.Local.Publish(expiring);
+        var hub = await _federation.StartHub("");
+
+        await _federation.StartHospital("berlin");
+
+        Assert.That(Run(Office.Researcher, "members list"), Is.EqualTo("0 FA-7030"));
+        Assert.That(() => hub.Operators!.Requests!.List().Select(request => request.Name),
+            Is.EqualTo(expiring).After(60_000, 100));
+    }
+
+    [Test]
+    public async Task An_expired_members_file_is_loud_until_the_office_issues_the_next_one()
+    {
+        var olga = Office.Enrol(Role.Operator, "olga");
+        var expired = Office.Federation.Issue(TimeSpan.Zero);
+        foreach (var member in (string[])["hub", "berlin"])
+            new IdentityFolder(Office.IdentityOf(member)).Import(expired, "office");
+        var berlin = await _federation.StartHospital("berlin");
+        var refusal = LogLine.Of(berlin.System, "keeps trying. FA-7200");
+        var hub = await _federation.StartHub("");
+        await refusal;
+        Assert.That(string.Concat(await berlin.Health.CheckAsync(default)), Does.Contain("FA-7200"));
+        Assert.That(Run(olga, "job list"), Is.EqualTo("2 FA-7200"));
+
+        var attached = LogLine.Of(hub.System, "berlin is attached");
+        await File.WriteAllBytesAsync(Office.PathOf("next.json"), Office.Federation.Issue(TimeSpan.FromDays(90)));
+        Done("members", "push", Office.PathOf("next.json"), "--identity", olga);
+
+        await attached;
+    }
+
+    // Returns the exit code, and the first fault's number if there is one.
+    private static string Run(string identity, string command)
+    {
+        var (exit, _, error) = Fedactors.RunHere([.. command.Split(' '), "--identity", identity]);
+        var at = error.IndexOf("FA-", StringComparison.Ordinal);
+        return at < 0 ? $"{exit}" : $"{exit} {error.Substring(at, 7)}";
+    }
+
+    private static JsonNode Done(params string[] arguments)
+    {
+        var (exit, output, error) = Fedactors.RunHere([.. arguments, "--json"]);
+        Assert.That(exit, Is.Zero, output + error);
+        return JsonNode.Parse(output)!;
+    }
+
+    private HttpClient ConnectAs(string member)
+    {
+        using var identity = Office.Open(member);
+        return Connect(identity.Certificate.CopyWithPrivateKey(identity.TlsKey));
+    }
+
+    private HttpClient Connect(X509Certificate2 own)
+    {
+        using var hub = Office.Open("hub");
+        var http = HubTls.CreateClient(() => own, hub.Members.Root, hub.Certificate.Equals, ProxyPlan.OfSystem);
+        http.BaseAddress = new Uri($"https://127.0.0.1:{Office.Port}/");
+        return http;
+    }
+}
