@@ -44,6 +44,9 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     public Office Office { get; } = new(hospitals.Length > 0 ? hospitals : Hospitals);
 
+    /// <summary>The study of all jobs. <see cref="StartAsync"/> approves it.</summary>
+    public OpenStudy Study => field ??= new OpenStudy(Office);
+
     public async ValueTask DisposeAsync()
     {
         foreach (var node in _nodes.Values)
@@ -89,7 +92,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         Office.NodeFile("hub", $"hub {{ {section} }}\n{node}");
 
     /// <summary>
-    /// Writes the node files of a clustered hub. The nodes share one site, kit and key. Each has its own folder.
+    /// Writes the node files of a clustered hub. The nodes share one identity. Each has its own folder.
     /// </summary>
     /// <param name="section">The settings in each node's hub section.</param>
     /// <param name="node">More sections of every node.</param>
@@ -101,6 +104,9 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         string[]? hosts = null)
     {
         var (nodes, gateways) = (addresses ?? Addresses(), Addresses());
+        // People find the hub's nodes in the members file.
+        Office.Federation.MoveHub([.. gateways.Select(address => HostPort.TryParse(address)!)]);
+        Office.Local.Publish(Office.Federation.State.List.Members.Select(member => member.Name));
         var files = new string[count];
         for (var i = 0; i < count; i++)
         {
@@ -108,7 +114,6 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             File.WriteAllText(files[i], $$"""
                 node {
                   role = hub, data = "state{{i + 1}}"
-                  identity { kit = "kit", key = "hub.key" }
                   hub {
                     {{section}}
                     address = "{{gateways[i]}}"
@@ -207,7 +212,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             connection.Open();
         using var command = connection.CreateCommand();
         command.CommandText =
-            $"SELECT bytes FROM blobs JOIN models USING (sha256) WHERE journal = 'result-coordinator-{job}'";
+            $"SELECT bytes FROM blobs JOIN models USING (sha256) WHERE journal = 'result-coordinator-{Study.Qualify(job)}'";
         return command.ExecuteScalar() is byte[] bytes ? JobResult.Parse(bytes) : null;
     }
 
@@ -216,7 +221,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     /// <summary>SHA-256 of the model that the simulation trains with this job.</summary>
     public static Task<string> Simulated(string job) => Simulated(
-        FederationJob.Read(job, [.. Hospitals.Select(name => new HospitalId(name))]),
+        FederationJob.Parse(File.ReadAllText(job), job, [.. Hospitals.Select(name => new HospitalId(name))]),
         [.. Hospitals.Select(name => KeyValuePair.Create(new HospitalId(name), (ITrainer)TrainerOf(name)))]);
 
     /// <summary>SHA-256 of the model that these trainers train in a simulation.</summary>
@@ -255,6 +260,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     public async Task<Node> StartAsync(string file)
     {
+        Study.Approve(file);
         var node = await StartNode(NodeFile.Read(file));
         _nodes.Add(Path.GetFileName(Path.GetDirectoryName(file))!, node);
         return node;

@@ -1,0 +1,106 @@
+using System.Text.Json;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
+using FedActors.Cli;
+using FedActors.CommandLine;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
+using FedActors.Officer;
+using FedActors.Simulation.Rehearsals;
+
+namespace FedActors.TestKit;
+
+/// <summary>
+/// A study for tests that are about something else. It plans no job, and its officers allow every job on the dataset.
+/// They approve it before their nodes start. Jobs go to the hub as those of a real researcher do.
+/// </summary>
+/// <param name="name">Jobs are named NAME.JOB at the nodes.</param>
+/// <param name="hospitals">Null: the hospitals that are members when the study is first needed.</param>
+public sealed class OpenStudy(Office office, string name = OpenStudy.Usual, string[]? hospitals = null, string dataset = "ward")
+{
+    public const string Usual = "study";
+
+    private const int UnplannedJobs = 1000;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    public string Name => name;
+
+    public SignedStudy Signed => field ??= Sign();
+
+    /// <summary>A job's name at the nodes.</summary>
+    public string Qualify(string job) => $"{name}.{job}";
+
+    /// <summary>Approves the study at one of its hospitals, and takes the snapshot. A second call changes nothing.</summary>
+    /// <param name="nodeFile">Nothing happens for a hub, or for a hospital that is not in the study.</param>
+    public void Approve(string nodeFile)
+    {
+        var node = NodeFile.Read(nodeFile);
+        var site = Path.GetFileName(Path.GetDirectoryName(nodeFile));
+        if (node.Hospital is null || !Signed.Plan.Hospitals.Any(hospital => $"{hospital}" == site))
+            return;
+        var book = new StudyBookFile(node.Data);
+        if (book.Read().FindStudy(name) is { Decisions.IsEmpty: false })
+            return;
+        book.Write(known => known.FindStudy(name) is null ? new StudyEvent.StudyReceived(DateTimeOffset.UtcNow, Signed) : null);
+        new DataOfficer(node, "officer", TimeProvider.System).Approve(name, UnplannedJobs, acceptsDifference: true);
+    }
+
+    /// <summary>Proposes the study, if the hub does not know it yet. Waits until the hub answers.</summary>
+    public Task ProposeAsync() => SendAsync((_, _) =>
+        Task.FromResult<OperatorRequest>(new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(Signed, StudyJson.Options))));
+
+    /// <summary>Proposes the study, and submits a job as <c>job submit</c> does. Waits until the hub answers.</summary>
+    /// <exception cref="FaultException">The hub has refused the job, or the job has failed at once.</exception>
+    public async Task SubmitAsync(string jobFile)
+    {
+        await ProposeAsync();
+        await SendAsync(async (hub, terminal) =>
+            await new Researcher(hub, terminal).SignJobAsync(name, jobFile, text: null, CancellationToken.None));
+    }
+
+    /// <summary>Signs a job's text, for a test that tells the scheduler itself. Call <see cref="ProposeAsync"/> first.</summary>
+    public SignedJob SignJob(string text)
+    {
+        using var person = office.Open(LocalFederation.Researcher);
+        return SignedJob.Sign(Signed.Hash, text, person.Name, person.SiteKey);
+    }
+
+    private SignedStudy Sign()
+    {
+        using var person = office.Open(LocalFederation.Researcher);
+        var members = office.Federation.State.List.Members.Where(member => member.Role == Role.Hospital);
+        var ids = (hospitals ?? members.Select(member => member.Name)).Select(hospital => new HospitalId(hospital));
+        var plan = new StudyPlan(name, "A test.", "", DateOnly.MaxValue, [person.Name], [.. ids.Order()], dataset, ["*"],
+            Jobs: [], new PrivacyBudget(1000, 0.1));
+        return SignedStudy.Sign(person.Roster.Federation, plan, person.Name, person.SiteKey);
+    }
+
+    // A hub that is starting gives no sign when it is ready. So this asks until it answers.
+    private async Task SendAsync(Func<HubEndpoint, Terminal, Task<OperatorRequest>> prepare)
+    {
+        var silent = Terminal.ConsoleOn(TextWriter.Null, plain: true, colours: false);
+        var terminal = new Terminal(silent, silent, IsLive: false, _ => null, TimeProvider.System);
+        using var patience = new CancellationTokenSource(Patience);
+        using var tries = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
+        while (true)
+        {
+            try
+            {
+                using var hub = await HubEndpoint.ConnectAsync(office.Researcher, terminal, CancellationToken.None);
+                await OperatorCommands.AnswerAsync(hub, await prepare(hub, terminal), CancellationToken.None);
+                return;
+            }
+            catch (FaultException e)
+                when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady && !patience.IsCancellationRequested)
+            {
+                await tries.WaitForNextTickAsync();
+            }
+        }
+    }
+}
