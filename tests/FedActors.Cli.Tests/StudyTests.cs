@@ -116,8 +116,10 @@ public sealed class StudyTests
     {
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job, File.ReadAllText(job).Replace("age + range % 23 > 30", "range < 3", StringComparison.Ordinal));
-        var (exit, output, error) = Fedactors.RunHere("simulate", job, "--out", Path.Combine(_folder, "out"), "--folds", "4");
+        var (exit, output, error) = Fedactors.RunHere(
+            "simulate", job, "--out", Path.Combine(_folder, "out"), "--folds", "4", "--set", "job.minimum-count=1");
         Assert.That(exit, Is.Zero, error);
+        Assert.That(error, Does.Contain("A hospital with the default policy refuses less than 5"));
         Assert.That(output, Does.Contain("pooled").And.Contain("alone").And.Match(@"\d\)? from [123]\b"));
     }
 

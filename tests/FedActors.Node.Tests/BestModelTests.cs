@@ -11,11 +11,11 @@ public sealed class BestModelTests
         await using var federation = new SmallFederation();
         // Such steps overshoot, so later models are worse than an early one.
         federation.WriteJob(keys: """
-            training { rounds = 60, learning-rate = 10 }, secure-aggregation.range = 16, inputs.x.scale = 1
+            training { rounds = 60, learning-rate = 10 }, secure-aggregation.range = 16, inputs.x.scale = 1, minimum-count = 1
             evaluation { every = 1, keep = best, metric = log-loss, minimum-patients = 1 }
             """);
         var hub = await federation.StartHub("job = small.conf");
-        var committed = LogLine.Of(hub.System, "Round 4 is committed");
+        var committed = LogLine.Of(hub.System, "Round 5 is committed");
         await StartHospitalsAsync(federation);
         await committed;
         foreach (var node in SmallFederation.Hospitals.Prepend("hub"))
@@ -36,6 +36,6 @@ public sealed class BestModelTests
     private static async Task StartHospitalsAsync(SmallFederation federation)
     {
         foreach (var hospital in SmallFederation.Hospitals)
-            await federation.StartHospital(hospital, heldOut: "nr < 4");
+            await federation.StartHoldingOut(hospital, "nr < 4");
     }
 }

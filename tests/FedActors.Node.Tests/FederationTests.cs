@@ -138,9 +138,9 @@ public sealed class FederationTests : IAsyncDisposable
             model { kind = mlp, hidden = [1000, 800] }
             target { column = y, centre = 0, scale = 1 }
             """);
-        // Each hospital gets the model, sends its vector and gets the open sum. The break comes in the middle of a vector.
-        const int Vector = 4 * 800_000, Models = 3 * 2 * Vector;
-        using var link = new Link { Port = _federation.Office.Port, CutAt = Models + Vector / 2 };
+        // Each hospital computes the first model, sends its vector and gets the open sum. The break comes in a vector.
+        const int Vector = 4 * 800_000;
+        using var link = new Link { Port = _federation.Office.Port, CutAt = Vector / 2 };
         link.Listen();
         var hub = await _federation.StartHub($"listen = \"{Link.Behind}\", job = large.conf");
         foreach (var hospital in SmallFederation.Hospitals)
@@ -149,7 +149,7 @@ public sealed class FederationTests : IAsyncDisposable
         await EndsWithTheModelOf(job, hub);
 
         // Each hospital has computed the final model, so it evaluates that model without a download.
-        Assert.That(link.Carried, Is.InRange(Models + 6 * Vector, Models + 7 * Vector));
+        Assert.That(link.Carried, Is.InRange(6 * Vector, 7 * Vector));
     }
 
     [Test]
@@ -246,11 +246,11 @@ public sealed class FederationTests : IAsyncDisposable
         _federation.WriteJob(keys: """
             secure-aggregation.enabled = on
             cohort.minimum = 3
-            evaluation { every = 1, minimum-patients = 1 }
+            evaluation { every = 1, minimum-patients = 1 }, minimum-count = 1
             """);
         var hub = await _federation.StartHub("job = small.conf");
         foreach (var hospital in SmallFederation.Hospitals)
-            await _federation.StartHospital(hospital, heldOut: "nr % 2 = 0");
+            await _federation.StartHoldingOut(hospital, "nr % 2 = 0");
         await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
 
         var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(
@@ -258,7 +258,7 @@ public sealed class FederationTests : IAsyncDisposable
 
         var kept = SmallFederation.Hospitals
             .SelectMany(hospital => SmallFederation.Rows(hospital).Where((_, row) => row % 2 == 0)).ToArray();
-        var initial = records.Committed[0].ByHospitals!;
+        var initial = RoundRecord.ListIterations(records.Committed)[0].ByHospitals!;
         Assert.That((initial.Hospitals, initial.N, initial.Positives),
             Is.EqualTo((3, (long)kept.Length, (long)kept.Count(row => row.Y == "a"))));
         Assert.That(initial.LogLoss, Is.EqualTo(Math.Log(2)).Within(1e-3), "the initial model predicts 0.5");
@@ -281,7 +281,7 @@ public sealed class FederationTests : IAsyncDisposable
 
         await EndsWithTheModelOf(job, hub);
         Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
-            Is.EqualTo(3L + SmallFederation.FinalRounds));
+            Is.EqualTo(3L + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
         Assert.That(File.Exists(_federation.Office.PathOf("hub", "state", "state.db")), Is.False);
     }
 

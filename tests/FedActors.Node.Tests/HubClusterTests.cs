@@ -61,7 +61,7 @@ public sealed class HubClusterTests : IAsyncDisposable
             Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(job)));
             Assert.That(EpochOf(server), Is.GreaterThan(epoch));
             Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
-                Is.EqualTo((long)Many + SmallFederation.FinalRounds));
+                Is.EqualTo((long)Many + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
             foreach (var node in nodes)
                 Assert.That(await node.Health.CheckAsync(default), Is.Empty, "A node that could take over is ready too.");
         }
@@ -197,7 +197,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
         Assert.That(EpochOf(server), Is.GreaterThan(hub.Epoch));
         Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
-            Is.EqualTo((long)Rounds + SmallFederation.FinalRounds));
+            Is.EqualTo((long)Rounds + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
     }
 
     /// <param name="HubSetting">The setting that gives a hospital the hub's addresses.</param>

@@ -22,7 +22,7 @@ public sealed class BadInputTests
     {
         ["columns that differ between hospitals"] =
             new("FA-2050", "west.csv", "union_by_name") { Files = "west", Replace = "AGE", With = "DOB" },
-        ["a class that hardly anybody has"] = new("FA-2005", "'STAGE'", "classes")
+        ["a class that hardly anybody has"] = new("FA-2076", "'STAGE'", "classes")
         {
             Files = "west",
             With = "50,60,X,1\n",
@@ -50,7 +50,7 @@ public sealed class BadInputTests
         {
             Settings = ["job.data.query=\"FROM 'east.csv'\""],
         },
-        ["training that diverges"] = new("FA-4004", "Round 2: ", "all hospitals", "job.training.learning-rate")
+        ["training that diverges"] = new("FA-4004", "Round 3: ", "all hospitals", "job.training.learning-rate")
         {
             Settings =
             [

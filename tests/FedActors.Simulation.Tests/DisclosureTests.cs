@@ -13,7 +13,7 @@ namespace FedActors.Simulation.Tests;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class DisclosureTests : IDisposable
 {
-    private const string Train = "target = died, training.rounds = 2";
+    private const string Train = "target = died, training { algorithm = fedavg, rounds = 2 }";
     private const string Describe = "analysis = describe";
     private const string Boolean = "type = boolean";
 
@@ -29,7 +29,7 @@ public sealed class DisclosureTests : IDisposable
         _hospitals.X = "'person-' || range";
         _hospitals.DeclaredX = DeclareValues("person-", 1200);
 
-        var result = await _hospitals.RunAsync("target = hiv, inputs = [age, x], training.rounds = 1");
+        var result = await _hospitals.RunAsync("target = hiv, inputs = [age, x], training { algorithm = fedavg, rounds = 1 }");
 
         Assert.That(result.Plan!.Model.Features, Is.EqualTo(["age"]));
         Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.StartsWith("'x' has no two values"));
@@ -37,7 +37,7 @@ public sealed class DisclosureTests : IDisposable
 
     // The second half of model-leak, and one-patient: a job for the oldest patient alone.
     [TestCase("model.kind = linear-regression, training.algorithm = newton, target = crea, inputs = [age]")]
-    [TestCase($"{Describe}, evaluation.minimum-patients = 1, inputs = [crea, hiv]")]
+    [TestCase($"{Describe}, inputs = [crea, hiv]")]
     public void A_filter_for_one_patient_ends_the_job_after_the_count(string job) =>
         AssertEndsAfterCount($"{job}, where = \"age > 96\"", "selects fewer than 5");
 
@@ -62,8 +62,13 @@ public sealed class DisclosureTests : IDisposable
 
     [TestCase("age > 96.5", "not a multiple of 1")]
     [TestCase("crea > 55", "no step")]
-    public void A_filter_cuts_only_at_declared_steps(string filter, string cause) =>
-        Assert.That(Fail($"{Describe}, where = \"{filter}\"").Message, Does.StartWith("FA-1070").And.Contains(cause));
+    public void A_hospital_cuts_a_column_only_at_its_declared_steps(string filter, string cause)
+    {
+        var job = _hospitals.Read(Describe) with { Where = filter };
+
+        Assert.That(() => JobColumns.Admit(job, new DataDictionary(job.Dictionary)),
+            Throws.TypeOf<FaultException>().With.Message.StartsWith("FA-1070").And.Message.Contains(cause));
+    }
 
     // The audit's whole-table: the possible values of a measurement were the groups of a table.
     [Test]

@@ -99,7 +99,7 @@ public sealed class KnownStepsTests
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         var result = federation.ReadResult("small")!;
-        Assert.That((result.Steps[0].Name, result.SecureAggregation!.RingBits), Is.EqualTo(("prepare", 32)));
+        Assert.That((result.Steps[0].Name, result.SecureAggregation!.RingBits), Is.EqualTo(("groups", 32)));
         Assert.That(result.ModelSha256, Is.EqualTo(ReadResult().ModelSha256));
     }
 

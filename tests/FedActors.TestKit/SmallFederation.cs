@@ -30,6 +30,9 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 {
     public static readonly string[] Hospitals = ["berlin", "madrid", "paris"];
 
+    /// <summary>The round before the training of a job without noise. It counts the patients in each group.</summary>
+    public const int FirstRounds = 1;
+
     /// <summary>The rounds after the training of a job without noise: check, patients, and evaluate twice.</summary>
     public const int FinalRounds = 4;
 
@@ -195,6 +198,14 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     public Task<Node> StartHospital(string hospital, string section = "", string heldOut = "false") =>
         StartAsync(WriteHospital(hospital, section: section, heldOut: heldOut));
+
+    /// <summary>Starts a hospital that holds patients out. Only seven patients of all hospitals have the outcome, so
+    /// its policy allows jobs with <c>minimum-count = 1</c>.</summary>
+    public Task<Node> StartHoldingOut(string hospital, string heldOut)
+    {
+        WritePolicy(hospital, "without-noise = any-hospitals, minimum-count = 1", !File.Exists(LedgerFile(hospital)));
+        return StartHospital(hospital, PrivacySection, heldOut);
+    }
 
     /// <summary>A job's result in the database of a hub of one node; null if there is none.</summary>
     public JobResult? ReadResult(string job)

@@ -22,7 +22,7 @@ public static class CountingJob
         var target = divides ? TargetAxis(preparation.Target, summaries) : null;
         // A target that does not divide the patients into groups is described like an input.
         var described = preparation.Target is { Column.Length: > 0 } own && target is null
-            ? preparation.Inputs.Insert(0, PreparationStatistics.AsInput(own))
+            ? preparation.Inputs.Insert(0, own.AsInput())
             : preparation.Inputs;
         var questions = ImmutableArray.CreateBuilder<Question>();
         questions.Add(PatientsQuestion.Everybody);

@@ -1,23 +1,22 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
 //  What the statistics before round 1 decide
 //      number:    centre = mean, scale = standard deviation over all hospitals. Columns of 0 and 1 stay as they are. A
 //                 column with one value is left out, or is an error if the job lists it.
 //      category:  the values that SmallGroupRule has left. The model compares each with the first.
 //      missing:   the mean stands for the value. An input marks the gap if enough patients have one.
 
-using System.Collections.Immutable;
-using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Analyses.Describe;
 
 /// <summary>Asks for the statistics that a job's inputs need, and completes the job with them.</summary>
 public static class PreparationStatistics
 {
-    /// <summary>An input marks the missing values of a column only if at least this many patients have one.</summary>
-    public const int EnoughPatients = 10;
-
     /// <inheritdoc cref="Core.Studies.Disclosure.Sums"/>
     internal const string Sums = "sums and sums of squares of each column";
 
@@ -195,21 +194,10 @@ public static class PreparationStatistics
             yield return new ColumnQuestion(new InputPlan(target.Event) { Kind = ColumnKind.Number });
         }
         if (target.Column.Length > 0)
-            yield return new ColumnQuestion(AsInput(target));
+            yield return new ColumnQuestion(target.AsInput());
         foreach (var input in preparation.Inputs)
             yield return new ColumnQuestion(input);
     }
-
-    internal static InputPlan AsInput(TargetPlan target) => new(target.Column)
-    {
-        Kind = target.Classes.IsEmpty ? ColumnKind.Number : ColumnKind.Category,
-        Values = target.Classes,
-    };
-
-    /// <summary>Whether a further input marks the missing values.</summary>
-    /// <param name="gaps">The patients who lack the input in at least one record.</param>
-    internal static bool MarksGaps(InputPlan input, long gaps, int minimumCount) =>
-        input.Missing == MissingRule.Mean && gaps >= Math.Max(EnoughPatients, minimumCount);
 
     // gaps: the patients who lack the input in at least one record.
     private static InputPlan? InputOf(
@@ -227,7 +215,7 @@ public static class PreparationStatistics
         }
         input = input with
         {
-            MarksMissing = MarksGaps(input, gaps, minimumCount),
+            MarksMissing = SmallGroupRule.MarksGaps(input, gaps, minimumCount),
             IsOptional = false,
         };
         if (input.Kind == ColumnKind.Category)
@@ -251,7 +239,7 @@ public static class PreparationStatistics
         var isConstant = isCategory
             ? summary.Words.Count(one => one.Patients > 0) == 1
             : IsConstant(summary);
-        if (isConstant && gaps >= EnoughPatients)
+        if (isConstant && gaps >= SmallGroupRule.EnoughGaps)
             return ("has one value for some patients, and is empty for the others",
                 $" {ColumnChecks.TickAdvice(input.Column)}");
         if (isConstant && input.Missing == MissingRule.Drop)

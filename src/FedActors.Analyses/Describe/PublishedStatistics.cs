@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using FedActors.Analyses.Groups;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -51,7 +52,7 @@ public static class PublishedStatistics
         if (target.Column.Length == 0)
             return rows;
         // A target that does not divide the patients is described like an input.
-        var undivided = rows + CountMostRows(PreparationStatistics.AsInput(target));
+        var undivided = rows + CountMostRows(target.AsInput());
         if (target.Classes.Length > PatientStatistics.MostClasses)
             return undivided;
         var groups = Math.Max(2, target.Classes.Length);

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using FedActors.Analyses.Describe;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
@@ -92,7 +91,7 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         if (target.Kind == OutcomeKind.Labels)
             return target.Columns.Select(label => new InputPlan(label) { Kind = ColumnKind.Number });
         if (target.Column.Length > 0)
-            return [PreparationStatistics.AsInput(target)];
+            return [target.AsInput()];
         return target.Event.Length > 0 ? [new InputPlan(target.Event) { Kind = ColumnKind.Number }] : [];
     }
 

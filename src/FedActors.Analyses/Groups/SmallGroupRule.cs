@@ -7,7 +7,6 @@
 //  Limits:   docs/disclosure.md.
 
 using System.Collections.Immutable;
-using FedActors.Analyses.Describe;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -17,6 +16,9 @@ namespace FedActors.Analyses.Groups;
 /// <summary>Decides from the sizes of a job's groups what the job may still ask. Use each object once.</summary>
 internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
 {
+    /// <summary>An input marks the missing values of a column only if at least this many patients have one.</summary>
+    public const int EnoughGaps = 10;
+
     private readonly SmallCounts _small = new(job.MinimumCount);
     private readonly Preparation _preparation = Preparation.Of(job.Model);
     private readonly List<string> _notes = [];
@@ -28,6 +30,11 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
     private bool HasFixedInputs => !IsDescription && (job.StartFrom is not null || job.Start is not null);
 
     private string Few => $"fewer than {job.MinimumCount}";
+
+    /// <summary>Whether a further input marks the missing values.</summary>
+    /// <param name="gaps">The patients who lack the input in at least one row.</param>
+    public static bool MarksGaps(InputPlan input, long gaps, int minimumCount) =>
+        input.Missing == MissingRule.Mean && gaps >= Math.Max(EnoughGaps, minimumCount);
 
     /// <exception cref="FaultException">FA-2076: a small group ends the job.</exception>
     public AllowedGroups Apply()
@@ -120,7 +127,7 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
         // The next sum explains a column that has one value or none.
         if (large.Length < 2 || large.Length == input.Values.Length)
             return input;
-        var isMarked = PreparationStatistics.MarksGaps(input, column.Gaps, job.MinimumCount);
+        var isMarked = MarksGaps(input, column.Gaps, job.MinimumCount);
         if (rare.Count > 0)
             _notes.Add($"Values of '{input.Column}' with {Few} patients get no input: {Name(rare)}. "
                 + $"They count as {(isMarked ? "missing" : $"'{large[0]}'")}.");

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;

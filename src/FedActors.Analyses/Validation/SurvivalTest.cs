@@ -1,4 +1,5 @@
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Groups;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Studies;
 

@@ -172,6 +172,13 @@ public sealed record TargetPlan
         _ => [Time, Start, Event],
     };
 
+    /// <summary>The <see cref="Column"/>, for sums that treat it like an input.</summary>
+    public InputPlan AsInput() => new(Column)
+    {
+        Kind = Classes.IsEmpty ? ColumnKind.Number : ColumnKind.Category,
+        Values = Classes,
+    };
+
     /// <summary>Whether the job's statistics have nothing left to decide.</summary>
     [JsonIgnore]
     public bool IsDecided => Kind switch

@@ -35,7 +35,8 @@ public sealed class JobSchedulerTests : ActorTest
         _blobs.IgnoreMessages(message => message is BlobProtocol.Prune);
         var hub = new HubServices(hospitals, _blobs, new ModelCaches(), TimeProvider.System, ActorRefs.Nobody, null)
         {
-            Analyses = HospitalTrainers.Kind.Analyses,
+            // A training alone stores its first model at once. The tests see from this that a job has begun.
+            Analyses = TrainingRounds.Alone,
         };
         _open = () => Sys.ActorOf(JobScheduler.Props(hub, hospitals, null));
         _scheduler = _open();

@@ -41,9 +41,9 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             told.Add(reply);
 
         Assert.That(told.Select(reply => reply.Text), Has.Exactly(3).Contains("3 hospitals in, 0 out, step train"));
-        // Four rounds follow the training: check, patients, and evaluate twice.
+        // One round counts the groups. Four follow the training: check, patients, and evaluate twice.
         Assert.That(told[^1].Text, Does.StartWith("Job small: done"));
-        Assert.That((await One(hub, "rounds list")).Document["rounds"]!.AsArray(), Has.Count.EqualTo(7));
+        Assert.That((await One(hub, "rounds list")).Document["rounds"]!.AsArray(), Has.Count.EqualTo(8));
         var shown = (await One(hub, "job show", "small")).Document;
         Assert.That(shown["stage"]!.GetValue<string>(), Is.EqualTo("done"));
         Assert.That(shown["modelSha256"]!.GetValue<string>(), Is.EqualTo(_federation.ResultOf("small")));
@@ -57,15 +57,15 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Is.EqualTo("off"));
 
         var audit = (await One(hub, "audit verify")).Document;
-        Assert.That((audit["verified"]!.GetValue<bool>(), audit["rounds"]!.GetValue<int>()), Is.EqualTo((true, 7)));
+        Assert.That((audit["verified"]!.GetValue<bool>(), audit["rounds"]!.GetValue<int>()), Is.EqualTo((true, 8)));
         var link = audit["link"]!.GetValue<string>();
-        Assert.That((await One(hub, "audit verify", null, ("link", link))).Text, Does.Contain("up to round 7"));
+        Assert.That((await One(hub, "audit verify", null, ("link", link))).Text, Does.Contain("up to round 8"));
         Assert.That(await Refusal(() => One(hub, "audit verify", null, ("link", new string('0', 64)))),
             Is.EqualTo(FaultNumber.JournalAltered));
 
         await One(hub, "job submit", _federation.WriteJob("later"));
         Assert.That((await One(hub, "audit verify", null, ("link", link))).Text,
-            Does.Contain("Job later: all").And.Contain("job small is unchanged up to round 7"));
+            Does.Contain("Job later: all").And.Contain("job small is unchanged up to round 8"));
         Assert.That((await One(hub, "rounds list")).Text, Does.StartWith("This is job later, one of 2 jobs."));
 
         Assert.That(Change("UPDATE blobs SET bytes = zeroblob(length(bytes)) "
@@ -75,7 +75,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Is.EqualTo((FaultNumber.BlobDamaged, ExitCode.VerificationFailed)));
 
         Assert.That(Change("UPDATE journal SET message = CAST(replace(message, 'madrid', 'munich') AS BLOB) "
-            + "WHERE persistence_id = 'coordinator-small' AND sequence_number > 1"), Is.EqualTo(7));
+            + "WHERE persistence_id = 'coordinator-small' AND sequence_number > 1"), Is.EqualTo(8));
         Assert.That(await Refusal(() => One(hub, "audit verify")), Is.EqualTo(FaultNumber.JournalAltered));
     }
 
@@ -163,7 +163,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             await _federation.StartHospital(hospital);
         await foreach (var reply in Run(hub, "job watch", "small"))
         {
-            if (reply.Text.Contains("is committed", StringComparison.Ordinal))
+            if (reply.Text.Contains("step train", StringComparison.Ordinal))
                 await One(hub, "job pause", "small", ("reason", "maintenance"));
             if (reply.Text.Contains("is paused", StringComparison.Ordinal))
                 break;
@@ -217,7 +217,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         {
         }
 
-        Assert.That((await One(hub, "hospitals show", "paris")).Document["included"]!.GetValue<int>(), Is.EqualTo(7));
+        Assert.That((await One(hub, "hospitals show", "paris")).Document["included"]!.GetValue<int>(), Is.EqualTo(8));
         Assert.That((await One(hub, "hospitals resume", "paris")).Document["new"]!.GetValue<bool>(), Is.False);
         Assert.That(await Refusal(() => One(hub, "hospitals suspend", "rome")),
             Is.EqualTo(FaultNumber.UnknownHospital));

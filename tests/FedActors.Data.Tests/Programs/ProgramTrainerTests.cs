@@ -419,6 +419,32 @@ public sealed class ProgramTrainerTests
         Assert.That((await trainer.PrepareAsync(job, default)).Fault?.What, Does.StartWith("Some files"));
     }
 
+    [Test]
+    public async Task A_refusal_for_a_missing_file_does_not_depend_on_the_selected_patients()
+    {
+        var all = MadeUpColumns.RecordsOf(1, MadeUpColumns.Words("file", ["lost.png"]));
+        var nobody = all with { Rows = [], Patients = [] };
+        var patients = new PatientFolder(nobody, nobody, _disk.Query("") with { MayQuote = false });
+        await using var trainer =
+            new ProgramTrainer(ProgramOf([Python, "trainer.py"]), patients, Path.Combine(_disk.Folder, "trainer"), _log.Add);
+        var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 4"] } };
+
+        Assert.That((await trainer.PrepareAsync(job, default)).Fault?.What, Does.StartWith("Some files"));
+    }
+
+    [Test]
+    public async Task Without_a_selected_patient_a_program_does_not_run_and_its_hospital_sends_zeros(CancellationToken stop)
+    {
+        var nobody = MadeUpColumns.RecordsOf(1, new Column("age", [50])) with { Rows = [], Patients = [] };
+        var patients = new PatientFolder(nobody, nobody, _disk.Query(""));
+        await using var trainer = new ProgramTrainer(
+            ProgramOf([Python, "trainer.py", "trains"]), patients, Path.Combine(_disk.Folder, "trainer"), _log.Add);
+        await PrepareAsync(trainer);
+
+        Assert.That(await TrainAsync(trainer, 1, stop), Is.All.Zero);
+        Assert.That((await trainer.PredictAsync(BytesOf(1, 2, 3, 1), stop)).Answers.Length, Is.Zero);
+    }
+
     private async Task<Fault?> PrepareAtNodeAsync(JobPlan job, ImmutableArray<TrainerProgram> programs)
     {
         var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));

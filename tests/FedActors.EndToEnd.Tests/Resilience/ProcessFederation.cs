@@ -214,7 +214,8 @@ public sealed class ProcessFederation(
     public void DeleteState(string site) => Directory.Delete(Office.PathOf(site, "state"), recursive: true);
 
     /// <summary>The committed rounds of training, for a finished job without noise.</summary>
-    public int CountTrainingCommits() => Count("round-committed/1") - SmallFederation.FinalRounds;
+    public int CountTrainingCommits() =>
+        Count("round-committed/1") - SmallFederation.FirstRounds - SmallFederation.FinalRounds;
 
     /// <summary>Counts the events with this manifest in a site's journal.</summary>
     public int Count(string manifest, string site = "hub") => ReadManifests(site).Count(one => one == manifest);

@@ -1,6 +1,6 @@
 using FedActors.Core.Studies;
 
-namespace FedActors.Analyses.Describe;
+namespace FedActors.Analyses.Groups;
 
 /// <summary>Hides counts of a few patients. A hidden count is NaN.</summary>
 /// <param name="Minimum">The smallest count that people may see, except 0.</param>
