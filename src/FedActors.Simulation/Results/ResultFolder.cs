@@ -87,7 +87,7 @@ public sealed class ResultFolder(string path)
     /// <summary>Deletes what <see cref="WriteResult"/> wrote.</summary>
     public void DeleteResult()
     {
-        foreach (var name in ListOwnFiles(withModel: false).Append("result.json"))
+        foreach (var name in ListOwnFiles(withModel: false).Append("result.json").Append(SignatureFile.Name))
             File.Delete(PathOf(name));
     }
 
