@@ -20,7 +20,7 @@ internal static class ReleaseCommands
         var job = Optional<string?>("--job", "NAME", "Only the entries of this job.");
         var csv = Optional<string?>("--csv", "FILE", "Also writes the entries into this file, one in each row.");
         var link = Optional<string?>("--link", "HASH",
-            "Checks that the record still has a link that this command printed earlier, or that a signed result holds.");
+            "Checks that the record still has a link from an earlier list, or from a signed result.");
         var command = new CommandWithExample(
             "list",
             "Checks the hospital's release record, and sums it up for each job. The node may be running. Exit code 6: "

@@ -3,6 +3,7 @@ using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
 using FedActors.Reports;
 
 namespace FedActors.Cli;
@@ -214,7 +215,7 @@ internal sealed class ReleaseListing(string? study, string? job)
         {
             var sums = entry.Secure == true ? "secure sums" : "plain sums, which the hub can read";
             return entry.Epsilon is { } epsilon
-                ? string.Create(CultureInfo.InvariantCulture, $"{sums}, with noise: epsilon {epsilon} for the whole job")
+                ? $"{sums}, with noise: epsilon {NumberText.Of(epsilon)} for the whole job"
                 : $"{sums}, without noise";
         }
     }

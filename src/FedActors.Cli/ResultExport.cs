@@ -25,7 +25,8 @@ internal sealed record ResultExport(JobResult Result, GlobalModel? Weights, Sign
             return;
         }
         files.WriteExport(JobResult.Parse(Signed.Result), Weights, story);
-        files.WriteSignatures(Signed.Result, Signed.Signatures with { Words = story, WrittenBy = SoftwareVersion.Text });
+        var signatures = Signed.Signatures with { Words = story, WrittenBy = SoftwareVersion.Text };
+        files.WriteSignatures(Signed.Result, signatures);
         if (evidence.FindDispute() is { } dispute)
             throw new FaultException(ExitCode.VerificationFailed, dispute with { Where = folder });
         terminal.Notes(ListNotes(evidence, folder));

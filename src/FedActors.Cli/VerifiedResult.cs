@@ -65,7 +65,7 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
         yield return Signed.Any(HasComputed)
             ? "The result is verified."
             : "The signatures are verified. They attest only participation, not the figures.";
-        yield return $"Federation  {Members.Federation}, by its members file of version {Members.Version}, issued {issued}";
+        yield return $"Federation  {Members.Federation}, members file version {Members.Version} of {issued}";
         yield return $"Study       {Study.Plan.Name}, proposed by {Study.Author}. Ethics: {Study.Plan.Ethics}";
         yield return $"Purpose     {Study.Plan.Purpose}";
         yield return $"Job         {Files.Result.Job}, asked by {Evidence.Claim.Job.Author}";

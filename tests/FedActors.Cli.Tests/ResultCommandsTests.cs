@@ -40,9 +40,11 @@ public sealed class ResultCommandsTests
         var document = JsonNode.Parse(Verify(_office, "--json").Output)!;
 
         Assert.That(exit, Is.Zero, error);
-        Assert.That(_notes, Does.Contain($"fedactors result verify {_folder} --fingerprint {_office.Federation.Fingerprint}"));
+        Assert.That(_notes,
+            Does.Contain($"fedactors result verify {_folder} --fingerprint {_office.Federation.Fingerprint}"));
         Assert.That(output, Does.Contain($"asked by {LocalFederation.Researcher}").And.Contain("Does heparin cause")
-            .And.Contain("berlin: computed this result").And.Contain("milan: took part").And.Contain("Not signed  paris")
+            .And.Contain("berlin: computed this result").And.Contain("milan: took part")
+            .And.Contain("Not signed  paris")
             .And.Contain("Not covered mine.csv").And.Contain("does not prove that the hub added honestly"));
         Assert.That($"{document["computed"]!.ToJsonString()} {document["missing"]!.ToJsonString()}",
             Is.EqualTo("""["berlin"] ["paris"]"""));
@@ -53,7 +55,8 @@ public sealed class ResultCommandsTests
     {
         Export(_office, ResultVerdict.PlainSums);
 
-        Assert.That(Verify(_office).Output, Does.StartWith("The signatures are verified. They attest only participation"));
+        Assert.That(Verify(_office).Output,
+            Does.StartWith("The signatures are verified. They attest only participation"));
     }
 
     [TestCase("result.json")]
@@ -94,7 +97,8 @@ public sealed class ResultCommandsTests
         AssertFails(Fedactors.RunHere("result", "verify", _folder, "--fingerprint", $"{Digest.Of([])}"), "FA-7013");
         var path = Path.Combine(_folder, "signatures.json");
 
-        File.WriteAllText(path, File.ReadAllText(path).Replace("Does heparin", "Does aspirin", StringComparison.Ordinal));
+        File.WriteAllText(path,
+            File.ReadAllText(path).Replace("Does heparin", "Does aspirin", StringComparison.Ordinal));
 
         AssertFails(Verify(_office), "FA-8213");
     }
@@ -111,7 +115,8 @@ public sealed class ResultCommandsTests
     [Test]
     public void A_hospital_with_another_result_fails_the_export_and_the_check()
     {
-        var refused = Assert.Throws<FaultException>(() => Export(_office, ResultVerdict.Computed, ResultVerdict.Differs))!;
+        var refused = Assert.Throws<FaultException>(
+            () => Export(_office, ResultVerdict.Computed, ResultVerdict.Differs))!;
 
         Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.VerificationFailed));
         AssertFails(Verify(_office), "FA-8210", "milan computed another result");
@@ -151,14 +156,16 @@ public sealed class ResultCommandsTests
         };
         using var researcher = office.Open(LocalFederation.Researcher);
         var proposed = MadeUpStudy.Plan(Hospitals) with { People = [LocalFederation.Researcher] };
-        var study = SignedStudy.Sign(office.Federation.Fingerprint, proposed, LocalFederation.Researcher, researcher.SiteKey);
+        var study = SignedStudy.Sign(
+            office.Federation.Fingerprint, proposed, LocalFederation.Researcher, researcher.SiteKey);
         var job = SignedJob.Sign(study.Hash, "job { }", LocalFederation.Researcher, researcher.SiteKey);
         var claim = new ResultClaim(study, job, Digest.Of(result.ToBytes()), weights.Hash);
         var answers = Hospitals.Select((hospital, index) => index < verdicts.Length
             ? Sign(office, claim, hospital, verdicts[index])
             : ResultAnswer.WithoutSignature(hospital, "It was away."));
         using var hub = office.Open(LocalFederation.Hub);
-        var signed = new SignedResult(result.ToBytes(), new(new ResultEvidence(claim, [.. answers], [.. hub.Members.Bytes])));
+        var signed = new SignedResult(
+            result.ToBytes(), new(new ResultEvidence(claim, [.. answers], [.. hub.Members.Bytes])));
         var notes = new StringBuilder();
         var console = Terminal.ConsoleOn(new StringWriter(notes), plain: true, colours: false);
         var terminal = new Terminal(console, console, IsLive: false, _ => null, TimeProvider.System);

@@ -187,7 +187,8 @@ internal sealed class Participation : IDisposable
                 break;
             // The fault names a path. It stays in the hospital's log.
             case JobTrainer.NotRecorded { Fault: var fault }:
-                Effects.Error("{Hospital} releases nothing for {RoundId}: {Fault}", _hospital.Id, request.Offer.Id, fault);
+                Effects.Error("{Hospital} releases nothing for {RoundId}: {Fault}",
+                    _hospital.Id, request.Offer.Id, fault);
                 Decline(request, DropReason.StateNotKept, $"{fault.Code}: The hospital cannot write its release "
                     + "record, so it releases nothing. Ask its data officer.", fault.Number);
                 break;

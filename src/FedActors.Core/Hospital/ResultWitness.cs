@@ -18,7 +18,7 @@ internal sealed class ResultWitness(HospitalMachine hospital)
     private const int MostResults = 3;
 
     private readonly Dictionary<int, RoundRecord> _followed = [];
-    private readonly HashSet<int> _continued = [];                              // the next round started from their state
+    private readonly HashSet<int> _continued = [];                              // the next round built on them
     private readonly Dictionary<Digest, ResultAnswer> _answers = [];            // by result and model
     private Contribution? _contribution;
     private FollowedRound? _newest;
@@ -29,7 +29,8 @@ internal sealed class ResultWitness(HospitalMachine hospital)
     public bool IsBusy => _task is not null;
 
     /// <summary>The answer of a hospital that does not know the job.</summary>
-    public static SigningProtocol.ResultAnswered DeclineUnknown(SigningProtocol.ResultOffered offer, HospitalId hospital) =>
+    public static SigningProtocol.ResultAnswered DeclineUnknown(
+        SigningProtocol.ResultOffered offer, HospitalId hospital) =>
         Wrap(offer, ResultAnswer.WithoutSignature(
             hospital, "It has released nothing for this job since its node or the job was last started."));
 
@@ -69,7 +70,8 @@ internal sealed class ResultWitness(HospitalMachine hospital)
         else
         {
             _asker = asker;
-            _task = new SigningTask(offer, hospital.Site, part.Permit, part.Run, FindLastState(offer), MergeRounds(offer));
+            var last = FindLastState(offer);
+            _task = new SigningTask(offer, hospital.Site, part.Permit, part.Run, last, MergeRounds(offer));
             hospital.Compute(_task);
         }
     }
@@ -117,12 +119,13 @@ internal sealed class ResultWitness(HospitalMachine hospital)
     {
         var answer = answered.Answer;
         if (answered.Fault is { } fault)
-            hospital.Effects.Error("{Hospital} does not sign the result of job {Job}: {Fault}", hospital.Id, job, fault);
+            hospital.Effects.Error("{Hospital} does not sign the result of job {Job}: {Fault}",
+                hospital.Id, job, fault);
         else if (answer.Verdict == ResultVerdict.Differs)
             hospital.Effects.Error("{Number}: {Hospital} computed another result of job {Job} than the hub. {Detail}",
                 FaultNumber.ResultDisputed.Code(), hospital.Id, job, answer.Detail);
         else
-            hospital.Effects.Info("{Hospital} signed for job {Job} that it {Verdict}. Its release record has the link {Link}",
+            hospital.Effects.Info("{Hospital} signed for job {Job} that it {Verdict}. Release record: link {Link}",
                 hospital.Id, job, ResultAnswer.Describe(answer.Verdict), answer.Link);
     }
 

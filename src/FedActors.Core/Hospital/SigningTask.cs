@@ -22,9 +22,9 @@ public sealed record SigningTask(
     {
         var claim = new ResultClaim(Permit.Study, Permit.Job, Digest.Of(Offer.Result.AsSpan()), Offer.Model);
         var answer = Judge();
+        var statement = $"The hospital {ResultAnswer.Describe(answer.Verdict)}. SHA-256 of result.json: {claim.Result}";
         try
         {
-            var statement = $"The hospital {ResultAnswer.Describe(answer.Verdict)}. SHA-256 of result.json: {claim.Result}";
             var link = Site.Releases?.Append(ReleaseEntry.DescribeSignature(Job, Permit, statement));
             answer = answer with { Link = link.GetValueOrDefault() };
             return new Answered(this, answer.Sign(claim, Site.Security!.Key));

@@ -53,14 +53,15 @@ public sealed record SignatureFile(ResultEvidence Evidence)
     {
         try
         {
-            if (!HasNull(bytes) && JsonSerializer.Deserialize<SignatureFile>(bytes, Json) is { Schema: CurrentSchema } file)
-                return file;
+            if (HasNull(bytes))
+                throw Damaged();
+            var file = JsonSerializer.Deserialize<SignatureFile>(bytes, Json)!;
+            return file.Schema == CurrentSchema ? file : throw Damaged();
         }
         catch (Exception e) when (e is JsonException or FormatException or ArgumentException)
         {
             throw Damaged();
         }
-        throw Damaged();
     }
 
     private static bool HasNull(ReadOnlySpan<byte> bytes)

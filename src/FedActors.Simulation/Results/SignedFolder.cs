@@ -81,8 +81,11 @@ public sealed class SignedFolder(string path)
             + $"and this is {version}. Verify with that version, or move this file out of the folder.";
     }
 
-    private static ImmutableArray<string> ListFiles(string folder) =>
-        [.. new DirectoryInfo(folder).EnumerateFileSystemInfos().Select(file => file.Name).Order(StringComparer.Ordinal)];
+    private static ImmutableArray<string> ListFiles(string folder)
+    {
+        var names = new DirectoryInfo(folder).EnumerateFileSystemInfos().Select(file => file.Name);
+        return [.. names.Order(StringComparer.Ordinal)];
+    }
 
     private static GlobalModel ReadWeights(string file)
     {

@@ -99,7 +99,8 @@ internal sealed class Invariants(FaultSimulator world)
                 break;
             case FederationEvent.ResultSigned { Evidence: var evidence }:
                 Require(evidence.FindDispute() is null, $"Honest nodes disagree: {evidence.FindDispute()}");
-                Require(world.HasHadFaults || evidence.FindLackOfSigners() is null, "No hospital signed, without a fault.");
+                Require(world.HasHadFaults || evidence.FindLackOfSigners() is null,
+                    "No hospital signed, without a fault.");
                 break;
             case SchedulerEvent.JobSubmitted submitted:
                 Ends.Remove(submitted.Job);
