@@ -23,7 +23,8 @@ internal static class ResultCommands
             "fedactors result verify out/heparin --fingerprint $FINGERPRINT") { folder, fingerprint };
         command.SetAction(parsed =>
         {
-            var verified = VerifiedResult.Check(parsed.GetValue(folder)!, ReadFingerprint(parsed.GetValue(fingerprint)!));
+            var federation = ReadFingerprint(parsed.GetValue(fingerprint)!);
+            var verified = VerifiedResult.Check(parsed.GetValue(folder)!, federation);
             terminal.Answer(parsed.GetValue(json), verified.ToDocument(), string.Join('\n', verified.Describe()));
         });
         return command;

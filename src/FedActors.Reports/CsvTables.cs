@@ -57,7 +57,8 @@ public static class CsvTables
     /// <summary>A text as a cell that no spreadsheet runs as a formula.</summary>
     public static string Quote(string text)
     {
-        if (text.TrimStart() is ['=' or '+' or '-' or '@', _, ..] && !double.TryParse(text, CultureInfo.InvariantCulture, out _))
+        var isLikeFormula = text.TrimStart() is ['=' or '+' or '-' or '@', _, ..];
+        if (isLikeFormula && !double.TryParse(text, CultureInfo.InvariantCulture, out _))
             text = $"'{text}";
         return text.Any(letter => letter is ',' or '"' or '\n' or '\r') ? $"\"{text.Replace("\"", "\"\"")}\"" : text;
     }

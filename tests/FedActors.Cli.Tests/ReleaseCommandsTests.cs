@@ -49,7 +49,8 @@ public sealed class ReleaseCommandsTests : IDisposable
     [TestCase("--job", "table-1", 1)]
     [TestCase("--job", "heparin.fit", 20)]
     public void Study_and_job_select_entries(string option, string name, int entries) =>
-        Assert.That(JsonNode.Parse(List(option, name, "--json").Output)!["entries"]!.AsArray(), Has.Count.EqualTo(entries));
+        Assert.That(JsonNode.Parse(List(option, name, "--json").Output)!["entries"]!.AsArray(),
+            Has.Count.EqualTo(entries));
 
     [Test]
     public void The_table_has_a_row_for_each_entry_and_no_formula()
@@ -78,7 +79,8 @@ public sealed class ReleaseCommandsTests : IDisposable
 
         Assert.That(exit, Is.EqualTo(6));
         Assert.That(error, Does.Contain("FA-8201").And.Contain("Entry 7 "));
-        Assert.That(Fedactors.RunHere("doctor", "--config", Config).Output, Does.Match("fail +release record +FA-8201"));
+        Assert.That(Fedactors.RunHere("doctor", "--config", Config).Output,
+            Does.Match("fail +release record +FA-8201"));
     }
 
     [Test]

@@ -51,7 +51,7 @@ public sealed class ReleaseFile(string folder, TimeProvider clock) : IReleaseRec
     public void RecordDeletion(string study, Digest snapshot, string reason, string officer) =>
         Append(ReleaseEntry.DescribeDeletion(study, snapshot, reason, officer));
 
-    /// <summary>Checks all lines, and passes on each sound one in order. Changes nothing, and delays no writer.</summary>
+    /// <summary>Checks all lines, and passes on each sound one in order. Writers go on meanwhile.</summary>
     /// <exception cref="FaultException">FA-8201: the record was changed. FA-8200: it cannot be read.</exception>
     public ReleaseHead Verify(Action<ReleaseLine> visit)
     {

@@ -21,5 +21,6 @@ public static class FolderLock
 
     /// <summary>Whether a file could not be opened because of a lock. Missing rights or a full disk have other codes.
     /// </summary>
-    internal static bool IsHeldByOther(IOException failure) => failure.HResult is 11 or 35 or unchecked((int)0x80070020);
+    internal static bool IsHeldByOther(IOException failure) =>
+        failure.HResult is 11 or 35 or unchecked((int)0x80070020);
 }

@@ -27,7 +27,8 @@ public sealed record ResultEvidence(
             return Forged("The study belongs to another federation.");
         if (!study.IsGenuine(roster) && !formerKeys(study.Author).Any(key => key.Verifies(study.Hash, study.Signature)))
             return Forged("The study is not one that a researcher of this federation signed.");
-        if (!job.IsGenuine(roster) && !formerKeys(job.Author).Any(key => key.Verifies(job.ComputeHash(), job.Signature)))
+        var jobHash = job.ComputeHash();
+        if (!job.IsGenuine(roster) && !formerKeys(job.Author).Any(key => key.Verifies(jobHash, job.Signature)))
             return Forged("The job is not one that a researcher of this federation signed.");
         if (job.Study != study.Hash || !study.Plan.People.Contains(job.Author))
             return Forged("The job does not belong to this study.");

@@ -80,7 +80,8 @@ public sealed class ReleaseTests : IDisposable
     }
 
     private static IEnumerable<object> ListMessages(HospitalMachine machine, object input) => machine
-        .Handle(input, Peer.Parent, DateTimeOffset.UnixEpoch).Effects.OfType<Effect.Send>().Select(send => send.Message);
+        .Handle(input, Peer.Parent, DateTimeOffset.UnixEpoch).Effects.OfType<Effect.Send>()
+        .Select(send => send.Message);
 
     private async Task<JobTrainer.Result> RunAsync(JobTrainer.Train task) =>
         await new JobTrainer(_site, _ => { }).RunAsync(task);

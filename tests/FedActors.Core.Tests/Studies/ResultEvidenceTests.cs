@@ -44,7 +44,8 @@ public sealed class ResultEvidenceTests : IDisposable
         var text = Encoding.UTF8.GetString(new SignatureFile(Sign(ResultVerdict.Computed)).ToBytes());
         var bytes = Encoding.UTF8.GetBytes(text.Replace(part, replacement, StringComparison.Ordinal));
 
-        Assert.That(() => SignatureFile.Parse(bytes), Throws.TypeOf<FaultException>().With.Message.StartsWith("FA-8213"));
+        Assert.That(() => SignatureFile.Parse(bytes),
+            Throws.TypeOf<FaultException>().With.Message.StartsWith("FA-8213"));
     }
 
     [Test]
@@ -53,7 +54,8 @@ public sealed class ResultEvidenceTests : IDisposable
         var signed = Sign(ResultVerdict.PlainSums);
         var study = _claim.Study;
         var answer = signed.Answers[0];
-        var otherStudy = SignedStudy.Sign(study.Federation, study.Plan with { Purpose = "?" }, "ada", _study.Researcher);
+        var otherStudy = SignedStudy.Sign(
+            study.Federation, study.Plan with { Purpose = "?" }, "ada", _study.Researcher);
         ResultClaim[] claims =
         [
             _claim with { Result = Digest.Of([3]) },
@@ -61,7 +63,8 @@ public sealed class ResultEvidenceTests : IDisposable
             _claim with { Study = study with { Signature = answer.Signature } },
             _claim with { Study = study with { Author = "nobody" } },
             _claim with { Study = otherStudy },
-            _claim with { Study = otherStudy, Job = SignedJob.Sign(otherStudy.Hash, "job { }", "ada", _study.Researcher) },
+            _claim with { Study = otherStudy,
+                Job = SignedJob.Sign(otherStudy.Hash, "job { }", "ada", _study.Researcher) },
             _claim with { Job = _claim.Job with { Signature = answer.Signature } },
             _claim with { Job = SignedJob.Sign(study.Hash, "job { seed = 2 }", "ada", _study.Researcher) },
         ];
@@ -84,7 +87,8 @@ public sealed class ResultEvidenceTests : IDisposable
     public void A_study_outlasts_the_membership_of_its_author()
     {
         var study = SignedStudy.Sign(_study.Roster.Federation, _claim.Study.Plan, "former", _study.HubKey);
-        var claim = _claim with { Study = study, Job = SignedJob.Sign(study.Hash, "job { }", "ada", _study.Researcher) };
+        var claim =
+            _claim with { Study = study, Job = SignedJob.Sign(study.Hash, "job { }", "ada", _study.Researcher) };
 
         var signed = new ResultEvidence(claim, [_study.Sign(claim, Hospitals[0], ResultVerdict.Computed)], []);
 
@@ -100,7 +104,8 @@ public sealed class ResultEvidenceTests : IDisposable
     public void Participation_confirms_only_a_result_of_plain_sums()
     {
         Assert.That(Sign(ResultVerdict.PlainSums).FindLackOfSigners(), Is.Null);
-        Assert.That(Sign(ResultVerdict.MissedLastSum).FindLackOfSigners()?.Number, Is.EqualTo(FaultNumber.ResultNotSigned));
+        Assert.That(Sign(ResultVerdict.MissedLastSum).FindLackOfSigners()?.Number,
+            Is.EqualTo(FaultNumber.ResultNotSigned));
         Assert.That(Sign().FindLackOfSigners()?.Number, Is.EqualTo(FaultNumber.ResultNotSigned));
     }
 
