@@ -11,6 +11,7 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests;
@@ -89,27 +90,18 @@ public sealed class CoordinatorTests : ActorTest
     }
 
     [Test]
-    public void Hospitals_that_sign_only_with_the_same_others_are_asked_together()
+    public void A_hospital_that_has_not_approved_the_job_is_not_asked()
     {
-        var (hospitals, set) = (new Silent { Members = Roster }, Roster.RemoveAt(2));
-        var start = Order(Plans.Small(secure: true, attempts: 2)) with
-        {
-            Remembered = set.ToImmutableDictionary(hospital => hospital, hospital =>
-                new WitnessProtocol.SurvivorsRemembered(hospital, WithoutNoise.SameHospitals, set)),
-        };
+        var hospitals = new Silent { Members = Roster };
+        var answers = Roster.ToImmutableDictionary(hospital => hospital, hospital =>
+            new StudyProtocol.Answer(default, hospital == Roster[2] ? Verdict.Pending : Verdict.Approved));
         var coordinator = Sys.ActorOf(Coordinator.Props(Hub(hospitals)));
-        coordinator.Tell(start, TestActor);
+        coordinator.Tell(Order(Plans.Small(minimum: 2)) with { Consent = new Consent(Roster, answers) }, TestActor);
         ExpectMsg<JobProtocol.JobStarted>();
-        Assert.That(ExpectMsg<JobProtocol.HospitalsLeftOut>().Reason, Does.Contain($"trains without {Roster[2]}"));
 
-        AwaitCondition(() => hospitals.Asked(1).Length == set.Length, TimeSpan.FromSeconds(10),
+        AwaitCondition(() => hospitals.Asked(1).Length == Roster.Length - 1, TimeSpan.FromSeconds(10),
             TimeSpan.FromMilliseconds(10));
-        Assert.That(hospitals.Asked(1), Is.EqualTo(set));
-
-        // The hospitals may have signed another survivor set in the meantime.
-        FailAttempt(coordinator, 1);
-        ExpectMsg<JobProtocol.AttemptReported>();
-        ExpectMsg<JobProtocol.JobWaits>();
+        Assert.That(hospitals.Asked(1), Is.EqualTo(Roster.RemoveAt(2)));
     }
 
     [Test]

@@ -308,32 +308,6 @@ public sealed class HospitalAgentTests : ActorTest
         Assert.That(seed, Is.Not.Null.And.Not.EqualTo(RoundSeed.Of(plan.Seed, site.Hospital, 1)));
     }
 
-    [Test]
-    public void The_data_officer_can_read_a_plan_that_needs_approval()
-    {
-        var (file, log) = (Path.GetTempFileName(), Listen());
-        var plan = Plan with { Model = Plan.Model with { Meaning = ["{\"column\":\n\"age\"}", "{}"] } };
-        var policy = SimulatedPrivacy.PolicyOf(Sites[0].Hospital, 12) with
-        {
-            WithoutNoise = Core.SecureAggregation.WithoutNoise.AnyHospitals,
-            SecureAggregationRequired = false,
-            AllowedJobs = [],
-        };
-        Start(Sites[0].WithTrainer() with
-        {
-            Privacy = new SitePrivacy(policy, null, null, SecureRandomSource.Instance, TimeProvider.System),
-            DeclinedPlan = file,
-        }).Tell(Offer with { Plan = plan, PlanHash = PlanHash.Of(plan) }, TestActor);
-
-        Assert.That(ExpectMsg<RoundProtocol.Declined>().Detail, Does.StartWith("FA-6019"));
-        log.FishForMessage<Info>(info => $"{info.Message}".Contains(file, StringComparison.Ordinal));
-        Assert.That(File.ReadAllLines(file), Is.SupersetOf(new[]
-        {
-            $"plan hash {PlanHash.Of(plan)}", "training.algorithm = fedavg", "model.meaning = {\"column\": \"age\"}",
-        }));
-        File.Delete(file);
-    }
-
     private TestProbe Listen()
     {
         var log = CreateTestProbe();

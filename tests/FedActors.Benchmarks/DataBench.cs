@@ -4,6 +4,7 @@ using FedActors.Analyses.Describe;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
 using FedActors.Data;
 
 namespace FedActors.Benchmarks;
@@ -44,8 +45,13 @@ internal static class DataBench
             job = job with { Dataset = "made-up", Dictionary = dictionary.Entries };
             var questions = PreparationStatistics.Before(job);
             var sums = new double[questions.Length];
-            var data = await hospital.OpenAsync(job, CancellationToken.None);
-            Tell("take the snapshot of a job");
+            var study = new StudyPlan("bench", "", "", default, [], [], "made-up", ["*"], []);
+            using var draft = new SnapshotStore(new(folder.FullName, _ => { }))
+                .Write(Snapshot.Take(study, DatasetRows.Read(source, dictionary), [1]));
+            draft.Publish();
+            Tell("take the snapshot of a study");
+            var data = await hospital.OpenAsync(job, draft.Hash, CancellationToken.None);
+            Tell("open it for a job");
             var trainer = data.Trainer;
             await data.AnswerAsync(questions, sums, CancellationToken.None);
             Tell("count");

@@ -30,7 +30,10 @@ public sealed class OperatorCommandsTests
             string[] sites = ["hub", "berlin", "madrid", "paris"];
             foreach (var site in sites)
                 Done("join", At($"{site}.invite"), "--dir", At(site));
-            var requests = sites.Select(site => At($"{site}/identity/request.json"));
+            Done("office", "invite", "rita", "--role", "researcher", "--office", At("office"), "--out", folder);
+            string[] rita = ["--identity", At("rita/identity")];
+            Done(["join", At("rita.invite"), .. rita]);
+            var requests = sites.Append("rita").Select(site => At($"{site}/identity/request.json"));
             Done(["office", "admit", .. requests, "--office", At("office"), "--out", At("members.json")]);
             Done("members", "import", At("members.json"), "--identity", At("hub/identity"));
             var node = Path.Combine(At("hub"), "node.conf");
@@ -67,25 +70,34 @@ public sealed class OperatorCommandsTests
                   data.query = "FROM 'secret.csv' WHERE x > 5"
                 }
                 """);
-            Assert.That(Fedactors.Run("job", "submit", job, "--node", at).Error,
+            File.WriteAllText(At("study.conf"), """
+                study {
+                  name = trial, purpose = "A test.", ends = 2999-12-31, people = [rita]
+                  hospitals = [berlin, madrid, paris], dataset = ward, columns = [x, y], jobs = [job.conf]
+                }
+                """);
+            Done(["study", "propose", At("study.conf"), .. rita]);
+            string[] submit = ["job", "submit", job, "--study", "trial"];
+            Assert.That(Fedactors.Run([.. submit, "--node", at]).Error, Does.StartWith("FA-7206"));
+            Assert.That(Fedactors.Run([.. submit, .. rita]).Error,
                 Does.Contain("job.data.query is not sent").And.Contain("job.where"));
             Assert.That(JobSubmission.Of(File.ReadAllText(job), job, _ => default).Text, Does.Not.Contain("secret"));
             Assert.That(
-                JsonNode.Parse(Done("job", "submit", job, "--node", at, "--json"))!["accepted"]!.GetValue<bool>(),
+                JsonNode.Parse(Done([.. submit, .. rita, "--json"]))!["accepted"]!.GetValue<bool>(),
                 Is.True);
             Assert.That(Done("job", "list", "--node", at), Does.Contain("small").And.Contain("waiting"));
             Assert.That(Done("hospitals", "list", "--node", at), Does.Contain("berlin").And.Contain("away"));
-            Assert.That(Done("rounds", "explain", "--node", at), Does.Contain("Job small waits for hospitals"));
+            Assert.That(Done("rounds", "explain", "--node", at), Does.Contain("Job trial.small waits for hospitals"));
             Assert.That(Done("cluster", "show", "--node", at), Does.Contain($"127.0.0.1:{port}"));
             Assert.That(Done("privacy", "status", "--node", at), Does.Contain("none"));
             Assert.That(Fedactors.Run("audit", "verify", "--node", at).ExitCode, Is.EqualTo(3),
                 "The job has not begun.");
             Assert.That(Done("job", "abort", "small", "--reason", "a trial", "--node", at),
                 Does.Contain("will end. If a round is open"));
-            Assert.That(Done("rounds", "watch", "--node", at), Does.Contain("Job small: aborted, a trial"));
+            Assert.That(Done("rounds", "watch", "--node", at), Does.Contain("Job trial.small: aborted, a trial"));
             var (exit, _, error) = Fedactors.Run("job", "show", "other", "--node", at);
             Assert.That(exit, Is.EqualTo(4));
-            Assert.That(error, Does.StartWith("FA-7093").And.Contain("The jobs are: small."));
+            Assert.That(error, Does.StartWith("FA-7093").And.Contain("The jobs are: trial.small."));
             Assert.That(Fedactors.Run("job", "list", "--node", "here").ExitCode, Is.EqualTo(4));
             Assert.That(Fedactors.Run("audit", "verify", "--link", "00", "--node", at).ExitCode, Is.EqualTo(4));
             Environment.SetEnvironmentVariable("FEDACTORS_NODE", at);
@@ -102,29 +114,30 @@ public sealed class OperatorCommandsTests
     public async Task A_job_is_submitted_with_its_dictionary_and_takes_its_inputs_from_it()
     {
         await using var federation = new SmallFederation();
-        var (job, port) = (federation.Office.PathOf("hub", "plain.conf"), FreePorts.Reserve());
-        var hub = await federation.StartHub($"management {{ port = {port} }}");
+        var job = federation.Office.PathOf("hub", "plain.conf");
+        var hub = await federation.StartHub("");
         File.WriteAllText(job, "job { name = plain, target = y, dataset = ward, dictionary = d.conf }");
         File.WriteAllText(federation.Office.PathOf("hub", "d.conf"),
             """dictionary { "größe (m.)" { type = number }, y { type = boolean } }""");
 
-        var (exit, _, error) = Fedactors.RunHere("job", "submit", job, "--node", $"127.0.0.1:{port}");
+        await federation.SubmitAsync("plain");
 
-        Assert.That(exit, Is.Zero, error);
         var view = await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(30));
-        Assert.That(Preparation.Of(FederationJob.Parse(view.Jobs[0].Job.Text, job).Model).Inputs.Single().Column, Is.EqualTo("größe (m.)"));
+        Assert.That(Preparation.Of(FederationJob.Parse(view.Jobs[0].Job.Signed.Text, job).Model).Inputs.Single().Column, Is.EqualTo("größe (m.)"));
     }
 
     [Test]
-    public async Task An_operator_asks_the_hospitals_of_a_federation_to_describe_their_patients()
+    public async Task A_researcher_asks_the_hospitals_of_a_federation_to_describe_their_patients()
     {
         await using var federation = new SmallFederation();
-        var (job, port) = (federation.WriteJob(), FreePorts.Reserve());
-        await federation.StartHub($"management {{ port = {port} }}");
+        var job = federation.WriteJob();
+        await federation.StartHub("");
+        await federation.Study.ProposeAsync();
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital);
 
-        var (exit, output, error) = Fedactors.RunHere("stats", job, "--node", $"127.0.0.1:{port}", "--json");
+        var (exit, output, error) = 
+            Fedactors.RunHere("stats", job, "--study", "study", "--identity", federation.Office.Researcher, "--json");
 
         Assert.That(exit, Is.Zero, error);
         var statistics = JsonNode.Parse(output)!;

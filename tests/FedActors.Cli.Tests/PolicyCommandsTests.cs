@@ -137,33 +137,10 @@ public sealed class PolicyCommandsTests
     }
 
     [Test]
-    public async Task A_data_officer_clears_the_hospitals_of_the_last_sum()
-    {
-        var shipped = File.ReadAllText(Path.Combine(Fedactors.Root, "hocon", "hospital.conf"));
-        var file = Path.Combine(_folder, "hospital.conf");
-        File.WriteAllText(file, shipped.Replace("data = \"/var/lib/fedactors\"", $"data = \"{_folder}\""));
-
-        Assert.That(await Run("policy", "clear-hospitals", "--config", file), Is.Zero, _progress.ToString());
-
-        Assert.That(File.Exists(Path.Combine(_folder, "clear-hospitals")), Is.True);
-        Assert.That(await Run("policy", "clear-hospitals", "--config",
-            Path.Combine(Fedactors.Root, "hocon", "coordinator.conf")), Is.EqualTo((int)ExitCode.BadInput));
-    }
-
-    [Test]
     public async Task Help_ends_with_an_example([Values("plan", "create", "status", "reconcile")] string command)
     {
         Assert.That(await Run("privacy", command, "--help"), Is.Zero);
         Assert.That(_output.ToString(), Does.Contain($"Example:\n  fedactors privacy {command}"));
-    }
-
-    [TestCase("on", true)]
-    [TestCase("off", false)]
-    public async Task A_policy_that_restricts_jobs_gets_a_note_that_the_completed_plan_needs_approval(
-        string restricts, bool isTold)
-    {
-        await Test($"restrict-jobs = {restricts}", "mode = off");
-        Assert.That($"{_progress}".Contains("needs its own approval", StringComparison.Ordinal), Is.EqualTo(isTold));
     }
 
     private Task<int> Test(string rules, string privacy, params string[] more)

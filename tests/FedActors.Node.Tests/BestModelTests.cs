@@ -14,7 +14,7 @@ public sealed class BestModelTests
             training { rounds = 60, learning-rate = 10 }, secure-aggregation.range = 16, inputs.x.scale = 1, minimum-count = 1
             evaluation { every = 1, keep = best, metric = log-loss, minimum-patients = 1 }
             """);
-        var hub = await federation.StartHub("job = small.conf");
+        var hub = await federation.StartHubWith("small");
         var committed = LogLine.Of(hub.System, "Round 5 is committed");
         await StartHospitalsAsync(federation);
         await committed;
@@ -22,7 +22,7 @@ public sealed class BestModelTests
             await federation.StopAsync(node);
         Assert.That(federation.ReadResult("small"), Is.Null, "The job must not be done yet.");
 
-        hub = await federation.StartHub("job = small.conf");
+        hub = await federation.StartHub("");
         await StartHospitalsAsync(federation);
 
         var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromMinutes(2));

@@ -172,7 +172,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
             await _federation.StartHospital(hospital);
         var training = hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience);
         var madrid = new HospitalId("madrid");
-        var round = "/user/hub/scheduler/scheduler/coordinator-small/round-1-1";
+        var round = "/user/hub/scheduler/scheduler/coordinator-study.small/round-1-1";
         await using (var attacker = new Attacker(
             identity, new HostPort("127.0.0.1", int.Parse(_hub.Split(':')[1]))))
         {
@@ -182,8 +182,8 @@ public sealed class ClusterMembersTests : IAsyncDisposable
                     foreach (var message in (object[])
                     [
                         PoisonPill.Instance, Kill.Instance, new Identify(1), "text", new byte[] { 1 },
-                    new RoundProtocol.Declined(new RoundId("small", 1, 1), madrid, DropReason.Refused, "forged"),
-                    new SupervisionProtocol.GiveUp(new RoundId("small", 1, 1), madrid),
+                    new RoundProtocol.Declined(new RoundId("study.small", 1, 1), madrid, DropReason.Refused, "forged"),
+                    new SupervisionProtocol.GiveUp(new RoundId("study.small", 1, 1), madrid),
                 ])
                     {
                         attacker.At(path).Tell(message);
@@ -206,7 +206,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var job = _federation.WriteJob();
         var hub = await StartHub();
         var aggregator = await StartAggregator(hub);
-        var opened = LogLine.Of(aggregator.System, "Round small#3: its sum is opened here");
+        var opened = LogLine.Of(aggregator.System, "Round study.small#3: its sum is opened here");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
 
@@ -227,7 +227,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var job = _federation.WriteJob(keys: "training { rounds = 12 }");
         var hub = await StartHub();
         var aggregator = await StartAggregator(hub);
-        var opened = LogLine.Of(aggregator.System, "Round small#4: its sum is opened here");
+        var opened = LogLine.Of(aggregator.System, "Round study.small#4: its sum is opened here");
         var lost = LogLine.Of(hub.System, "is lost, the session goes on here");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
@@ -240,8 +240,8 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         Assert.That((await Ask(hub, new OperatorRequest.ListRounds()))["failedAttempts"]!.AsArray(), Is.Empty);
     }
 
-    private Task<Node> StartHub(string cluster = "") => _federation.StartHub(
-        $"job = small.conf, patience = 60s\ncluster {{ nodes = [\"{_hub}\"], self = \"{_hub}\", stable-after = 1s\n"
+    private Task<Node> StartHub(string cluster = "") => _federation.StartHubWith("small",
+        $"patience = 60s\ncluster {{ nodes = [\"{_hub}\"], self = \"{_hub}\", stable-after = 1s\n"
             + $"{cluster} }}");
 
     // Starts an aggregator and waits until the hub's leader knows about it.

@@ -10,8 +10,10 @@ using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
+using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
+using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Hosting.Tests;
@@ -36,7 +38,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     public async Task A_job_that_leaves_its_inputs_open_trains_the_model_of_the_simulation()
     {
         var job = WriteJob(Open);
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         await StartHospitals();
 
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
@@ -56,16 +58,16 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     }
 
     [TestCase("Round 3 is committed")]
-    [TestCase("Job small is done")]
+    [TestCase("Job study.small is done")]
     public async Task A_survival_model_gets_the_baseline_of_the_simulation_also_if_the_hub_stops(string moment)
     {
         var job = WriteSurvivalJob();
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         var said = LogLine.Of(hub.System, moment);
         await StartHospitals();
         await said;
         await _federation.StopAsync("hub");
-        hub = await _federation.StartHub("job = small.conf");
+        hub = await _federation.StartHubWith("small");
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
 
         var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
@@ -86,25 +88,28 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         return job;
     }
 
+    private static OperatorHub AsResearcher(Node hub) =>
+        hub.Operators! with { Caller = new Caller(LocalFederation.Researcher, Role.Researcher) };
+
     private static async Task<TrainedModel> ExportAsync(Node hub)
     {
-        var exported = await OperatorPalette.ExportModelAsync(hub.Operators!, "small", default);
+        var exported = await OperatorPalette.ExportModelAsync(AsResearcher(hub), "small", default);
         return TrainedModel.Read(exported.Result, exported.Weights);
     }
 
     [TestCase("Round 1 is committed")]
     [TestCase("Round 2 is committed")]
-    [TestCase("Job small begins")]
+    [TestCase("Job study.small begins")]
     public async Task A_restarted_hub_ends_with_the_same_model_and_decides_its_inputs_once(string moment)
     {
         var job = WriteJob(Open);
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         var said = LogLine.Of(hub.System, moment);
         await StartHospitals();
         await said;
         await _federation.StopAsync("hub");
 
-        var ended = await EndOf(await _federation.StartHub("job = small.conf"));
+        var ended = await EndOf(await _federation.StartHubWith("small"));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
@@ -113,15 +118,13 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That(Count("scheduler", "job-prepared/1"), Is.EqualTo(1));
     }
 
-    [TestCase("paris", "if(nr < 4, NULL, nr) AS dose", "if(nr < 4, 'none', 'some') AS dose",
-        "FA-2073", "cannot take a snapshot")]
     [TestCase("paris", "unit = mg", "unit = g", "FA-2072", "declare 'dose' differently: unit")]
     [TestCase("berlin madrid paris", "y = 'a' AS y", "true AS y", "FA-2007", "has the same value for all patients")]
     public async Task A_job_whose_statistics_fail_ends_with_their_cause(
         string hospitals, string said, string other, string number, string told)
     {
         WriteJob($"{Open}, cohort {{ minimum = 3, attempts = 1 }}");
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         await StartHospitals((hospital, text) => hospitals.Contains(hospital, StringComparison.Ordinal)
             ? text.Replace(said, other, StringComparison.Ordinal)
             : text);
@@ -136,7 +139,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     public async Task A_federation_describes_its_patients_as_a_simulation_does()
     {
         var job = WriteJob($"analysis = describe, {Open}");
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         await StartHospitals();
 
         var ended = await EndOf(hub);
@@ -152,16 +155,16 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     public async Task A_hub_deletes_the_state_of_a_job_that_is_done_and_never_exports_it()
     {
         WriteJob($"analysis = describe, {Open}");
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         var hasCounted = LogLine.Of(hub.System, "Round 2 is committed");
         await StartHospitals();
         await hasCounted;
 
-        Assert.That(() => OperatorPalette.ExportModelAsync(hub.Operators!, "small", default),
+        Assert.That(() => OperatorPalette.ExportModelAsync(AsResearcher(hub), "small", default),
             Throws.TypeOf<FaultException>().With.Message.StartsWith(FaultNumber.NothingCommitted.Code()));
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
         // The store answers in order, so it has deleted the state by now.
-        await hub.Scheduler.Ask<BlobProtocol.Found>(new Scheduling.ResultWanted("small"), TimeSpan.FromSeconds(10));
+        await hub.Scheduler.Ask<BlobProtocol.Found>(new Scheduling.ResultWanted("study.small"), TimeSpan.FromSeconds(10));
 
         Assert.That(CountRows("SELECT count(*) FROM blobs"), Is.EqualTo(1), "only the result");
         Assert.That(_federation.ReadResult("small"), Is.Not.Null);
@@ -172,7 +175,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     public async Task Disclosure_control_ends_a_job_as_a_refusal(string keys, string code)
     {
         WriteJob($"{Open}, {keys}");
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             _federation.WritePolicy(hospital, "without-noise = any-hospitals, maximum-cells = 20");
         await StartHospitals(section: SmallFederation.PrivacySection);
@@ -187,7 +190,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     public async Task Hub_and_hospital_say_how_many_patients_are_left_out()
     {
         WriteJob(Open);
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         var said = new List<Task>
         {
             LogLine.Of(hub.System, "FA-4034"),
@@ -221,7 +224,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             privacy { mode = patient-distributed, epsilon = 4, delta = 1e-6 }
             """;
         WriteJob(Noisy);
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             _federation.WritePolicy(hospital, $"""
                 nominal-patients = {Patients}, modes = [patient-distributed], epsilon-per-job = 4, epsilon-lifetime = 4
@@ -259,7 +262,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     public async Task A_hospital_whose_policy_does_not_allow_statistics_declines()
     {
         WriteJob(Open);
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             _federation.WritePolicy(hospital,
                 $"without-noise = any-hospitals, algorithms = [{(hospital == "paris" ? "fedavg" : "fedavg, sum")}]");
@@ -277,8 +280,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     private static Task<Scheduling.Ended> EndOf(Node hub) =>
         hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
 
-    private static Task<Scheduling.Accepted> Submit(Node hub, string job) => hub.Scheduler.Ask<Scheduling.Accepted>(
-        new Scheduling.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
+    private Task<Scheduling.Accepted> Submit(Node hub, string job) => hub.Scheduler.Ask<Scheduling.Accepted>(
+        _federation.Study.SignJob(job), TimeSpan.FromSeconds(10));
 
     // The same file is a job of the federation and of a simulation. A simulation also tests its model, here on two
     // patients of no hospital.

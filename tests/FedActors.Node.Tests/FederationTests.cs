@@ -22,7 +22,7 @@ public sealed class FederationTests : IAsyncDisposable
     public async Task Nodes_train_the_model_of_the_simulation()
     {
         var job = _federation.WriteJob();
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
 
@@ -37,7 +37,7 @@ public sealed class FederationTests : IAsyncDisposable
         _federation.WriteJob(keys: "training.algorithm = scaffold, secure-aggregation.enabled = on");
         // Create the folder with default permissions, as an operator may do.
         Directory.CreateDirectory(_federation.Office.PathOf("berlin", "state"));
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
         var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
@@ -54,23 +54,6 @@ public sealed class FederationTests : IAsyncDisposable
         Assert.That(left.Where(path => Path.Exists(path) && (File.GetUnixFileMode(path) & ~owner) != 0), Is.Empty);
     }
 
-    [TestCase("SELECT x,", "SELECT x AS age,")]
-    [TestCase("SELECT x,", "SELECT 'x' || x AS x,")]
-    public async Task A_hospital_whose_rows_break_the_dictionary_declines_and_the_hub_names_it(string said, string other)
-    {
-        _federation.WriteJob(keys: "cohort { minimum = 3, attempts = 1 }");
-        var hub = await _federation.StartHub("job = small.conf");
-        foreach (var hospital in SmallFederation.Hospitals)
-        {
-            var file = _federation.WriteHospital(hospital);
-            if (hospital == "paris")
-                File.WriteAllText(file, File.ReadAllText(file).Replace(said, other, StringComparison.Ordinal));
-            await _federation.StartAsync(file);
-        }
-        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
-        Assert.That(ended.Reason, Does.Contain("paris").And.Contain("FA-2073").And.Contain("data check"));
-    }
-
     [Test]
     public async Task A_second_hub_does_not_start_at_the_port_of_the_first()
     {
@@ -83,48 +66,33 @@ public sealed class FederationTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_second_job_waits_for_the_hospitals_of_the_first_and_names_the_absent_one_when_it_is_submitted()
+    public async Task Under_the_rule_same_hospitals_a_job_waits_for_all_hospitals_of_its_study_and_names_the_absent_one()
     {
         const string Rule = "without-noise = same-hospitals";
         await using var federation = new SmallFederation("berlin", "madrid", "paris", "rome");
-        var first = federation.WriteJob("first");
-        var second = federation.WriteJob("second");
-        var hub = await federation.StartHub("");
-        foreach (var hospital in (string[])["berlin", "madrid", "paris", "rome"])
+        federation.WriteJob();
+        var hub = await federation.StartHubWith("small");
+        var waits = LogLine.Of(hub.System, "Not there: rome (away).");
+        foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital, Rule);
-        Assert.That((await Submit(first)).Notice, Is.Null.Or.Contain("(away)"));
-        await Ended();
-
-        await federation.StopAsync("rome");
-        while ((await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(10)))
-            .Hospitals.Any(one => $"{one.Hospital}" == "rome" && one.IsAttached))
-            await Task.Yield();
-        Assert.That((await Submit(second)).Notice,
-            Does.Contain("Not there: rome (away)").And.Contain("clear-hospitals"));
+        await waits;
 
         await federation.StartHospital("rome", Rule);
-        await Ended();
 
-        Task<Scheduling.Accepted> Submit(string job) => hub.Scheduler.Ask<Scheduling.Accepted>(
-            new Scheduling.Submit(File.ReadAllText(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
-
-        async Task Ended()
-        {
-            var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
-            Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        }
+        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        Assert.That(federation.ReadResult("small")!.Steps.Select(step => step.Hospitals.Length), Is.All.EqualTo(4));
     }
 
-    [Test]
-    public async Task A_hub_starts_although_its_job_needs_a_hospital_that_was_revoked()
+    [TestCase("cohort.minimum = 4", FaultNumber.ValueOutOfRange)]
+    [TestCase("cohort.require = [rome]", FaultNumber.UnknownHospital)]
+    public void A_hub_refuses_a_job_that_its_hospitals_cannot_carry_out(string keys, FaultNumber number)
     {
-        _federation.WriteJob(keys: "cohort.require = [paris]");
-        _federation.Office.Revoke("paris");
+        _federation.WriteJob(keys: keys);
 
-        var hub = await _federation.StartHub("job = small.conf");
+        var refused = Assert.ThrowsAsync<FaultException>(() => _federation.StartHubWith("small"))!;
 
-        var view = await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(10));
-        Assert.That(view.Jobs, Is.Empty);
+        Assert.That(refused.Faults[0].Number, Is.EqualTo(number));
     }
 
     [Test]
@@ -141,7 +109,7 @@ public sealed class FederationTests : IAsyncDisposable
         const int Vector = 4 * 800_000;
         using var link = new Link { Port = _federation.Office.Port, CutAt = Vector / 2 };
         link.Listen();
-        var hub = await _federation.StartHub($"listen = \"{Link.Behind}\", job = large.conf");
+        var hub = await _federation.StartHubWith("large", $"listen = \"{Link.Behind}\"");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
 
@@ -157,16 +125,16 @@ public sealed class FederationTests : IAsyncDisposable
         await using var federation = new SmallFederation([.. SmallFederation.Hospitals, "rome"]);
         federation.WriteJob("small", "cohort.require = [rome]");
         var further = federation.WriteJob("further", "start-from = small");
-        var hub = await federation.StartHub("job = small.conf, patience = 5s");
+        var hub = await federation.StartHubWith("small", "patience = 5s");
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital);
 
-        var submit = new Scheduling.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false);
+        var submit = federation.Study.SignJob(further);
         await hub.Scheduler.Ask<Scheduling.Accepted>(submit, TimeSpan.FromSeconds(60));
 
         async Task<string> Jobs() => string.Concat(
             (await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(60))).Jobs);
-        Assert.That(Jobs, Does.Contain("job small, which has not ended yet").After(60_000, 200));
+        Assert.That(Jobs, Does.Contain("job study.small, which has not ended yet").After(60_000, 200));
     }
 
     [Test]
@@ -174,12 +142,12 @@ public sealed class FederationTests : IAsyncDisposable
     {
         _federation.WriteJob();
         var further = _federation.WriteJob("further", "start-from = small, training.rounds = 2");
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
         await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
 
-        var submit = new Scheduling.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false);
+        var submit = _federation.Study.SignJob(further);
         await hub.Scheduler.Ask<Scheduling.Accepted>(submit, TimeSpan.FromSeconds(10));
         await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
 
@@ -193,7 +161,7 @@ public sealed class FederationTests : IAsyncDisposable
         _federation.WriteJob();
         var lost = _federation.WriteJob("lost", "secure-aggregation.enabled = on, cohort.minimum = 3");
         var further = _federation.WriteJob("further", "start-from = small");
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
         await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
@@ -202,12 +170,12 @@ public sealed class FederationTests : IAsyncDisposable
         var (database, copy) =
             (_federation.Office.PathOf("hub", "state", "state.db"), _federation.Office.PathOf("hub", "copy.db"));
         File.Copy(database, copy);
-        hub = await _federation.StartHub("job = small.conf");
+        hub = await _federation.StartHubWith("small");
         await Train(lost, JobStage.Done);
         await _federation.StopAsync("hub");
         SqliteConnection.ClearAllPools();
         File.Copy(copy, database, overwrite: true);
-        hub = await _federation.StartHub("job = small.conf");
+        hub = await _federation.StartHubWith("small");
 
         var ended = await Train(lost, JobStage.Failed);
         Assert.That(ended, Does.StartWith(FaultNumber.HubBehind.Code()));
@@ -216,7 +184,7 @@ public sealed class FederationTests : IAsyncDisposable
         async Task<string> Train(string job, JobStage stage)
         {
             await hub.Scheduler.Ask<Scheduling.Accepted>(
-                new Scheduling.Submit(await File.ReadAllTextAsync(job), job, IsAtStart: false), TimeSpan.FromSeconds(10));
+                _federation.Study.SignJob(job), TimeSpan.FromSeconds(10));
             var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
             Assert.That(ended.Stage, Is.EqualTo(stage), ended.Reason);
             return ended.Reason;
@@ -230,10 +198,10 @@ public sealed class FederationTests : IAsyncDisposable
     {
         _federation.WriteJob();
         var further = _federation.WriteJob("further", keys);
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
 
         var refused = await hub.Scheduler.Ask<Scheduling.Refused>(
-            new Scheduling.Submit(await File.ReadAllTextAsync(further), further, IsAtStart: false),
+            _federation.Study.SignJob(further),
             TimeSpan.FromSeconds(10));
 
         Assert.That(refused.Faults.Select(fault => fault.Number), Is.EqualTo(new[] { FaultNumber.NoModelToStartFrom }));
@@ -247,13 +215,13 @@ public sealed class FederationTests : IAsyncDisposable
             cohort.minimum = 3
             evaluation { every = 1, minimum-patients = 1 }, minimum-count = 1
             """);
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHoldingOut(hospital, "nr % 2 = 0");
         await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
 
         var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(
-            new Scheduling.Ask("small", new JobProtocol.RecordsWanted()), TimeSpan.FromSeconds(10));
+            new Scheduling.Ask("study.small", new JobProtocol.RecordsWanted()), TimeSpan.FromSeconds(10));
 
         var kept = SmallFederation.Hospitals
             .SelectMany(hospital => SmallFederation.Rows(hospital).Where((_, row) => row % 2 == 0)).ToArray();
@@ -274,7 +242,7 @@ public sealed class FederationTests : IAsyncDisposable
         using var server = Postgres.Start();
         server.CreateDatabase("hub");
         var job = _federation.WriteJob();
-        var hub = await _federation.StartHub("job = small.conf", server.Section("hub"));
+        var hub = await _federation.StartHubWith("small", server.Section("hub"));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
 
@@ -293,7 +261,7 @@ public sealed class FederationTests : IAsyncDisposable
         using var server = Postgres.Start();
         server.CreateDatabase("hub");
         var job = _federation.WriteJob();
-        var hub = await _federation.StartHub("job = small.conf", server.Section("hub"));
+        var hub = await _federation.StartHubWith("small", server.Section("hub"));
         foreach (var hospital in SmallFederation.Hospitals[..2])
             await _federation.StartHospital(hospital);
         server.Kill();

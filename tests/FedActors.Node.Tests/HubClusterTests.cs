@@ -39,13 +39,14 @@ public sealed class HubClusterTests : IAsyncDisposable
         using var server = Postgres.Start();
         server.CreateDatabase("hub");
         var job = _federation.WriteJob(keys: $"training {{ rounds = {Many} }}");
-        var (files, hubs) = _federation.WriteHubNodes(3, "job = small.conf", "stable-after = 1s",
+        var (files, hubs) = _federation.WriteHubNodes(3, "", "stable-after = 1s",
             server.Section("hub"));
         var nodes = new List<Node>();
         foreach (var file in files)
             nodes.Add(await StartNode(file));
         try
         {
+            await _federation.SubmitAsync("small");
             foreach (var hospital in SmallFederation.Hospitals)
                 await StartHospital(hospital, hubs);
 
@@ -150,7 +151,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         server.CreateDatabase("hub");
         var job = _federation.WriteJob(keys: $"training {{ rounds = {Rounds} }}");
         Link[] links = [.. Enumerable.Range(0, 3).Select(_ => new Link()).OrderBy(link => link.Port)];
-        var (files, hubs) = _federation.WriteHubNodes(3, "job = small.conf, patience = 60s",
+        var (files, hubs) = _federation.WriteHubNodes(3, "patience = 60s",
             $"listen = \"{Link.Behind}\"\n{cluster}", server.Section("hub"), [.. links.Select(link => link.Address)]);
         var hub = new LinkedHub(job, hubs, links, []);
         foreach (var file in files)
@@ -166,6 +167,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         // Only nodes that are up count towards a majority. With just two up, the first would survive the split.
         foreach (var node in hub.Nodes)
             await ClusterMember.IsUp(node);
+        await _federation.SubmitAsync("small");
         var begun = LogLine.Of(hub.Nodes[0].System, "Round 2 is committed");
         foreach (var hospital in SmallFederation.Hospitals)
             await StartHospital(hospital, hubs);
@@ -220,8 +222,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     {
         using var server = Postgres.Start();
         server.CreateDatabase("hub");
-        _federation.WriteJob();
-        var (files, _) = _federation.WriteHubNodes(3, "job = small.conf", "", server.Section("hub"));
+        var (files, _) = _federation.WriteHubNodes(3, "", "", server.Section("hub"));
         var plan = NodeFile.Read(files[0]);
         await using var node = await SmallFederation.StartNode(plan);
         var self = plan.Hub!.Cluster!.Self;

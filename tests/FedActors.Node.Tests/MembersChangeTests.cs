@@ -23,7 +23,7 @@ public sealed class MembersChangeTests
         var office = federation.Office;
         office.Enrol(Role.Operator, "olga");
         federation.WriteJob(keys: "training.rounds = 100000, cohort.minimum = 4");
-        var hub = await federation.StartHub("job = small.conf");
+        var hub = await federation.StartHubWith("small");
         var running = LogLine.Of(hub.System, "is committed");
         foreach (var hospital in four)
             await federation.StartHospital(hospital);
@@ -44,7 +44,7 @@ public sealed class MembersChangeTests
         for (var round = 0; round < 3; round++)
             await LogLine.Of(hub.System, "is committed");
 
-        var question = new Scheduling.Ask("small", new JobProtocol.RecordsWanted());
+        var question = new Scheduling.Ask("study.small", new JobProtocol.RecordsWanted());
         var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(question, Patience);
         await stop.CancelAsync();
         await rome;

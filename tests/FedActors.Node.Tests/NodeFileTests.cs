@@ -131,7 +131,7 @@ public sealed class NodeFileTests
                 + $"self = \"a:{port}\" }} }} }}", FaultNumber.PortTakenTwice, "node.hub.cluster.self");
         yield return Case("node { role = hub, hub { address = \"a:7071\", management.port = 7071 } }",
             FaultNumber.PortTakenTwice, "node.hub.management.port");
-        yield return Case("node { role = hub, hub { job = [a] } }", FaultNumber.WrongType, "node.hub.job");
+        yield return Case("node { role = hub, hub { listen = [a] } }", FaultNumber.WrongType, "node.hub.listen");
         yield return Case("node { role = hub, hospital { hub = [] } }", FaultNumber.SettingOfAnotherRole,
             "node.hospital");
         yield return Case($"node {{ role = hospital\n{Good}\nhub {{ }} }}", FaultNumber.SettingOfAnotherRole, "node.hub");
@@ -305,18 +305,6 @@ public sealed class NodeFileTests
 
         Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)),
             Refused(FaultNumber.PolicyMissing));
-    }
-
-    [TestCase("dataset = \"\"", FaultNumber.JobNotForFederation)]
-    [TestCase("patients = 9, cohort { minimum = 4 }", FaultNumber.ValueOutOfRange)]
-    [TestCase("patients = 9, cohort { require = [rome] }", FaultNumber.UnknownHospital)]
-    public void A_hub_with_a_job_that_no_hospital_can_carry_out_does_not_start(string keys, FaultNumber number)
-    {
-        File.WriteAllText(Federation.PathOf("hub", "job.conf"),
-            $"job {{ name = j, dataset = ward, {SmallFederation.Dictionary}, target = y\ninputs {{ x {{ centre = 0, scale = 1 }} }}\n{keys} }}");
-        var file = Federation.NodeFile("hub", "hub { job = \"job.conf\" }");
-
-        Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)), Refused(number));
     }
 
     [Test]

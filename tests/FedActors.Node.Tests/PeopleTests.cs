@@ -108,7 +108,7 @@ public sealed class PeopleTests : IAsyncDisposable
     {
         _federation.WriteJob();
         Office.Enrol(Role.Operator, "olga");
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         using var olga = ConnectAs("olga");
         using var watch = await olga.GetAsync("fed/job/watch?name=small", HttpCompletionOption.ResponseHeadersRead);
         Assert.That(watch.StatusCode, Is.EqualTo(HttpStatusCode.OK));

@@ -40,11 +40,9 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         }
     }
 
-    [TestCase("modes = [], without-noise = any-hospitals", "FA-6011")]
-    [TestCase("epsilon-lifetme = 3", "FA-6062")]
-    [TestCase("scope = another", "FA-6062")]
-    public async Task A_changed_policy_stops_a_running_job_and_its_correction_counts_without_a_restart(
-        string rules, string code)
+    [TestCase("epsilon-lifetme = 3")]
+    [TestCase("scope = another")]
+    public async Task A_faulty_policy_holds_a_running_job_until_it_is_corrected(string rules)
     {
         var hub = await StartHub($"training.rounds = 300\n{Noise}");
         foreach (var hospital in SmallFederation.Hospitals)
@@ -53,15 +51,32 @@ public sealed class PrivateNodesTests : IAsyncDisposable
 
         ChangePolicy("madrid", rules);
         var charged = _federation.LedgerOf("madrid").Grants.Single().Charged;
+
+        Assert.That(async () => (await ViewJob(hub)).Job.Reason,
+            Does.Contain("policy file has a fault").And.Not.Contain("policy.conf").After(60_000, 50));
+        Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
+        ChangePolicy("madrid", "");
+        await AwaitRoundsAsync(hub, charged + 1);
+    }
+
+    [Test]
+    public async Task A_changed_policy_stops_a_running_job_and_its_correction_counts_without_a_restart()
+    {
+        var hub = await StartHub($"training.rounds = 300\n{Noise}");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await StartHospital(hospital, "");
+        await AwaitRoundsAsync(hub, 1);
+
+        ChangePolicy("madrid", "modes = [], without-noise = any-hospitals");
+        var charged = _federation.LedgerOf("madrid").Grants.Single().Charged;
         var ended = await EndOf(hub);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(ended.Reason, Does.StartWith(code).And.Not.Contain("policy.conf"));
+        Assert.That(ended.Reason, Does.StartWith("FA-6011").And.Not.Contain("policy.conf"));
         Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
 
         ChangePolicy("madrid", "");
-        var again = new Scheduling.Submit((await ViewJob(hub)).Job.Text, "", IsAtStart: false);
-        await hub.Scheduler.Ask<Scheduling.Accepted>(again, Deadline);
+        await _federation.SubmitAsync("small");
         await AwaitRoundsAsync(hub, charged + 1);
     }
 
@@ -96,7 +111,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         foreach (var site in SmallFederation.Hospitals.Append("hub"))
             await _federation.StopAsync(site);
-        var plan = (await ViewJob(await _federation.StartHub("job = small.conf"))).Plan!;
+        var plan = (await ViewJob(await _federation.StartHubWith("small"))).Plan!;
         Assert.That(plan.Patients, Is.EqualTo(total));
         Assert.That(PlanHash.Of(plan), Is.EqualTo(_federation.LedgerOf("paris").Grants.Single().PlanHash));
     }
@@ -121,8 +136,8 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That(counted.Stage, Is.EqualTo(JobStage.Done), counted.Reason);
         Assert.That((await ViewJob(hub)).Job.Prepared!.Patients, Is.EqualTo(24));
 
-        var given = SmallFederation.JobText("given", "secure-aggregation { enabled = on }");
-        await hub.Scheduler.Ask<Scheduling.Accepted>(new Scheduling.Submit(given, "given", false), Deadline);
+        _federation.WriteJob("given", "secure-aggregation { enabled = on }");
+        await _federation.SubmitAsync("given");
 
         Assert.That((await EndOf(hub)).Reason, Does.StartWith("its model is").And.EqualTo(counted.Reason));
     }
@@ -150,7 +165,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     {
         const string Plain = "secure-aggregation { enabled = off }\nprivacy { mode = patient-local, epsilon = 1 }";
         _federation.WriteJob("first", Plain);
-        var hub = await _federation.StartHub("job = first.conf");
+        var hub = await _federation.StartHubWith("first");
         foreach (var hospital in SmallFederation.Hospitals)
             await StartHospital(hospital, "secure-aggregation-required = off", keys: PlainToo);
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
@@ -191,7 +206,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         async Task<Node> StartAll(string job)
         {
             _federation.WriteJob(job, Plain);
-            var again = await _federation.StartHub($"job = {job}.conf");
+            var again = await _federation.StartHubWith(job);
             foreach (var hospital in SmallFederation.Hospitals)
                 await _federation.StartHospital(hospital, SmallFederation.PrivacySection + PlainToo);
             return again;
@@ -207,7 +222,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     private Task<Node> StartHub(string keys)
     {
         _federation.WriteJob(keys: $"secure-aggregation {{ enabled = on }}\n{keys}");
-        return _federation.StartHub("job = small.conf");
+        return _federation.StartHubWith("small");
     }
 
     private Task<Node> StartHospital(string hospital, string rules, bool hasLedger = true, string keys = "")

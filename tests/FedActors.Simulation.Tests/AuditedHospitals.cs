@@ -83,7 +83,7 @@ internal sealed class AuditedHospitals : IDisposable
         _answers.Clear();
         var hospitals = new Dictionary<HospitalId, IHospitalData>();
         foreach (var (number, name) in "abc".Index())
-            hospitals[new HospitalId($"{name}")] = new WatchedData($"{name}", Load(number), _answers);
+            hospitals[new HospitalId($"{name}")] = Load($"{name}", number);
         var sizes = hospitals.Keys.Select(hospital => KeyValuePair.Create(hospital, 200L));
         using var policies = SimulatedPrivacy.Open(
             null, sizes, TimeProvider.System, (_, policy) => policy with { Updates = PolicyFile.DefaultUpdates });
@@ -93,24 +93,25 @@ internal sealed class AuditedHospitals : IDisposable
     private string SelectRows() =>
         $"{Columns}, {X} AS x FROM range(600), (SELECT range AS visit FROM range({Visits}))";
 
-    private IHospitalData Load(int hospital)
+    private WatchedData Load(string name, int hospital)
     {
         var folder = Directory.CreateDirectory(Path.Combine(_folder, $"node-{_runs++}")).FullName;
         var source = new PatientSource($"SELECT {SelectRows()} WHERE {Place} = {hospital}", "node.conf");
         var dictionary = new DataDictionary(Read("analysis = describe").Dictionary);
         var programs = new HospitalPrograms([], folder, _ => { });
         var snapshots = new SnapshotFolder(folder, _ => { });
-        return HospitalTrainers.Load([new("ward", source, () => dictionary)], programs, new byte[32], snapshots).Data;
+        var data = HospitalTrainers.Load([], programs, new byte[32], snapshots).Data;
+        return new WatchedData(name, data, PaperStudy.StoreSnapshot(new(snapshots), source, dictionary), _answers);
     }
 
     /// <param name="Columns">The columns that the hospital had opened for the job.</param>
     public sealed record Answer(string Hospital, string Question, double[] Numbers, string[] Columns);
 
-    private sealed class WatchedData(string hospital, IHospitalData data, ConcurrentQueue<Answer> answers)
+    private sealed class WatchedData(string hospital, IHospitalData data, Digest rows, ConcurrentQueue<Answer> answers)
         : IHospitalData
     {
-        public async ValueTask<IJobData> OpenAsync(JobPlan job, CancellationToken stop) =>
-            new WatchedJob(hospital, (JobPatients)await data.OpenAsync(job, stop), answers);
+        public async ValueTask<IJobData> OpenAsync(JobPlan job, Digest snapshot, CancellationToken stop) =>
+            new WatchedJob(hospital, (JobPatients)await data.OpenAsync(job, rows, stop), answers);
 
         public ValueTask DisposeAsync() => data.DisposeAsync();
     }

@@ -93,7 +93,7 @@ public sealed class GroupedProgramTests
             }
             """);
         var since = Stopwatch.GetTimestamp();
-        var hub = await federation.StartHub("job = small.conf");
+        var hub = await federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
         {
             WriteProgram(federation.Office.PathOf(hospital));

@@ -86,7 +86,7 @@ public sealed class KnownStepsTests
               data.trainer { {{command}} }
             }
             """);
-        var hub = await federation.StartHub("job = small.conf");
+        var hub = await federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
         {
             WriteProgram(federation.Office.PathOf(hospital));

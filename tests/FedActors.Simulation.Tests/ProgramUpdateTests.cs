@@ -17,17 +17,17 @@ public sealed class ProgramUpdateTests
     {
         Needs.RequireProgram(Needs.Python, "python3-numpy");
         await using var federation = new SmallFederation();
-        var port = FreePorts.Reserve();
-        var hub = await federation.StartHub($"management {{ port = {port} }}");
+        var hub = await federation.StartHub("");
+        await federation.Study.ProposeAsync();
         Install(federation, version: 1);
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital, DescribeTrainer(approved: 1));
 
         Install(federation, version: 2);
-        var refused = await RunAsync(federation, hub.Scheduler, port);
+        var refused = await RunAsync(federation, hub.Scheduler);
         foreach (var hospital in SmallFederation.Hospitals)
             federation.WriteHospital(hospital, section: DescribeTrainer(approved: 2));
-        var approved = await RunAsync(federation, hub.Scheduler, port);
+        var approved = await RunAsync(federation, hub.Scheduler);
 
         Assert.That(refused.Reason, Does.Contain("FA-4056").And.Contain($"{ProgramHash.Compute("train.py", Script(2))}"));
         Assert.That(approved.Stage, Is.EqualTo(JobStage.Done), approved.Reason);
@@ -60,7 +60,7 @@ public sealed class ProgramUpdateTests
         }
     }
 
-    private static async Task<Scheduling.Ended> RunAsync(SmallFederation federation, IActorRef scheduler, int port)
+    private static async Task<Scheduling.Ended> RunAsync(SmallFederation federation, IActorRef scheduler)
     {
         var job = federation.Office.PathOf("hub", "job.conf");
         File.WriteAllText(job, $$"""
@@ -72,7 +72,8 @@ public sealed class ProgramUpdateTests
               data.trainer.command = [{{Needs.Python}}, train.py]
             }
             """);
-        var (_, output, error) = Fedactors.RunHere("job", "submit", job, "--node", $"127.0.0.1:{port}");
+        var (_, output, error) = 
+            Fedactors.RunHere("job", "submit", job, "--study", "study", "--identity", federation.Office.Researcher);
         // The hospitals can refuse before the command ends.
         Assert.That(output + error, Does.Contain("is accepted").Or.Contain("was accepted and failed at once"));
         return await scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience);

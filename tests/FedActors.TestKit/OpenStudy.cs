@@ -7,6 +7,7 @@ using FedActors.Cli;
 using FedActors.CommandLine;
 using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
 using FedActors.Core.Studies;
@@ -64,11 +65,11 @@ public sealed class OpenStudy(Office office, string name = OpenStudy.Usual, stri
             await new Researcher(hub, terminal).SignJobAsync(name, jobFile, text: null, CancellationToken.None));
     }
 
-    /// <summary>Signs a job's text, for a test that tells the scheduler itself. Call <see cref="ProposeAsync"/> first.</summary>
-    public SignedJob SignJob(string text)
+    /// <summary>Signs a job's file, for a test that tells the scheduler itself. Call <see cref="ProposeAsync"/> first.</summary>
+    public Scheduling.Submit SignJob(string jobFile)
     {
         using var person = office.Open(LocalFederation.Researcher);
-        return SignedJob.Sign(Signed.Hash, text, person.Name, person.SiteKey);
+        return new(SignedJob.Sign(Signed.Hash, File.ReadAllText(jobFile), person.Name, person.SiteKey), jobFile);
     }
 
     private SignedStudy Sign()

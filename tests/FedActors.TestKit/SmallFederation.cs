@@ -201,6 +201,18 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         return hub;
     }
 
+    /// <summary>Starts the hub, and submits a job that <see cref="WriteJob"/> has written.</summary>
+    /// <inheritdoc cref="StartHub"/>
+    public async Task<Node> StartHubWith(string job, string section = "", string node = "")
+    {
+        var hub = await StartHub(section, node);
+        await SubmitAsync(job);
+        return hub;
+    }
+
+    /// <summary>Submits a job that <see cref="WriteJob"/> has written, as its researcher would.</summary>
+    public Task SubmitAsync(string job) => Study.SubmitAsync(Office.PathOf("hub", $"{job}.conf"));
+
     public Task<Node> StartHospital(string hospital, string section = "", string heldOut = "false") =>
         StartAsync(WriteHospital(hospital, section: section, heldOut: heldOut));
 

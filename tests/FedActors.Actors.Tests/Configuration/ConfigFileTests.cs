@@ -15,10 +15,10 @@ public sealed class ConfigFileTests : IDisposable
     {
         var hocon = Path.Combine(Checkout.Root, "hocon");
         foreach (var node in (string[])["coordinator", "member", "hospital", "hospital-member"])
-            Assert.That(ConfigFile.Check(Path.Combine(hocon, $"{node}.conf")), Is.EqualTo("node"), node);
+            Assert.That(ConfigFile.Check(Path.Combine(hocon, $"{node}.conf"), _ => default), Is.EqualTo("node"), node);
         foreach (var job in Directory.GetFiles(Path.Combine(Checkout.Root, "samples"), "job.conf",
             SearchOption.AllDirectories))
-            Assert.That(ConfigFile.Check(job), Is.EqualTo("job"), job);
+            Assert.That(ConfigFile.Check(job, _ => default), Is.EqualTo("job"), job);
     }
 
     [Test]
@@ -42,20 +42,9 @@ public sealed class ConfigFileTests : IDisposable
         Assert.That(Faults(), Does.Contain(number));
     }
 
-    [Test]
-    public void A_hubs_file_is_read_with_the_job_it_names()
-    {
-        using var office = new Office("berlin");
-        File.WriteAllText(office.PathOf("hub", "job.conf"), "job { name = j, target = y, rounds = 3 }");
-        var file = office.NodeFile("hub", "hub { job = \"job.conf\" }");
-
-        var refused = Assert.Throws<FaultException>(() => ConfigFile.Check(file))!;
-        Assert.That(refused.Faults.Single().Where, Does.Contain("job.conf").And.Contain("job.rounds"));
-    }
-
     private FaultNumber[] Faults()
     {
-        var refused = Assert.Throws<FaultException>(() => ConfigFile.Check(_file))!;
+        var refused = Assert.Throws<FaultException>(() => ConfigFile.Check(_file, _ => default))!;
         Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.BadInput));
         Assert.That(refused.Faults.Select(fault => fault.Fix), Has.None.Empty);
         return [.. refused.Faults.Select(fault => fault.Number)];

@@ -36,7 +36,7 @@ public sealed class EmptyValueTests
             File.WriteAllText(file, $"{valid}\n{line}\n");
             try
             {
-                ConfigFile.Check(file);
+                ConfigFile.Check(file, _ => default);
                 return "accepted";
             }
             catch (FaultException e)

@@ -52,7 +52,7 @@ public sealed class HoconStructureTests
             File.WriteAllText(file, Hostile[name]);
             Assert.That(() => NodeFile.Read(file), Throws.TypeOf<FaultException>());
             Assert.That(() => PolicyFile.Read(file), Throws.TypeOf<FaultException>());
-            Assert.That(() => ConfigFile.Check(file), Throws.TypeOf<FaultException>());
+            Assert.That(() => ConfigFile.Check(file, _ => default), Throws.TypeOf<FaultException>());
             Assert.That(() => JobFile.Of("job.name = x", "job.conf", [new("a", $"{{ {Hostile[name]} }}")]),
                 Throws.TypeOf<FaultException>());
         }

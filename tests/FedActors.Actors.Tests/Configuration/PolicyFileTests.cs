@@ -26,7 +26,7 @@ public sealed class PolicyFileTests
         Assert.That(policy with { Modes = [], Updates = null, AllowedEncoders = [] }, Is.EqualTo(new HospitalPolicy(
             "ward", WithoutNoise.Refuse, [], new PrivacyBudget(4, 1e-5), new PrivacyBudget(2, 1e-6),
             new CompositionRule(null, 0), 2000, 3, 0, 0.5, 1,
-            2000, 3, 1, SecureAggregationRequired: true, null)));
+            2000, 3, 1, SecureAggregationRequired: true)));
         Assert.That(policy.Modes, Is.EqualTo(new[] { PrivacyMode.PatientLocal }));
     }
 
@@ -60,15 +60,6 @@ public sealed class PolicyFileTests
     }
 
     [Test]
-    public void A_policy_may_name_the_only_plans_that_run()
-    {
-        var hash = PlanHash.Of(Plans.Small());
-        Assert.That(Read($"{Least}, restrict-jobs = on, allowed-jobs = [{hash}]").AllowedJobs,
-            Is.EqualTo(new[] { hash }));
-        Assert.That(Read($"{Least}, restrict-jobs = on").AllowedJobs, Is.Empty, "without a list no job is allowed");
-    }
-
-    [Test]
     public void A_fixed_Renyi_order_uses_the_lifetime_delta() =>
         Assert.That(Read($"{Least}, composition = renyi, renyi-order = 8").Rule,
             Is.EqualTo(new CompositionRule(8, 1e-5)));
@@ -87,9 +78,6 @@ public sealed class PolicyFileTests
     [TestCase(Least + ", minimum-noise-multiplier = 0", "FA-6004", "policy.minimum-noise-multiplier")]
     [TestCase(Least + ", composition = advanced", "FA-1007", "policy.composition")]
     [TestCase(Least + ", renyi-order = 1", "FA-1005", "policy.renyi-order")]
-    [TestCase(Least + ", restrict-jobs = on, allowed-jobs = [abc]", "FA-1005", "policy.allowed-jobs")]
-    [TestCase(Least + ", allowed-jobs = [\"0000000000000000000000000000000000000000000000000000000000000000\"]",
-        "FA-6035", "policy.restrict-jobs")]
     [TestCase(Least + ", without-nose = refuse", "FA-1003", "policy.without-nose")]
     [TestCase(Least + ", privacy-required = off", "FA-1003", "policy.privacy-required")]
     [TestCase(Least + ", without-noise = \"\"", "FA-1007", "policy.without-noise")]

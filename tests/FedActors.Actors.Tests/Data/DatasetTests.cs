@@ -3,6 +3,7 @@ using FedActors.Actors.Site;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Data;
@@ -22,7 +23,7 @@ public sealed class DatasetTests : IDisposable
         """;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
-    private readonly List<string> _log = [];
+    private readonly Dictionary<string, Digest> _snapshots = [];
 
     public DatasetTests()
     {
@@ -54,27 +55,15 @@ public sealed class DatasetTests : IDisposable
     }
 
     [Test]
-    public async Task A_new_job_gets_new_rows_without_a_restart()
-    {
-        var node = Start();
-        await Open(node);
-        WritePatients(40);
-
-        Assert.That(Rows(await Open(node, "name = second")), Has.Count.EqualTo(40));
-        Assert.That(Rows(await Open(node)), Has.Count.EqualTo(100));
-    }
-
-    [Test]
-    public async Task A_job_whose_snapshot_has_expired_or_is_damaged_takes_no_other([Values] bool hasExpired)
+    public async Task A_job_whose_snapshot_is_gone_or_damaged_takes_no_other([Values] bool isGone)
     {
         var node = Start();
         await (await Open(node)).CloseAsync();
         var file = Directory.GetFiles(In("state/snapshots"), "*.rows").Single();
-        if (hasExpired)
-            File.SetLastWriteTimeUtc(file, DateTime.UnixEpoch);
+        if (isGone)
+            File.Delete(file);
         else
             File.AppendAllText(file, "x");
-        await Open(node, "dataset = other");
 
         Assert.That(Refusal(node), Does.StartWith("FA-2074"));
     }
@@ -84,7 +73,7 @@ public sealed class DatasetTests : IDisposable
     {
         var node = Start();
 
-        var jobs = await Task.WhenAll(Task.Run(() => Open(node)), Task.Run(() => Open(node, "dataset = other")));
+        JobPatients[] jobs = [await Open(node), await Open(node, "dataset = other")];
         await jobs[1].CloseAsync();
 
         Assert.That(jobs.Select(job => Rows(job).Count), Is.EqualTo((int[])[100, 30]));
@@ -96,14 +85,13 @@ public sealed class DatasetTests : IDisposable
     [TestCase("31337 y,F,1,x", "'age' is not a number")]
     [TestCase("50,31337,1,x", "'sex' has other values than M, F")]
     [TestCase("50,F,31337,x", "'died' has other values than true and false")]
-    public async Task A_row_that_breaks_the_dictionary_stops_only_its_dataset_and_only_the_hospital_learns_why(
+    public async Task A_row_that_breaks_the_dictionary_stops_only_its_dataset_and_no_fault_holds_its_value(
         string row, string cause)
     {
         WritePatients(100, row, row);
         var node = Start();
 
-        Assert.That(Refusal(node), Does.StartWith("FA-2073").And.Not.Contain(cause[..5]));
-        Assert.That(_log.Single(), Does.Contain(cause).And.Contain("in 2 of 102 rows").And.Not.Contain("31337"));
+        Assert.That(Refusal(node), Does.Contain(cause).And.Contain("in 2 of 102 rows").And.Not.Contain("31337"));
         Assert.That(Rows(await Open(node, "dataset = other")), Has.Count.EqualTo(30));
         WritePatients(50);
         Assert.That(Rows(await Open(node)), Has.Count.EqualTo(50));
@@ -113,7 +101,6 @@ public sealed class DatasetTests : IDisposable
     [TestCase("dictionary.age.minimum = 80", "FA-2072")]
     [TestCase("dictionary.sex.values = [M, F, Ann]", "FA-2072")]
     [TestCase("inputs = [sex], dictionary.age.step = 1, where = \"age == 83\"", "FA-2072")]
-    [TestCase("dataset = third", "FA-2073")]
     public void A_job_must_declare_its_columns_as_the_hospital_does(string keys, string code) =>
         Assert.That(Refusal(Start(), keys), Does.StartWith(code));
 
@@ -123,7 +110,7 @@ public sealed class DatasetTests : IDisposable
         var job = Job("");
         var narrow = new InputPlan("age") { Kind = ColumnKind.Number, Minimum = 83, Missing = MissingRule.Drop };
 
-        Assert.That(async () => await Start().OpenAsync(job.With(Preparation.Of(job.Model) with { Inputs = [narrow] }), default),
+        Assert.That(async () => await Start().OpenAsync(job.With(Preparation.Of(job.Model) with { Inputs = [narrow] }), Approve("ward"), default),
             Throws.TypeOf<FaultException>().With.Message.StartsWith("FA-2072"));
     }
 
@@ -149,16 +136,27 @@ public sealed class DatasetTests : IDisposable
     }
 
     private IHospitalData Start() =>
-        HospitalPatients.Load(NodeFile.Read(In("node.conf")), HospitalTrainers.Load, log: _log.Add).Loaded.Data;
+        HospitalPatients.Load(NodeFile.Read(In("node.conf")), HospitalTrainers.Load).Loaded.Data;
 
     private static JobPlan Job(string keys) =>
         FederationJob.Parse($"job {{ name = first, dataset = ward, target = died\n{Declared}\n{keys} }}", "job.conf");
 
-    private static async Task<JobPatients> Open(IHospitalData node, string keys = "") =>
-        (JobPatients)await node.OpenAsync(Job(keys), default);
+    private async Task<JobPatients> Open(IHospitalData node, string keys = "") =>
+        (JobPatients)await node.OpenAsync(Job(keys), Approve(Job(keys).Dataset), default);
 
-    private static string Refusal(IHospitalData node, string keys = "") =>
+    private string Refusal(IHospitalData node, string keys = "") =>
         Assert.ThrowsAsync<FaultException>(() => Open(node, keys))!.Message;
+
+    // Takes a dataset's snapshot once.
+    private Digest Approve(string name)
+    {
+        if (_snapshots.TryGetValue(name, out var known))
+            return known;
+        var node = NodeFile.Read(In("node.conf"));
+        var dataset = node.Hospital!.Datasets.Single(one => one.Name == name);
+        var store = new SnapshotStore(HospitalPatients.LocateSnapshots(node));
+        return _snapshots[name] = PaperStudy.StoreSnapshot(store, dataset.Source, dataset.ReadDictionary());
+    }
 
     private static List<string> Rows(JobPatients patients) => [.. patients.Train.Rows.Concat(patients.Test.Rows)
         .Select(row => string.Join(' ', patients.Train.Table.Columns.Select(column => column.Text(row))))];

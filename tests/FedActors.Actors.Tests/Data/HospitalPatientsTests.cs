@@ -3,6 +3,7 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Data;
 using NUnit.Framework.Constraints;
@@ -73,7 +74,7 @@ public sealed class HospitalPatientsTests
         File.Delete(key);
         Assert.That(() => Trained(plan), Refused("is missing", $"fedactors privacy holdout-key --file {key}"));
         HoldoutKeyFile.Write(key, HoldoutKeyFile.Draw());
-        Assert.That(() => Trained(plan), Refused("differs from the key of the node's last start", "patients.json"));
+        Assert.That(() => Trained(plan), Refused("differs from the key of the node's last start", "privacy new-population"));
         File.WriteAllText(key, "no key");
         Assert.That(() => Trained(plan), Refused("does not hold a holdout key", "backup"));
         File.WriteAllText(key, kept);
@@ -124,7 +125,8 @@ public sealed class HospitalPatientsTests
         Records? trained = null;
         HospitalPatients.Load(plan, (datasets, programs, key, snapshots) =>
         {
-            trained = Snapshot.Take(datasets[0].Source, datasets[0].ReadDictionary(), new KeyedHoldout(key)).Records.Train;
+            trained = PaperStudy.TakeSnapshot(datasets[0].Source, datasets[0].ReadDictionary(), key)
+                .HoldOut(EvaluationPlan.UsualHeldOut).Train;
             return HospitalTrainers.Load(datasets, programs, key, snapshots);
         });
         return [.. trained!.Rows.Select(row =>

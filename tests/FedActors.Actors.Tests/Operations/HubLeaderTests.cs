@@ -34,7 +34,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
             },
         };
         _leader = Sys.ActorOf(HubLeader.Props(new HubLeader.Settings(
-            database, Sys.ActorOf(HospitalGateway.Props(identity, Clock, new HospitalFiles())), identity, TimeSpan.FromSeconds(30), null, Clock)));
+            database, Sys.ActorOf(HospitalGateway.Props(identity, Clock, new HospitalFiles())), identity, TimeSpan.FromSeconds(30), Clock)));
     }
 
     [Test]

@@ -9,6 +9,7 @@ using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using FedActors.Data;
+using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Operations;
 
@@ -21,6 +22,7 @@ public sealed class JobSchedulerTests : ActorTest
     private static readonly ImmutableArray<HospitalId> Hospitals =
         [.. SmallFederation.Hospitals.Select(name => new HospitalId(name))];
 
+    private readonly PaperStudy _study = new(ThrowawayConsortium.Of(Hospitals).Hub);
     private TestProbe _blobs = null!;
     private IActorRef _scheduler = ActorRefs.Nobody;
     private Func<IActorRef> _open = null!;
@@ -29,17 +31,19 @@ public sealed class JobSchedulerTests : ActorTest
     public void Start()
     {
         var hospitals = new RemoteHospitals(() => Hospitals, TimeSpan.FromMinutes(10), TimeProvider.System);
+        hospitals.Open(Sys.ActorOf(ApprovingGateway.Props(ActorRefs.Nobody)));
         foreach (var hospital in Hospitals)
             hospitals.Hear(hospital);
         _blobs = CreateTestProbe();
         _blobs.IgnoreMessages(message => message is BlobProtocol.Prune);
-        var hub = new HubServices(hospitals, _blobs, new ModelCaches(), TimeProvider.System, ActorRefs.Nobody, null)
+        var hub = new HubServices(hospitals, _blobs, new ModelCaches(), TimeProvider.System, ActorRefs.Nobody, _study.Hub)
         {
             // A training alone stores its first model at once. The tests see from this that a job has begun.
             Analyses = TrainingRounds.Alone,
         };
-        _open = () => Sys.ActorOf(JobScheduler.Props(hub, hospitals, null));
+        _open = () => Sys.ActorOf(JobScheduler.Props(hub, hospitals));
         _scheduler = _open();
+        Accepted(new Scheduling.Propose(_study.Signed));
     }
 
     [Test]
@@ -47,7 +51,7 @@ public sealed class JobSchedulerTests : ActorTest
     {
         Submit("first");
         _blobs.ExpectMsg<BlobProtocol.Put>();
-        Accepted(new Scheduling.Pause("first", "maintenance"));
+        Accepted(new Scheduling.Pause("study.first", "maintenance"));
 
         Submit("second");
 
@@ -65,7 +69,7 @@ public sealed class JobSchedulerTests : ActorTest
         _blobs.Reply(new BlobProtocol.Missing(start.Name));
         await ExpectTerminatedAsync(coordinator);
 
-        Assert.That(Ask<JobProtocol.JobRecords>(new Scheduling.Ask("small", new JobProtocol.RecordsWanted())).Committed,
+        Assert.That(Ask<JobProtocol.JobRecords>(new Scheduling.Ask("study.small", new JobProtocol.RecordsWanted())).Committed,
             Is.Empty);
 
         var reader = LastSender;
@@ -77,13 +81,13 @@ public sealed class JobSchedulerTests : ActorTest
     public async Task A_hub_that_starts_again_knows_how_far_a_paused_job_is()
     {
         Submit("small");
-        Accepted(new Scheduling.Pause("small", "maintenance"));
+        Accepted(new Scheduling.Pause("study.small", "maintenance"));
         await _scheduler.GracefulStop(TimeSpan.FromSeconds(30));
 
         _scheduler = _open();
 
         // The Coordinator answers the scheduler before it answers this question.
-        Ask<JobProtocol.JobRecords>(new Scheduling.Ask("small", new JobProtocol.RecordsWanted()));
+        Ask<JobProtocol.JobRecords>(new Scheduling.Ask("study.small", new JobProtocol.RecordsWanted()));
         Assert.That(Jobs()[0].Progress?.Committed, Is.EqualTo(0));
     }
 
@@ -103,7 +107,7 @@ public sealed class JobSchedulerTests : ActorTest
     {
         Submit("small", Open);
 
-        Accepted(new Scheduling.Pause("small", "maintenance"));
+        Accepted(new Scheduling.Pause("study.small", "maintenance"));
 
         Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Paused }));
     }
@@ -121,8 +125,7 @@ public sealed class JobSchedulerTests : ActorTest
         Assert.That(ended.Reason, Does.StartWith(FaultNumber.BlobDamaged.Code()));
     }
 
-    private void Submit(string job, string keys = "") =>
-        Accepted(new Scheduling.Submit(SmallFederation.JobText(job, keys), $"{job}.conf", IsAtStart: false));
+    private void Submit(string job, string keys = "") => Accepted(_study.Sign(SmallFederation.JobText(job, keys)));
 
     private void Accepted(object command) => Assert.That(Ask<Scheduling.Accepted>(command).WasNew, Is.True);
 

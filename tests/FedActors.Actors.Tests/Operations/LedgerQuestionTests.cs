@@ -29,18 +29,21 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     {
         (_gateway, _blobs) = (CreateTestProbe(), CreateTestProbe());
         var hospitals = new RemoteHospitals(() => Hospitals, TimeSpan.FromMinutes(10), Clock);
-        hospitals.Open(_gateway);
+        var approving = Sys.ActorOf(ApprovingGateway.Props(_gateway));
+        hospitals.Open(approving);
+        var study = new PaperStudy(_consortium.Hub);
         foreach (var hospital in Hospitals)
             hospitals.Hear(hospital);
         _scheduler = Sys.ActorOf(JobScheduler.Props(
-            new HubServices(hospitals, _blobs, new ModelCaches(), Clock, ActorRefs.Nobody, _consortium.Hub),
-            hospitals, null));
+            new HubServices(hospitals, _blobs, new ModelCaches(), Clock, ActorRefs.Nobody, study.Hub), hospitals));
+        await _scheduler.Ask<Scheduling.Accepted>(new Scheduling.Propose(study.Signed));
         var job = SmallFederation.JobText(
             "noisy", "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
-        _scheduler.Tell(new Scheduling.Submit(job, "noisy.conf", IsAtStart: false), TestActor);
-        ExpectMsg<Scheduling.Accepted>();
-        await Received(_scheduler);
+        _scheduler.Tell(study.Sign(job), TestActor);
+        foreach (var actor in (IActorRef[])[_scheduler, approving, _scheduler])
+            await Received(actor);
         Advance(TimeSpan.FromSeconds(1));
+        ExpectMsg<Scheduling.Accepted>();
         foreach (var hospital in Hospitals)
             Assert.That(Told<WitnessProtocol.LedgersAsked>(hospital).Of, Is.EquivalentTo(Hospitals.Remove(hospital)));
     }

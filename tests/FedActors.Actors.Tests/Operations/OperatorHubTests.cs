@@ -1,5 +1,8 @@
+using System.Text.Json;
 using Akka.Actor;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 
@@ -31,8 +34,9 @@ public sealed class OperatorHubTests : ActorTest
     public void A_job_that_fails_as_soon_as_it_is_submitted_fails_the_command()
     {
         var (hub, _) = Hub(JobStage.Failed, "it cannot be trained");
+        var signed = JsonSerializer.Serialize(PaperStudy.UnreadJob, StudyJson.Options);
 
-        var failed = Assert.ThrowsAsync<FaultException>(() => Text(hub, new OperatorRequest.SubmitJob("job {}")))!;
+        var failed = Assert.ThrowsAsync<FaultException>(() => Text(hub, new OperatorRequest.SubmitJob(signed)))!;
 
         Assert.That(failed.ExitCode, Is.EqualTo(ExitCode.Failed));
         Assert.That(failed.ToString(), Does.Contain("FA-4003").And.Contain("it cannot be trained"));
@@ -40,7 +44,7 @@ public sealed class OperatorHubTests : ActorTest
 
     private (OperatorHub Hub, IActorRef Scheduler) Hub(JobStage stage, string reason)
     {
-        var job = new ScheduledJob("small", "", DateTimeOffset.UnixEpoch, JobStage.Waiting, reason, false);
+        var job = new ScheduledJob("small", PaperStudy.UnreadJob, DateTimeOffset.UnixEpoch, JobStage.Waiting, reason, false);
         var view = new Scheduling.View([new Scheduling.JobView(job, stage, () => Plans.Small())], []);
         var scheduler = Sys.ActorOf(Props.Create<Scheduler>(view));
         return (new OperatorHub(scheduler, () => [], TimeProvider.System), scheduler);

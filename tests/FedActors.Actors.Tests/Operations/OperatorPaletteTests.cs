@@ -1,9 +1,13 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Net.Sockets;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 
@@ -27,8 +31,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         var (file, hub) = (_federation.WriteJob(), await StartHub());
 
-        Assert.That((await One(hub, "job submit", file)).Document["new"]!.GetValue<bool>(), Is.True);
-        Assert.That((await One(hub, "job submit", file)).Document["new"]!.GetValue<bool>(), Is.False,
+        Assert.That((await Submit(hub, file)).Document["new"]!.GetValue<bool>(), Is.True);
+        Assert.That((await Submit(hub, file)).Document["new"]!.GetValue<bool>(), Is.False,
             "The same file again is the same job.");
         Assert.That((await One(hub, "rounds explain")).Text,
             Does.Contain("waits for hospitals: 0 are attached, but it needs 3")
@@ -42,13 +46,13 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
 
         Assert.That(told.Select(reply => reply.Text), Has.Exactly(3).Contains("3 hospitals in, 0 out, step train"));
         // One round counts the groups. Four follow the training: check, patients, and evaluate twice.
-        Assert.That(told[^1].Text, Does.StartWith("Job small: done"));
+        Assert.That(told[^1].Text, Does.StartWith("Job study.small: done"));
         Assert.That((await One(hub, "rounds list")).Document["rounds"]!.AsArray(), Has.Count.EqualTo(8));
         var shown = (await One(hub, "job show", "small")).Document;
         Assert.That(shown["stage"]!.GetValue<string>(), Is.EqualTo("done"));
         Assert.That(shown["modelSha256"]!.GetValue<string>(), Is.EqualTo(_federation.ResultOf("small")));
         var explained = await One(hub, "rounds explain", "2");
-        Assert.That(explained.Text, Does.Contain("Round 2 of small was committed in attempt 1 with 3 hospitals.")
+        Assert.That(explained.Text, Does.Contain("Round 2 of study.small was committed in attempt 1 with 3 hospitals.")
             .And.Contain("In:  berlin, madrid, paris"));
         Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("attached"));
         Assert.That((await One(hub, "cluster show")).Text, Does.Contain("coordinator, aggregator")
@@ -63,10 +67,10 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(await Refusal(() => One(hub, "audit verify", null, ("link", new string('0', 64)))),
             Is.EqualTo(FaultNumber.JournalAltered));
 
-        await One(hub, "job submit", _federation.WriteJob("later"));
+        await Submit(hub, _federation.WriteJob("later"));
         Assert.That((await One(hub, "audit verify", null, ("link", link))).Text,
-            Does.Contain("Job later: all").And.Contain("job small is unchanged up to round 8"));
-        Assert.That((await One(hub, "rounds list")).Text, Does.StartWith("This is job later, one of 2 jobs."));
+            Does.Contain("Job study.later: all").And.Contain("job study.small is unchanged up to round 8"));
+        Assert.That((await One(hub, "rounds list")).Text, Does.StartWith("This is job study.later, one of 2 jobs."));
 
         Assert.That(Change("UPDATE blobs SET bytes = zeroblob(length(bytes)) "
             + $"WHERE sha256 = '{_federation.ResultOf("small")}'"), Is.EqualTo(1));
@@ -75,7 +79,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Is.EqualTo((FaultNumber.BlobDamaged, ExitCode.VerificationFailed)));
 
         Assert.That(Change("UPDATE journal SET message = CAST(replace(message, 'madrid', 'munich') AS BLOB) "
-            + "WHERE persistence_id = 'coordinator-small' AND sequence_number > 1"), Is.EqualTo(8));
+            + "WHERE persistence_id = 'coordinator-study.small' AND sequence_number > 1"), Is.EqualTo(8));
         Assert.That(await Refusal(() => One(hub, "audit verify")), Is.EqualTo(FaultNumber.JournalAltered));
     }
 
@@ -88,7 +92,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var hub = await StartHub("patience = 5s");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        await One(hub, "job submit", file);
+        await Submit(hub, file);
         await WatchUntil("3 hospitals in");
 
         await _federation.StartHospital("rome");
@@ -111,7 +115,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         var file = _federation.WriteJob("short", "cohort { deadline = 1s, attempts = 1 }");
         var hub = await StartHub("patience = 300s");
-        await One(hub, "job submit", file);
+        await Submit(hub, file);
         foreach (var hospital in SmallFederation.Hospitals.Take(2))
             await _federation.StartHospital(hospital);
         await using (await SiteLine.Attach(_federation.Office, "paris"))
@@ -135,8 +139,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var first = _federation.WriteJob("first", "training { rounds = 100000 }");
         var second = _federation.WriteJob("second");
         var hub = await StartHub();
-        await One(hub, "job submit", first);
-        await One(hub, "job submit", second);
+        await Submit(hub, first);
+        await Submit(hub, second);
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
         await foreach (var reply in Run(hub, "job watch", "first"))
@@ -145,7 +149,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
                 await One(hub, "job abort", "first", ("reason", "wrong scaling"));
         }
 
-        Assert.That((await One(hub, "job show", "first")).Text, Does.StartWith("Job first: aborted\nwrong scaling"));
+        Assert.That((await One(hub, "job show", "first")).Text, Does.StartWith("Job study.first: aborted\nwrong scaling"));
         await foreach (var reply in Run(hub, "job watch", "second"))
             if (reply.Document["stage"]?.GetValue<string>() is { } stage)
                 Assert.That(stage, Is.EqualTo("done"));
@@ -157,7 +161,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         var file = _federation.WriteJob(keys: "training { rounds = 40 }");
         var hub = await StartHub();
-        await One(hub, "job submit", file);
+        await Submit(hub, file);
         Assert.That(await Refusal(() => One(hub, "job export", "small")), Is.EqualTo(FaultNumber.NothingCommitted));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
@@ -176,7 +180,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await _federation.StopAsync("hub");
         hub = await StartHub();
         Assert.That((await One(hub, "job show", "small")).Text,
-            Does.StartWith("Job small: paused\n").And.Contain("maintenance"));
+            Does.StartWith("Job study.small: paused\n").And.Contain("maintenance"));
         Assert.That((await One(hub, "job resume", "small")).Document["new"]!.GetValue<bool>(), Is.True);
         await foreach (var _ in Run(hub, "job watch", "small"))
         {
@@ -200,7 +204,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         var file = _federation.WriteJob();
         var hub = await StartHub();
-        await One(hub, "job submit", file);
+        await Submit(hub, file);
         await One(hub, "hospitals suspend", "paris", ("reason", "new scanner"));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
@@ -235,8 +239,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         var (kept, ended) = (_federation.WriteJob("kept"), _federation.WriteJob("ended"));
         var hub = await StartHub();
-        await One(hub, "job submit", ended);
-        await One(hub, "job submit", kept);
+        await Submit(hub, ended);
+        await Submit(hub, kept);
         await One(hub, "job abort", "ended");
         await _federation.StopAsync("hub");
         hub = await StartHub();
@@ -246,7 +250,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
 
         var jobs = (await One(hub, "job list")).Document["jobs"]!.AsArray();
         Assert.That(jobs.Select(job => $"{job!["job"]} {job["stage"]}"),
-            Is.EqualTo((string[])["ended aborted", "kept waiting"]));
+            Is.EqualTo((string[])["study.ended aborted", "study.kept waiting"]));
     }
 
     [Test]
@@ -257,29 +261,26 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(await Refusal(() => One(hub, "job show", "small")), Is.EqualTo(FaultNumber.UnknownJob));
         Assert.That(await Refusal(() => One(hub, "job abort", "small")), Is.EqualTo(FaultNumber.UnknownJob));
         Assert.That(await Refusal(() => One(hub, "rounds list")), Is.EqualTo(FaultNumber.UnknownJob));
-        await One(hub, "job submit", file);
+        await Submit(hub, file);
         Assert.That(await Refusal(() => One(hub, "rounds explain", "7")), Is.EqualTo(FaultNumber.RoundUnknown));
         File.AppendAllText(file, "# changed\n");
-        Assert.That(() => One(hub, "job submit", file), Throws.TypeOf<FaultException>()
+        Assert.That(() => Submit(hub, file), Throws.TypeOf<FaultException>()
             .With.Property(nameof(FaultException.ExitCode)).EqualTo(ExitCode.BadInput)
             .And.Message.StartsWith(FaultNumber.JobNameTaken.Code()));
         File.WriteAllText(file, "job { name = other, target = y, patient = 3 }");
-        Assert.That(await Refusal(() => One(hub, "job submit", file)), Is.EqualTo(FaultNumber.UnknownKey));
+        Assert.That(await Refusal(() => Submit(hub, file)), Is.EqualTo(FaultNumber.UnknownKey));
     }
 
     [Test]
     public async Task The_endpoint_answers_in_JSON_streams_events_and_refuses_requests_from_web_pages()
     {
         var port = FreePorts.Reserve();
-        var file = _federation.WriteJob();
-        await _federation.StartHub($"management {{ port = {port} }}");
+        _federation.WriteJob();
+        await _federation.StartHubWith("small", $"management {{ port = {port} }}");
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}/") };
-        var job = new Dictionary<string, string> { ["file"] = File.ReadAllText(file), ["file-path"] = file };
 
-        using var submitted = await http.PostAsJsonAsync("fed/job/submit", job);
-        Assert.That(submitted.StatusCode, Is.EqualTo(HttpStatusCode.OK), await submitted.Content.ReadAsStringAsync());
         var listed = JsonNode.Parse(await http.GetStringAsync(new Uri("fed/job/list", UriKind.Relative)))!;
-        Assert.That(listed["document"]!["jobs"]![0]!["job"]!.GetValue<string>(), Is.EqualTo("small"));
+        Assert.That(listed["document"]!["jobs"]![0]!["job"]!.GetValue<string>(), Is.EqualTo("study.small"));
 
         using var stream = await http.GetAsync(new Uri("fed/rounds/watch", UriKind.Relative),
             HttpCompletionOption.ResponseHeadersRead, _patience.Token);
@@ -341,7 +342,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Assert.That(command.Description, Does.EndWith("."), command.Example);
             Assert.That(command.Arguments.Select(argument => argument.Name), Is.Unique.And.All.Match("^[a-z]+$"));
             var ofRequest = command.RequestType.GetConstructors().Single().GetParameters()
-                .Where(parameter => parameter.Name != nameof(OperatorRequest.SubmitJob.FilePath))
+                .Where(parameter => parameter.Name is not (nameof(OperatorRequest.SubmitJob.FilePath) or "Signed"))
                 .Select(parameter => (parameter.Name!.ToLowerInvariant(), !parameter.IsOptional));
             Assert.That(command.Arguments.Select(one => (one.Name, one.IsRequired)), Is.EquivalentTo(ofRequest));
         }
@@ -360,6 +361,17 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
 
     private async Task<OperatorHub> StartHub(string section = "") =>
         (await _federation.StartHub(section)).Operators!;
+
+    private async Task<OperatorReply> Submit(OperatorHub hub, string file)
+    {
+        await _federation.Study.ProposeAsync();
+        var signed = JsonSerializer.Serialize(_federation.Study.SignJob(file).Job, StudyJson.Options);
+        return await OperatorPalette.RunAsync(AsResearcher(hub), new OperatorRequest.SubmitJob(signed, file), _patience.Token)
+            .SingleAsync();
+    }
+
+    private static OperatorHub AsResearcher(OperatorHub hub) =>
+        hub with { Caller = new Caller(LocalFederation.Researcher, Role.Researcher) };
 
     private async Task<OperatorReply> One(OperatorHub hub, string words, string? word = null,
         params (string Name, string Value)[] options)
@@ -384,7 +396,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             values[argument.Name] = word;
         }
         var request = command.Parse(argument => values.GetValueOrDefault(argument.Name));
-        return command.RunAsync(hub, request, _patience.Token);
+        return command.RunAsync(command.Roles.Contains(Role.Researcher) ? AsResearcher(hub) : hub, request, _patience.Token);
     }
 
     private static async Task<FaultNumber?> Refusal(Func<Task> work)

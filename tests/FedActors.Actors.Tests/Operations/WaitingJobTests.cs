@@ -8,6 +8,8 @@ using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Operations;
 
@@ -20,29 +22,34 @@ public sealed class WaitingJobTests : VirtualTimeTest
     private ImmutableArray<HospitalId> _members =
         [new("berlin"), new("madrid"), new("milan"), new("paris"), Rome, new("zurich")];
     private RemoteHospitals _hospitals = null!;
-    private TestProbe _gateway = null!;
+    private Func<HospitalId, StudyProtocol.Answer, StudyProtocol.Answer?> _answer = (_, approval) => approval;
+    private PaperStudy _study = null!;
+    private IActorRef _gateway = ActorRefs.Nobody;
     private TestProbe _blobs = null!;
     private IActorRef _scheduler = ActorRefs.Nobody;
 
     [SetUp]
     public void Start()
     {
-        (_gateway, _blobs) = (CreateTestProbe(), CreateTestProbe());
+        _blobs = CreateTestProbe();
+        _gateway = Sys.ActorOf(ApprovingGateway.Props(ActorRefs.Nobody, (say, approval) => _answer(say.Hospital, approval)));
+        _study = new PaperStudy(ThrowawayConsortium.Of(_members).Hub);
         _hospitals = new RemoteHospitals(() => _members, Patience, Clock);
         _hospitals.Open(_gateway);
         Hear();
-        var hub = new HubServices(_hospitals, _blobs, new ModelCaches(), Clock, ActorRefs.Nobody, null)
+        var hub = new HubServices(_hospitals, _blobs, new ModelCaches(), Clock, ActorRefs.Nobody, _study.Hub)
         {
-            Analyses = job => job.Name == "exact" ? new OlderThanMean(job) : TrainingRounds.Alone(job),
+            Analyses = job => job.ShortName == "exact" ? new OlderThanMean(job) : TrainingRounds.Alone(job),
         };
-        _scheduler = Sys.ActorOf(JobScheduler.Props(hub, _hospitals, null));
+        _scheduler = Sys.ActorOf(JobScheduler.Props(hub, _hospitals));
+        _scheduler.Tell(new Scheduling.Propose(_study.Signed), TestActor);
+        ExpectMsg<Scheduling.Accepted>();
     }
 
     [Test]
     public async Task An_exact_job_waits_for_an_absent_hospital_until_its_deadline_and_names_it()
     {
-        Tell("exact", "secure-aggregation.enabled = off");
-        ExpectMsg<Scheduling.Accepted>();
+        await SubmitAsync("exact", "secure-aggregation.enabled = off");
         await LookAsync();
         // The coordinator reads its journal on another thread, and then reports whom it needs.
         await AwaitAssertAsync(() => Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)")));
@@ -59,40 +66,49 @@ public sealed class WaitingJobTests : VirtualTimeTest
     [Test]
     public async Task A_job_that_an_absent_hospital_blocks_says_so_when_it_is_submitted()
     {
-        Tell("small");
-        foreach (var hospital in _members.Remove(Rome))
-        {
-            _gateway.FishForMessage<HospitalGateway.Say>(say => say.Message is WitnessProtocol.SurvivorsAsked);
-            _scheduler.Tell(new WitnessProtocol.SurvivorsRemembered(hospital, WithoutNoise.SameHospitals, _members));
-        }
+        _answer = (_, approval) => approval with { NeedsAll = true };
 
-        Assert.That(ExpectMsg<Scheduling.Accepted>().Notice, Does.Contain("rome (away)").And.Contain("Wait for rome")
-            .And.Contain("job.privacy.mode").And.Contain("policy clear-hospitals"));
+        Assert.That((await SubmitAsync("small")).Notice, Does.Contain("all hospitals of the study").And.Contain("rome (away)"));
         await LookAsync();
         Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)"));
     }
 
     [Test]
-    public async Task Hospitals_that_do_not_answer_hold_no_job_up()
+    public async Task A_hospital_that_does_not_answer_holds_no_job_up()
     {
-        Tell("small");
-        foreach (var _ in _members.Remove(Rome))
-            _gateway.FishForMessage<HospitalGateway.Say>(say => say.Message is WitnessProtocol.SurvivorsAsked);
-        await Received(_scheduler);
+        _answer = (hospital, approval) => hospital == _members[0] ? null : approval;
 
-        Advance(TimeSpan.FromSeconds(2));
-        Assert.That(ExpectMsg<Scheduling.Accepted>().Notice, Is.Null);
+        Assert.That((await SubmitAsync("small", "secure-aggregation.enabled = off")).Notice, Does.Contain($"{_members[0]}"));
 
+        for (var look = 0; look < 5; look++)
+            await LookAsync();
+        await BeginsAsync("small");
+    }
+
+    [Test]
+    public async Task A_job_waits_for_officers_longer_than_for_absent_hospitals()
+    {
+        _answer = (_, approval) => approval with { Verdict = Verdict.Pending, Reason = "It waits for the officer." };
+        await SubmitAsync("small", "secure-aggregation.enabled = off");
+
+        Advance(TimeSpan.FromHours(1));
+        Hear();
+        await LookAsync();
+        Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
+        Assert.That(Jobs()[0].Job.Reason, Does.Contain("It waits for the officer"));
+
+        _answer = (_, approval) => approval;
+        for (var look = 0; look < 5; look++)
+            await LookAsync();
         await BeginsAsync("small");
     }
 
     [Test]
     public async Task A_job_whose_hospital_is_away_keeps_no_other_job_waiting()
     {
-        Tell("first", "secure-aggregation.enabled = off, cohort.require = [rome]");
-        Assert.That(ExpectMsg<Scheduling.Accepted>().Notice, Does.Contain("among them rome").And.Contain("rome (away)"));
-        Tell("second", "secure-aggregation.enabled = off");
-        ExpectMsg<Scheduling.Accepted>();
+        var first = await SubmitAsync("first", "secure-aggregation.enabled = off, cohort.require = [rome]");
+        Assert.That(first.Notice, Does.Contain("among them rome").And.Contain("rome (away)"));
+        await SubmitAsync("second", "secure-aggregation.enabled = off");
 
         await BeginsAsync("second");
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
@@ -101,8 +117,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     [Test]
     public async Task A_job_that_needs_a_revoked_hospital_fails_and_says_how_to_continue()
     {
-        Tell("small", "secure-aggregation.enabled = off, cohort.require = [rome]");
-        ExpectMsg<Scheduling.Accepted>();
+        await SubmitAsync("small", "secure-aggregation.enabled = off, cohort.require = [rome]");
 
         _members = _members.Remove(Rome);
         await LookAsync();
@@ -118,12 +133,14 @@ public sealed class WaitingJobTests : VirtualTimeTest
     {
         await LookAsync();
         await LookAsync();
-        Assert.That(Jobs().Single(one => one.Stage == JobStage.Running).Job.Name, Is.EqualTo(job));
+        Assert.That(Jobs().Single(one => one.Stage == JobStage.Running).Job.Name, Is.EqualTo($"study.{job}"));
     }
 
     private async Task LookAsync()
     {
         // The scheduler starts its timer after it has answered.
+        await Received(_scheduler);
+        await Received(_gateway);
         await Received(_scheduler);
         Advance(TimeSpan.FromSeconds(2));
         await Received(_scheduler);
@@ -135,8 +152,14 @@ public sealed class WaitingJobTests : VirtualTimeTest
             _hospitals.Hear(hospital);
     }
 
-    private void Tell(string job, string keys = "") =>
-        _scheduler.Tell(new Scheduling.Submit(SmallFederation.JobText(job, keys), $"{job}.conf", IsAtStart: false), TestActor);
+    private async Task<Scheduling.Accepted> SubmitAsync(string job, string keys = "")
+    {
+        var accepted = _scheduler.Ask<Scheduling.Accepted>(_study.Sign(SmallFederation.JobText(job, keys)));
+        // The answer waits for the scheduler's timer.
+        while (!accepted.IsCompleted)
+            await LookAsync();
+        return await accepted;
+    }
 
     private ImmutableArray<Scheduling.JobView> Jobs()
     {

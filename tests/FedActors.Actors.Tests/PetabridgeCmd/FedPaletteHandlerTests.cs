@@ -20,7 +20,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
     private static readonly DateTimeOffset At = new(2026, 11, 24, 12, 0, 0, TimeSpan.Zero);
 
     [Test]
-    public void The_palette_is_registered_as_fed_with_every_command()
+    public void The_palette_is_registered_as_fed_with_every_command_of_an_operator()
     {
         FedPaletteHandler.Start(Sys, Hub(JobStage.Done));
 
@@ -29,8 +29,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
         var palette = pbm.Registered.Single().Palette;
         Assert.That(palette.ModuleName, Is.EqualTo("fed"));
         Assert.That(palette.Commands.Select(command => command.Name),
-            Is.EqualTo(OperatorPalette.All.Select(command => $"{command.Group}-{command.Name}"))
-                .And.Contains("rounds-watch"));
+            Does.Contain("rounds-watch").And.Contain("hospitals-suspend").And.Not.Contain("job-export"));
     }
 
     // By default, the package listens on all addresses and has no authentication.
@@ -72,8 +71,6 @@ public sealed class FedPaletteHandlerTests : ActorTest
         Assert.That(ExpectMsg<ErroredCommandResponse>().Err, Does.StartWith("FA-7092").And.Contains("--name"));
         handler.Tell(new Command("job-show", [Tuple.Create("--name", "other")]), TestActor);
         Assert.That(ExpectMsg<ErroredCommandResponse>().Err, Does.StartWith("FA-7093"));
-        handler.Tell(new Command("job-submit", [Tuple.Create("--file", "nowhere.conf")]), TestActor);
-        Assert.That(ExpectMsg<ErroredCommandResponse>().Err, Does.StartWith("FA-1001"));
     }
 
     [Test]
@@ -112,7 +109,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
                 new RoundId("small", 1, 1), [new HospitalId("berlin"), new HospitalId("paris")], [], Digest.Of("m"u8),
                     0.5, null, 16, 9, 9,
                 TimeSpan.FromSeconds(1), Digest.Of("s"u8));
-            var job = new ScheduledJob("small", "", At, stage, stage == JobStage.Done ? "its model" : "", false);
+            var job = new ScheduledJob("small", PaperStudy.UnreadJob, At, stage, stage == JobStage.Done ? "its model" : "", false);
             Receive<Scheduling.ViewWanted>(wanted =>
             {
                 asked.Tell(wanted);

@@ -10,6 +10,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 using Dropout = FedActors.Core.Rounds.Dropout;
 
@@ -22,6 +23,8 @@ public sealed class JournalSerializerTests : ActorTest
     private static readonly HospitalId A = new("a"), B = new("b");
     private static readonly Digest One = Digest.Of("one"u8), Two = Digest.Of("two"u8);
     private static readonly Signature Signature = new([.. Enumerable.Range(1, 64).Select(i => (byte)i)]);
+    private static readonly SignedJob Job = new(One, "job { name = job }", "rita", Signature);
+    private static readonly SignedStudy Study = new(Two, PaperStudy.Plan("ward", A, B), "rita", Signature);
     private static readonly Advertise Advert =
         new(One, A, new ByteString(new byte[64]), new ByteString([.. Enumerable.Repeat((byte)7, 64)]), Two,
             One)
@@ -114,7 +117,7 @@ public sealed class JournalSerializerTests : ActorTest
         (Judged(new Metrics { MacroAuroc = 0.9, Accuracy = 0.8, LogLoss = 0.3, N = 10 }), "round-committed/1"),
         (Judged(new Metrics { Rmse = 1.5, RSquared = 0.4, N = 11 }), "round-committed/1"),
         (Judged(new Metrics { CIndex = 0.7, N = 12, Events = 5 }), "round-committed/1"),
-        (new SchedulerEvent.JobSubmitted(At, "job", "job { name = job }"), "job-submitted/1"),
+        (new SchedulerEvent.JobSubmitted(At, "job", Job), "job-submitted/1"),
         (new SchedulerEvent.AbortAsked(At, "job", "why"), "abort-asked/1"),
         (new SchedulerEvent.JobEnded(At, "job", JobStage.Aborted, "why"), "job-ended/1"),
         (new FederationEvent.RoundCommitted(At,
@@ -142,22 +145,22 @@ public sealed class JournalSerializerTests : ActorTest
         }), "round-committed/1"),
         (new MaskingEvent.LedgersWitnessed([Head]), "ledgers-witnessed/1"),
         (new MaskingEvent.ModelKnown(One, 3, Two, One, IsComputed: true), "model-known/1"),
-        (new MaskingEvent.SurvivorsCleared(), "survivors-cleared/1"),
+        (new SchedulerEvent.StudyProposed(At, Study), "study-proposed/1"),
         (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
         (new SchedulerEvent.StartChosen(At, "job", One), "start-chosen/1"),
         (new SchedulerEvent.JobPrepared(At, "job", "{\"column\":\"age\"}\n{\"column\":\"ill\"}", 2, 1000), "job-prepared/1"),
         (new SchedulerEvent.LedgersWitnessed(At, [Head]), "ledgers-seen/1"),
         (new SchedulerEvent.Snapshot(At,
         [
-            new ScheduledJob("job", "text", At, JobStage.Failed, "why", IsToEnd: false)
+            new ScheduledJob("job", Job, At, JobStage.Failed, "why", IsToEnd: false)
             {
                 Number = FaultNumber.TooFewHospitals,
                 Progress = new JobProgress(3, At, TimeSpan.FromSeconds(2)),
                 GivenStart = One,
             },
-        ], [new(At, A, "why")], [Head], "job"), "scheduler-snapshot/1"),
+        ], [new(At, A, "why")], [Head], "job") { Studies = [Study] }, "scheduler-snapshot/1"),
         (new MaskingEvent.SessionsClosed("job"), "sessions-closed/1"),
-        (new MaskingEvent.Snapshot([Head], [new(One, 3, Two, One, IsComputed: true)], [One], [A, B], [new(One, 2, 1)],
+        (new MaskingEvent.Snapshot([Head], [new(One, 3, Two, One, IsComputed: true)], [One], [new(One, 2, 1)],
             Masked: [], Signed: [], Released: []), "hospital-snapshot/1"),
     ];
 

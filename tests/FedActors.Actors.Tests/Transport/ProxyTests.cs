@@ -41,7 +41,7 @@ public sealed class ProxyTests : IAsyncDisposable
     {
         await StartProxy("BasicAuth hospital secret");
         var job = _federation.WriteJob();
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         // berlin has no login at first.
         var berlin = (await _federation.StartHospital("berlin", Section())).System;
         await LogLine.Of(berlin, "FA-7170");
@@ -125,7 +125,7 @@ public sealed class ProxyTests : IAsyncDisposable
     {
         await StartProxy("Timeout 1");
         var job = _federation.WriteJob(keys: "training.rounds = 30");
-        var hub = await _federation.StartHub("job = small.conf");
+        var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital, Section());
 
@@ -143,8 +143,8 @@ public sealed class ProxyTests : IAsyncDisposable
             model { kind = mlp, hidden = [1000, 800] }
             target { column = y, centre = 0, scale = 1 }
             """);
-        var hub = await _federation.StartHub("job = large.conf");
-        var open = LogLine.Of(hub.System, "Round large#1 is open");
+        var hub = await _federation.StartHubWith("large");
+        var open = LogLine.Of(hub.System, "Round study.large#1 is open");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital, Section());
 

@@ -39,7 +39,6 @@ public sealed class RedTeamTests : IAsyncDisposable
     private readonly HostPort _cluster = new("127.0.0.1", FreePorts.Reserve());
 
     private string WithAllPorts => $$"""
-        job = small.conf
         cluster {
           nodes = ["{{_cluster}}"], self = "{{_cluster}}", roles = [coordinator, aggregator]
           hospitals = [berlin, madrid, paris]
@@ -93,7 +92,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     public async Task A_member_cannot_stop_the_hub_and_what_it_sends_has_no_effect()
     {
         var job = _federation.WriteJob();
-        var hub = await _federation.StartHub(WithAllPorts);
+        var hub = await _federation.StartHubWith("small", WithAllPorts);
         var attackers = new List<Task>();
         await using (var line = await SiteLine.Attach(_federation.Office, "madrid"))
         {
@@ -345,7 +344,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     private static X509Certificate2 Own(X509Certificate2 certificate, ECDsa key) => certificate.CopyWithPrivateKey(key);
 
     private static RoundProtocol.Declined Declined(HospitalId hospital) =>
-        new(new RoundId("small", 1, 1), hospital, DropReason.Refused, "");
+        new(new RoundId("study.small", 1, 1), hospital, DropReason.Refused, "");
 
     private static void Send(Attacker attacker, IEnumerable<SessionProtocol.Envelope> pieces)
     {

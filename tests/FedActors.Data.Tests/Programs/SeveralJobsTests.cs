@@ -29,7 +29,6 @@ public sealed class SeveralJobsTests
         Folder = Path.Combine(AppContext.BaseDirectory, "Programs"),
         Files = ["trainer.py"],
     };
-    private Action _readLarge = () => { };
 
     [SetUp]
     public void RequirePrograms()
@@ -190,40 +189,6 @@ public sealed class SeveralJobsTests
         Assert.That(Directory.Exists(FindFolder(Small)), Is.EqualTo(hasFolder));
     }
 
-    [Test]
-    public async Task A_slow_dataset_blocks_no_other_job(CancellationToken stop)
-    {
-        using var reading = new SemaphoreSlim(0);
-        using var mayGoOn = new SemaphoreSlim(0);
-        _readLarge = () =>
-        {
-            reading.Release();
-            mayGoOn.Wait(stop);
-        };
-        await using var node = Start();
-        var slow = Task.Run(() => OpenAsync(node, Large, stop), stop);
-        await reading.WaitAsync(stop);
-
-        var small = await OpenAsync(node, Small, stop);
-        mayGoOn.Release();
-
-        Assert.That(CountRows(small), Is.EqualTo(20));
-        Assert.That(CountRows(await slow), Is.EqualTo(50));
-    }
-
-    [Test]
-    public async Task The_old_snapshot_of_an_open_job_stays_when_another_job_begins(CancellationToken stop)
-    {
-        await using var node = Start();
-        await OpenAsync(node, Small, stop);
-        var rows = Directory.GetFiles(Path.Combine(_disk.Folder, "snapshots"), "*.rows").Single();
-        File.SetLastWriteTimeUtc(rows, DateTime.UnixEpoch);
-
-        await OpenAsync(node, Large, stop);
-
-        Assert.That(rows, Does.Exist);
-    }
-
     private HospitalDatasets Start(int atOnce = 1)
     {
         var programs = new HospitalPrograms([_program], Path.Combine(_disk.Folder, "trainers"), _ => { })
@@ -231,15 +196,10 @@ public sealed class SeveralJobsTests
             ProgramsAtOnce = atOnce,
         };
         var trainers = new HospitalTrainers(programs, _clock) { Gpus = (1, _disk.Folder) };
-        var small = new DatasetPlan("small", _disk.Query("SELECT range AS age FROM range(20)"), () => Dictionary);
-        var large = new DatasetPlan("large", _disk.Query("SELECT range AS age FROM range(50)"), () =>
-        {
-            _readLarge();
-            return Dictionary;
-        });
-        var snapshots = new SnapshotStore(Path.Combine(_disk.Folder, "snapshots"), _ => { });
-        return new HospitalDatasets([small, large], trainers, [1], snapshots, _ => { });
+        return new HospitalDatasets(trainers, Snapshots, _ => { });
     }
+
+    private SnapshotStore Snapshots => new(new(Path.Combine(_disk.Folder, "snapshots"), _ => { }));
 
     private static JobPlan Plan(string dataset) => new(
         dataset, 1, 5, new ModelPlan(ModelKind.External, []) { Trainer = "chest", Tensors = ["weight 4"] },
@@ -251,9 +211,10 @@ public sealed class SeveralJobsTests
         Dictionary = Dictionary.Entries,
     };
 
-    private static async Task<IJobData> OpenAsync(HospitalDatasets node, JobPlan job, CancellationToken stop)
+    private async Task<IJobData> OpenAsync(HospitalDatasets node, JobPlan job, CancellationToken stop)
     {
-        var data = await node.OpenAsync(job, stop);
+        var rows = _disk.Query($"SELECT range AS age FROM range({(job.Dataset == "small" ? 20 : 50)})");
+        var data = await node.OpenAsync(job, PaperStudy.StoreSnapshot(Snapshots, rows, Dictionary), stop);
         Assert.That((await data.Trainer.PrepareAsync(job, stop)).Fault, Is.Null);
         return data;
     }
@@ -275,8 +236,6 @@ public sealed class SeveralJobsTests
         await begun.Task.WaitAsync(stop);
         return training;
     }
-
-    private static int CountRows(IJobData data) => ((JobPatients)data).Train.Count + ((JobPatients)data).Test.Count;
 
     private string FindFolder(JobPlan job) => Path.Combine(_disk.Folder, "trainers", "chest", WorkFolder.Name(job));
 

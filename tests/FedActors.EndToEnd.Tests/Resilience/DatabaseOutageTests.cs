@@ -21,12 +21,11 @@ public sealed class DatabaseOutageTests
         federation.Write(
             $"training {{ rounds = {Rounds} }}\ncohort {{ minimum = 3, attempts = 1000, deadline = 5s }}",
             $"management.port = {port}");
-        foreach (var node in federation.Nodes)
-            federation.Start(node);
+        await federation.BeginAsync();
         await federation.WhoSaysAsync("Round 3 is committed", "hub");
 
         server.Kill();
-        await federation.WhoSaysAsync("Job small pauses for", "hub");
+        await federation.WhoSaysAsync("Job study.small pauses for", "hub");
         foreach (var command in (string[][])[["job", "list"], ["rounds", "explain"]])
             Assert.That(Fedactors.Run([.. command, "--node", $"127.0.0.1:{port}"]).Output,
                 Does.Contain("The hub's database does not answer."), command[0]);

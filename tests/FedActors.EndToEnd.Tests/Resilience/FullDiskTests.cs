@@ -14,7 +14,7 @@ public sealed class FullDiskTests
 {
     private const int Rounds = 30;
 
-    [TestCase("hub", "Job small pauses for", "database or disk is full")]
+    [TestCase("hub", "Job study.small pauses for", "database or disk is full")]
     [TestCase("berlin", "attempt 1 ended without a sum", "FA-")]
     public async Task A_full_disk_loses_nothing_and_the_job_goes_on_once_there_is_room(
         string site, string text, string reason)
@@ -25,8 +25,7 @@ public sealed class FullDiskTests
             $"training {{ rounds = {Rounds} }}\ncohort {{ minimum = 3, attempts = 1000, deadline = 5s }}",
             $"management.port = {port}");
         using var disk = new SmallDisk(federation.Office.PathOf(site, "state"));
-        foreach (var node in federation.Nodes)
-            federation.Start(node);
+        await federation.BeginAsync();
         await federation.WhoSaysAsync("Round 3 is committed", "hub");
 
         disk.Fill();

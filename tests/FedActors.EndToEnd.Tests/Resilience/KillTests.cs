@@ -34,7 +34,7 @@ public sealed class KillTests : IAsyncDisposable
         Assert.That(_federation.Count("round-committed/1"), Is.InRange(3, Rounds - 1));
         _federation.Start("hub");
 
-        await _federation.WhoSaysAsync($"Job small is done after {Rounds} rounds", "hub");
+        await _federation.WhoSaysAsync($"Job study.small is done after {Rounds} rounds", "hub");
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await _federation.SimulateAsync()));
         Assert.That(_federation.CountTrainingCommits(), Is.EqualTo(Rounds));
     }
@@ -50,7 +50,7 @@ public sealed class KillTests : IAsyncDisposable
         Assert.That(CountCharges(Berlin), Is.AtLeast(CountReleases(Berlin)));
         _federation.Start(Berlin);
 
-        await _federation.WhoSaysAsync($"Job small is done after {Rounds} rounds", "hub");
+        await _federation.WhoSaysAsync($"Job study.small is done after {Rounds} rounds", "hub");
         foreach (var hospital in ProcessFederation.Hospitals)
         {
             Assert.That(CountReleases(hospital), Is.AtLeast(Rounds), hospital);
@@ -68,7 +68,7 @@ public sealed class KillTests : IAsyncDisposable
     {
         Write(rounds: 4, "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 2 }",
             hospital: "secure-sums-only = off", hasLedgers: true);
-        await StartAndWaitForAsync("Job small is done");
+        await StartAndWaitForAsync("Job study.small is done");
         foreach (var node in _federation.Nodes)
             await KillAsync(node);
 
@@ -108,7 +108,7 @@ public sealed class KillTests : IAsyncDisposable
 
         _federation.KillProgram(Berlin);
 
-        await _federation.WhoSaysAsync($"Job small is done after {Rounds} rounds", "hub");
+        await _federation.WhoSaysAsync($"Job study.small is done after {Rounds} rounds", "hub");
         var expected = GlobalModel.Of([.. start.Select(weight => weight + Rounds)]);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo($"{expected.Hash}"), _federation.Heard);
     }
@@ -124,8 +124,7 @@ public sealed class KillTests : IAsyncDisposable
 
     private async Task StartAndWaitForAsync(string textOfHub)
     {
-        foreach (var node in _federation.Nodes)
-            _federation.Start(node);
+        await _federation.BeginAsync();
         await _federation.WhoSaysAsync(textOfHub, "hub");
     }
 

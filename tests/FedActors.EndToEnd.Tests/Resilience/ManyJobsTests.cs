@@ -5,7 +5,7 @@ using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
-/// <summary>An operator runs several jobs on real nodes, using only the command line.</summary>
+/// <summary>A researcher runs several jobs on real nodes, using only the command line.</summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
 [Category("Slow")]
@@ -57,12 +57,12 @@ public sealed class ManyJobsTests
         alone.Submit("network", EndlessNetwork);
         await alone.HubSaysAsync($"Round {models.Count} is committed");
         alone.Ask("job", "abort", "network");
-        await alone.HubSaysAsync("Job network is aborted");
+        await alone.HubSaysAsync("Job study.network is aborted");
         Assert.That(models, Is.Unique.And.EqualTo(alone.ListModels("network").Take(models.Count)));
         foreach (var (name, keys) in ShortJobs)
         {
             alone.Submit(name, keys);
-            await alone.HubSaysAsync($"Job {name} is done");
+            await alone.HubSaysAsync($"Job study.{name} is done");
             AssertSameFiles(together.Export(name), alone.Export(name), hasModel: name != "statistics");
         }
     }
@@ -72,12 +72,12 @@ public sealed class ManyJobsTests
     {
         await using var federation = new OperatedFederation(hasLedgers: true);
         File.AppendAllText(federation.Processes.Office.PathOf(Berlin, "policy.conf"),
-            $"\npolicy {{ restrict-jobs = on, allowed-jobs = [\"{new string('0', 64)}\"] }}");
+            "\npolicy.maximum-rounds = 1");
         await federation.StartAsync();
 
-        federation.Submit("refused", $"{AllHospitals}, privacy {{ mode = patient-local, epsilon = 2 }}");
+        var job = federation.Processes.WriteJob("refused", $"{AllHospitals}, privacy {{ mode = patient-local, epsilon = 2 }}");
 
-        var exitCode = federation.Watch("refused");
+        var exitCode = federation.Run(job);
         var failedAttempts = federation.Ask("rounds", "list", "--job", "refused")["failedAttempts"]!.AsArray();
         // The hub's log is complete only after the hub has stopped.
         await federation.Processes.EndAsync("hub", "TERM");
@@ -85,7 +85,7 @@ public sealed class ManyJobsTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(exitCode, Is.EqualTo(2));
-            Assert.That(log.Split('\n').Count(line => line.Contains("FA-6019", StringComparison.Ordinal)),
+            Assert.That(log.Split('\n').Count(line => line.Contains("FA-6015", StringComparison.Ordinal)),
                 Is.EqualTo(1), log);
             Assert.That(failedAttempts, Has.Count.AtMost(1));
             foreach (var hospital in ProcessFederation.Hospitals.Except([Berlin]))
@@ -122,7 +122,7 @@ public sealed class ManyJobsTests
                 foreach (var name in names)
                     federation.Submit(name, "cohort.minimum = 4");
                 foreach (var name in names)
-                    await federation.HubSaysAsync($"Job {name} is done");
+                    await federation.HubSaysAsync($"Job study.{name} is done");
             }
             return watch.Elapsed;
         }
@@ -142,7 +142,7 @@ public sealed class ManyJobsTests
         {
             federation.Submit($"ended-{number}", "");
             federation.Ask("job", "abort", $"ended-{number}");
-            await federation.HubSaysAsync($"Job ended-{number} is aborted");
+            await federation.HubSaysAsync($"Job study.ended-{number} is aborted");
         }
         var full = await MeasureMedianStartAsync();
 
@@ -182,7 +182,7 @@ public sealed class ManyJobsTests
         return JsonNode.Parse(output)!;
     }
 
-    /// <summary>A federation whose hub starts without a job, and the commands of its operator.</summary>
+    /// <summary>A federation whose hub starts without a job, and the commands of its researcher.</summary>
     private sealed class OperatedFederation : IAsyncDisposable
     {
         private readonly string _endpoint;
@@ -215,6 +215,7 @@ public sealed class ManyJobsTests
             await HubSaysAsync("The management endpoint listens");
             Assert.That(() => Fedactors.RunHere("hospitals", "list", "--node", _endpoint).ExitCode,
                 Is.Zero.After(3).Minutes.PollEvery(10).MilliSeconds, "The hub did not become ready.");
+            await Processes.Study.ProposeAsync();
         }
 
         public async Task KillHubAsync() =>
@@ -223,9 +224,14 @@ public sealed class ManyJobsTests
         public Task<string> HubSaysAsync(string text) => Processes.WhoSaysAsync(text, "hub");
 
         /// <summary>Runs a command at the hub, and returns its answer. The command must succeed.</summary>
-        public JsonNode Ask(params string[] command) => RunCommand([.. command, "--node", _endpoint]);
+        public JsonNode Ask(params string[] command) => RunCommand([.. command, "--identity", Processes.Office.Researcher]);
 
-        public void Submit(string job, string keys) => Ask("job", "submit", Processes.WriteJob(job, keys));
+        public void Submit(string job, string keys) =>
+            Ask("job", "submit", Processes.WriteJob(job, keys), "--study", OpenStudy.Usual);
+
+        /// <summary>Returns the exit code of <c>job run</c>.</summary>
+        public int Run(string file) => Fedactors.RunHere("job", "run", file, "--study", OpenStudy.Usual,
+            "--out", Processes.Office.PathOf("run"), "--identity", Processes.Office.Researcher).ExitCode;
 
         /// <summary>Waits until the job ends, and returns the exit code of <c>job watch</c>.</summary>
         public int Watch(string job) => Fedactors.Run("job", "watch", job, "--node", _endpoint).ExitCode;

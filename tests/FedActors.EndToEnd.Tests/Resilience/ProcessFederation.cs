@@ -51,10 +51,12 @@ public sealed class ProcessFederation(
 
     public Office Office => _files.Office;
 
+    public OpenStudy Study => _files.Study;
+
     private IReadOnlyDictionary<string, NodeProcess> Running => Office.Local.Nodes;
 
     /// <summary>Writes all files.</summary>
-    /// <param name="job">More keys of the job that the hub submits when it starts; null for no such job.</param>
+    /// <param name="job">More keys of the job that <see cref="SubmitAsync"/> submits; null for no such job.</param>
     /// <param name="hub">More keys of the hub's section.</param>
     /// <param name="cluster">More keys of the cluster, where the hub has several nodes.</param>
     /// <param name="hospital">More keys of every hospital's section.</param>
@@ -62,20 +64,16 @@ public sealed class ProcessFederation(
     public void Write(string? job, string hub = "", string cluster = "", string hospital = "",
         bool hasLedgers = false)
     {
-        var section = hub;
         if (job is not null)
-        {
             _job = _files.WriteJob(keys: job);
-            section = $"job = small.conf, {hub}";
-        }
         var hubs = "";
         if (hubNodes == 1)
         {
-            _nodes["hub"] = _files.WriteHub(section, StorageOf("hub"));
+            _nodes["hub"] = _files.WriteHub(hub, StorageOf("hub"));
         }
         else
         {
-            (var files, hubs) = _files.WriteHubNodes(hubNodes, section, cluster, StorageOf("hub"),
+            (var files, hubs) = _files.WriteHubNodes(hubNodes, hub, cluster, StorageOf("hub"),
                 hosts: network?.Hosts);
             for (var i = 0; i < files.Length; i++)
                 _nodes[Hubs[i]] = files[i];
@@ -99,9 +97,21 @@ public sealed class ProcessFederation(
         _nodes[hospital] = _files.WriteHospital(hospital, StorageOf(hospital));
     }
 
-    /// <summary>Starts a node.</summary>
+    /// <summary>Starts all nodes, and submits the job.</summary>
+    public Task BeginAsync()
+    {
+        foreach (var node in Nodes)
+            Start(node);
+        return SubmitAsync();
+    }
+
+    /// <summary>Submits a job as its researcher, as soon as the hub answers.</summary>
+    public Task SubmitAsync(string job = "small") => _files.SubmitAsync(job);
+
+    /// <summary>Starts a node. A hospital has approved the study before.</summary>
     public void Start(string node)
     {
+        _files.Study.Approve(_nodes[node]);
         string[] machine = network is not null && Hubs.Contains(node) ? network.On(Array.IndexOf(Hubs, node)) : [];
         var program = Program ?? Path.Combine(AppContext.BaseDirectory, "fedactors-node.dll");
         var launch = new NodeLaunch(node, _nodes[node])
@@ -117,7 +127,7 @@ public sealed class ProcessFederation(
     }
 
     /// <summary>
-    /// Starts all nodes of a clustered hub and all hospitals, and waits until each hub node is up. The hub nodes start
+    /// Starts all nodes of a clustered hub and all hospitals, waits until each hub node is up, and submits the job. The hub nodes start
     /// one at a time, because handshakes take seconds while six processes compile their code at once.
     /// </summary>
     public async Task StartAllAsync()
@@ -130,6 +140,7 @@ public sealed class ProcessFederation(
         }
         foreach (var hub in Hubs)
             await WhoSaysAsync(IsUp, hub);
+        await SubmitAsync();
     }
 
     /// <summary>Waits until one of the nodes has logged the text, and returns its name. Earlier lines count.</summary>

@@ -23,8 +23,7 @@ public sealed class RecoveryTests
         federation.Write(
             $"training {{ rounds = {Rounds + 20} }}\ncohort {{ minimum = 3 }}\nsecure-aggregation.enabled = off",
             "management.port = off", hospital: "secure-sums-only = off");
-        foreach (var node in federation.Nodes)
-            federation.Start(node);
+        await federation.BeginAsync();
         // Round 1 gives the bare startup time. The last round shows how much time 1,000 rounds add.
         foreach (var round in (int[])[1, Rounds])
         {

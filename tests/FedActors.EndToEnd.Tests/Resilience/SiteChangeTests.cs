@@ -30,8 +30,7 @@ public sealed class SiteChangeTests
         federation.Write(
             $"training {{ rounds = {Rounds} }}\ncohort {{ minimum = 3, attempts = 1000, deadline = 20s }}",
             "management.port = off");
-        foreach (var node in federation.Nodes)
-            federation.Start(node);
+        await federation.BeginAsync();
         await federation.WhoSaysAsync("Round 3 is committed", "hub");
 
         office.Renew("berlin", TimeSpan.FromDays(60));
@@ -54,15 +53,14 @@ public sealed class SiteChangeTests
         Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
     }
 
-    // Two suspended hospitals stall the job: the others are too few for a secure sum of five or six.
+    // Two suspended hospitals stall the job: the others are too few for a secure sum of four or five.
     [Test]
     public async Task A_job_completes_while_a_hospital_joins_another_is_revoked_and_the_hub_restarts()
     {
         const int Rounds = 20;
         await using var federation = new ProcessFederation(hospitals: ["berlin", "madrid", "milan", "paris", "rome"]);
         federation.Write($"training.rounds = {Rounds}, cohort.minimum = 3", "management.port = off");
-        foreach (var node in federation.Nodes)
-            federation.Start(node);
+        await federation.BeginAsync();
         await federation.WhoSaysAsync("is committed with 5 hospitals", "hub");
 
         Hold("STOP");
@@ -70,7 +68,7 @@ public sealed class SiteChangeTests
         federation.Start("zurich");
         await federation.WhoSaysAsync("zurich is attached", "hub");
         Hold("CONT");
-        await federation.WhoSaysAsync("is committed with 6 hospitals", "hub");
+        await federation.SaysNextAsync("is committed with 5 hospitals", "hub");
 
         Hold("STOP");
         federation.Office.Revoke("paris");
@@ -80,9 +78,9 @@ public sealed class SiteChangeTests
         Hold("CONT");
 
         await federation.WhoSaysAsync($"is done after {Rounds} rounds", "hub");
-        Assert.That(federation.HeardOf("hub"), Does.Contain("is committed with 5 hospitals"));
+        Assert.That(federation.HeardOf("hub"), Does.Contain("is committed with 4 hospitals"));
         Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
-        Assert.That(federation.Count("roster-changed/1"), Is.EqualTo(2));
+        Assert.That(federation.Count("roster-changed/1"), Is.EqualTo(1), "zurich is not in the study");
 
         void Hold(string signal)
         {
@@ -104,8 +102,7 @@ public sealed class SiteChangeTests
             cohort { minimum = 2, attempts = 1000, deadline = 3s }
             secure-aggregation.enabled = off
             """, "patience = 5s, management.port = off", hospital: "secure-sums-only = off");
-        foreach (var node in federation.Nodes)
-            federation.Start(node);
+        await federation.BeginAsync();
         await federation.WhoSaysAsync("is committed with 3 hospitals", "hub");
 
         federation.Signal("berlin", "STOP");
