@@ -50,7 +50,8 @@ internal sealed class HubEndpoint : IDisposable
     /// certificate in time, and finds the node that leads the hub.
     /// </summary>
     /// <exception cref="FaultException">The person is not admitted, or the hub cannot be reached.</exception>
-    public static async Task<HubEndpoint> ConnectAsync(string identityFolder, Terminal terminal, CancellationToken cancel)
+    public static async Task<HubEndpoint> ConnectAsync(
+        string identityFolder, Terminal terminal, CancellationToken cancel)
     {
         var clock = terminal.Clock;
         var folder = new IdentityFolder(identityFolder);

@@ -65,7 +65,8 @@ internal static class OfficeCommands
         role.AcceptOnlyFromAmong([.. Enum.GetValues<Role>().Select(Names.Of)]);
         var office = OfficeFolder();
         var output = InvitationFolder();
-        var days = Count("--days", "N", "Days until the invitation expires.", CertificateAuthority.InvitationDays, 1, 90);
+        var days = Count("--days", "N", "Days until the invitation expires.",
+            CertificateAuthority.InvitationDays, 1, 90);
         var command = new CommandWithExample("invite",
             "Writes NAME.invite for each name. It cancels an earlier invitation. A member that has lost its key is "
                 + "invited again.",

@@ -29,7 +29,7 @@ public sealed class NodeFileTests
         yield return Case("node { role = hub, tls = off }", FaultNumber.UnknownKey, "node.tls");
         yield return Case("node { role = hub, data = [1] }", FaultNumber.WrongType, "node.data");
         yield return Case("node { role = hub, data = \"\" }", FaultNumber.MissingKey, "node.data");
-        yield return Case("node { role = hub, identity = 3 }", FaultNumber.WrongType, "node.identity");
+        yield return Case("node { role = hub, identity { key = a.key } }", FaultNumber.WrongType, "node.identity");
         yield return Case("node { role = hub, identity = \"\" }", FaultNumber.MissingKey, "node.identity");
         yield return Case("node { role = hub, hub { password = x } }", FaultNumber.UnknownKey,
             "node.hub.password");

@@ -25,7 +25,8 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     private static readonly string[] Reviewed =
     [
         "fedactors_build_info", "fedactors_certificate_expiry_timestamp_seconds", "fedactors_disk_free_bytes", "fedactors_hospital_connected",
-        "fedactors_hub_contact_timestamp_seconds", "fedactors_privacy_epsilon_limit", "fedactors_privacy_epsilon_spent",
+        "fedactors_hub_contact_timestamp_seconds", "fedactors_members_expiry_timestamp_seconds",
+        "fedactors_privacy_epsilon_limit", "fedactors_privacy_epsilon_spent",
         "fedactors_ready", "fedactors_round_phase", "fedactors_round_phase_duration_seconds",
         "fedactors_round_traffic_bytes_total", "fedactors_rounds_total",
     ];

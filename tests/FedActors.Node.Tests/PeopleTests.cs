@@ -5,7 +5,9 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Transport;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Hosting.Tests;
 
@@ -101,6 +103,23 @@ public sealed class PeopleTests : IAsyncDisposable
         Assert.That(Run(rita, "members list"), Is.EqualTo("0"));
         Assert.That(Done("members", "pull", requests, "--node", loopback)["requests"]!.AsArray(), Is.Empty);
         Assert.That(Run(Office.IdentityOf("thief"), $"join {Office.PathOf("rita.invite")}"), Is.EqualTo("2 FA-7204"));
+    }
+
+    [Test]
+    public async Task An_expired_invitation_opens_nothing_unless_the_office_has_already_granted_its_request()
+    {
+        Office.Local.Join("late", Role.Hospital);
+        Office.Federation.Admit([Office.Local.Join("slow", Role.Hospital)], TimeSpan.FromDays(90));
+        Office.Local.Publish("hub");
+        var later = new FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(20));
+        await using var hub = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHub("")), later);
+
+        Assert.That(await JoinAsync("slow"), Is.True);
+        Assert.That(() => JoinAsync("late"), Throws.TypeOf<FaultException>().With.Message.Contain("FA-7101"));
+        Assert.That(hub.Operators!.Requests!.List(), Is.Empty);
+
+        Task<bool> JoinAsync(string name) => MembershipClient.JoinAsync(
+            new IdentityFolder(Office.IdentityOf(name)), [], ProxyPlan.OfSystem, later, CancellationToken.None);
     }
 
     [Test]

@@ -93,7 +93,7 @@ public enum Attachment
     Member = 2,
 }
 
-/// <param name="Hubs">The addresses of the hub's nodes, tried in turn. Empty for the address in the members file.</param>
+/// <param name="Hubs">The addresses of the hub's nodes, tried in turn. Empty for those in the members file.</param>
 /// <param name="Proxy">The proxy between the hospital and the hub.</param>
 /// <param name="SecureSumsOnly">Whether updates leave the hospital only in secure sums.</param>
 /// <param name="WithoutNoise">The rule for jobs without noise, if the hospital has no policy.</param>

@@ -13,7 +13,8 @@ namespace FedActors.Actors.Membership;
 /// each request counts once.</param>
 /// <param name="KeySignature">By <paramref name="Key"/>.</param>
 /// <param name="InvitationSignature">By the invitation's one-time key. Null in a renewal.</param>
-public sealed record JoinRequest(string Name, string Key, string Serial, string KeySignature, string? InvitationSignature)
+public sealed record JoinRequest(
+    string Name, string Key, string Serial, string KeySignature, string? InvitationSignature)
 {
     /// <summary>Makes the request of an invited member.</summary>
     public static JoinRequest CreateFirst(InvitationFile invitation, ECDsa key)

@@ -56,7 +56,7 @@ public sealed class MembersFile
                 throw Forged("Another version of FedActors wrote the members file.", where);
             var root = Certificates.Parse(signed.Root);
             if (Certificates.ComputeFingerprint(root) != fingerprint)
-                throw Forged("The members file belongs to another federation: its root has another fingerprint.", where);
+                throw Forged("The members file belongs to another federation: the fingerprint differs.", where);
             var signature = new Signature(Convert.FromHexString(signed.Signature));
             if (HasGaps(signed.List) || !Certificates.KeyOf(root).Verifies(signed.List.Statement(), signature))
                 throw Forged("The office's signature does not match the members file.", where);

@@ -303,7 +303,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             }
         });
 
-    private async Task CheckHospitalAsync(NodePlan plan, HospitalPlan hospital, MemberIdentity? identity, bool isRunning)
+    private async Task CheckHospitalAsync(
+        NodePlan plan, HospitalPlan hospital, MemberIdentity? identity, bool isRunning)
     {
         var patients = CheckDatasets(plan);
         foreach (var note in patients?.Notes ?? [])
@@ -369,7 +370,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             Add("access to the hub", $"{hub} is the hub and accepts this site");
             if (answer is SessionProtocol.Challenge { At: { } said })
                 Compare("the hub's", Ahead(asked, said, clock.GetUtcNow()));
-            if (answer is SessionProtocol.Challenge { MembersVersion: var version } && version < identity.Roster.Version)
+            if (answer is SessionProtocol.Challenge { MembersVersion: var version }
+                && version < identity.Roster.Version)
                 Add("members file of the hub", Health.Warn,
                     $"the hub has version {version}, and this hospital has version {identity.Roster.Version}",
                     FaultNumber.MembersDiffer, "Ask the hub's operator to run 'fedactors members push'.");

@@ -18,7 +18,8 @@ public sealed record Admission(MemberIdentity Identity, Func<Member, bool> IsWel
         if (certificate is null)
             return "it shows no certificate";
         var members = Identity.Members;
-        if (Certificates.FaultOf(certificate, members.Root, Certificates.ClientUsage, Clock.GetUtcNow(), "") is { } fault)
+        var now = Clock.GetUtcNow();
+        if (Certificates.FaultOf(certificate, members.Root, Certificates.ClientUsage, now, "") is { } fault)
             return fault.ToString();
         var name = Certificates.NameOf(certificate);
         var key = Certificates.KeyOf(certificate);

@@ -249,8 +249,12 @@ public sealed class HospitalPort : IAsyncDisposable
 
     private string? CheckInvitation(X509Certificate2 shown)
     {
-        var now = _admission.Clock.GetUtcNow();
-        return Certificates.FaultOf(shown, _identity.Members.Root, Certificates.ClientUsage, now, "")?.What;
+        var members = _identity.Members;
+        // An admitted hospital may start its node weeks later. It then fetches its first members file.
+        var isGranted = members.List.UsedInvitations.Contains(shown.SerialNumber)
+            && members.List.Find(Certificates.NameOf(shown)) is not null;
+        var at = isGranted ? shown.NotBefore + Certificates.Slack : _admission.Clock.GetUtcNow();
+        return Certificates.FaultOf(shown, members.Root, Certificates.ClientUsage, at, "")?.What;
     }
 
     private void LogRefusal(object? address, string reason)

@@ -124,7 +124,7 @@ public sealed class MembershipClient : IDisposable
             }
         }
         throw new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.HubUnreachable, reason,
-            string.Join(", ", hubs), "Check that the hub runs, and that the firewall and the proxy allow this address."));
+            string.Join(", ", hubs), "Check that the hub runs, and that firewall and proxy allow this address."));
     }
 
     // The exception's own message can hold the proxy's password.

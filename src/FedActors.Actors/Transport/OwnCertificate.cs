@@ -5,7 +5,7 @@ using FedActors.Actors.Membership;
 namespace FedActors.Actors.Transport;
 
 /// <summary>
-/// This member's certificate with its private key, for TLS. After the office has renewed the certificate, new connections
+/// This member's certificate with its private key, for TLS. After the office has renewed it, new connections
 /// use the new one. Thread-safe.
 /// </summary>
 internal sealed class OwnCertificate(MemberIdentity identity)

@@ -92,8 +92,8 @@ internal sealed class HubRole : IRole
         {
             // The journal takes a second to start. Start it now, in parallel with the rest.
             Persistence.Instance.Apply(system).JournalFor("");
-            gateway = system.ActorOf(
-                HospitalGateway.Props(identity, _clock, files, () => FindLeaderAddress(system)), HubCluster.GatewayName);
+            var props = HospitalGateway.Props(identity, _clock, files, () => FindLeaderAddress(system));
+            gateway = system.ActorOf(props, HubCluster.GatewayName);
             leader = StartLeader(system, identity, gateway);
         }
         system.ActorOf(MembersWatch.Props(_identity, gateway), "members");

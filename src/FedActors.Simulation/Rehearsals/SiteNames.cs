@@ -12,7 +12,8 @@ public static partial class SiteNames
     public static Dictionary<HospitalId, string> Choose(IEnumerable<HospitalId> hospitals)
     {
         // Some file systems ignore upper and lower case.
-        HashSet<string> taken = new(StringComparer.OrdinalIgnoreCase) { LocalFederation.Hub, LocalFederation.Researcher };
+        var taken = new HashSet<string>(
+            [LocalFederation.Hub, LocalFederation.Researcher], StringComparer.OrdinalIgnoreCase);
         var names = new Dictionary<HospitalId, string>();
         var renamed = new List<HospitalId>();
         foreach (var hospital in hospitals)

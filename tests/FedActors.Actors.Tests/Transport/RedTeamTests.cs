@@ -297,7 +297,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     // sends nothing stays connected.
     private async Task<bool> IsLetIn(int port, X509Certificate2? certificate)
     {
-        using var hub = _federation.Office.Open("hub").Certificate;
+        using var hub = Certificates.Parse(_federation.Office.Federation.State.List.Find("hub")!.Certificate);
         using var socket = new TcpClient("127.0.0.1", port);
         await using var stream = new SslStream(
             socket.GetStream(), false, (_, shown, _, _) => shown?.GetCertHashString() == hub.GetCertHashString());
