@@ -439,8 +439,8 @@ public sealed class ProgramTrainerTests
         var patients = new PatientFolder(nobody, nobody, _disk.Query(""));
         await using var trainer = new ProgramTrainer(
             ProgramOf([Python, "trainer.py", "trains"]), patients, Path.Combine(_disk.Folder, "trainer"), _log.Add);
-        await PrepareAsync(trainer);
 
+        Assert.That((await trainer.PrepareAsync(Plan, stop)).Fault, Is.Null);
         Assert.That(await TrainAsync(trainer, 1, stop), Is.All.Zero);
         Assert.That((await trainer.PredictAsync(BytesOf(1, 2, 3, 1), stop)).Answers.Length, Is.Zero);
     }
