@@ -16,8 +16,8 @@ internal static class DefaultLimits
     {
         var limits = PolicyFile.DefaultUpdates;
         if (job.MinimumCount < limits.MinimumCount)
-            notes.Add($"The job has minimum-count = {job.MinimumCount}. A hospital with the default policy refuses less "
-                + $"than {limits.MinimumCount} ({FaultNumber.CountBelowPolicy.Code()}).");
+            notes.Add($"The job has minimum-count = {job.MinimumCount}. A hospital with the default policy refuses "
+                + $"less than {limits.MinimumCount} ({FaultNumber.CountBelowPolicy.Code()}).");
         var cells = PolicyRules.CheckCells(limits, AnalysisCatalog.Create(job).Limits);
         if (cells.Refusal is not null)
             throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.TableTooLarge,

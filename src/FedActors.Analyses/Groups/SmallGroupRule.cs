@@ -65,7 +65,7 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
                 "Remove the filter, or exclude a larger group.");
         if (_small.IsSmall(sizes.Cohort))
             throw Refuse($"The job can use {Few} patients.", "job.inputs",
-                "Select more patients, hold fewer out, or remove missing = drop from an input that many patients lack.");
+                "Select more patients, hold fewer out, or remove missing = drop from an input with many gaps.");
     }
 
     // Returns whether a description must not divide its patients by the outcome.
@@ -164,7 +164,7 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
         var input = column.Input;
         // The column selects patients, as a filter does. Without it, they would silently return.
         if (input.Missing == MissingRule.Drop && column.Gaps > 0)
-            throw Refuse($"The input '{input.Column}' {why}.", "job.inputs", "Remove it, or remove its missing = drop.");
+            throw Refuse($"The input '{input.Column}' {why}.", "job.inputs", "Remove it, or its missing = drop.");
         _notes.Add($"'{input.Column}' {why}. {(IsDescription ? "Its figures are hidden." : "It is not an input.")}");
         if (IsDescription)
             _hidden.Add(new HiddenColumn(input.Column, Values: []));
@@ -185,7 +185,8 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
         return $"has the same value for all but {Few} patients";
     }
 
-    private static string Name(IEnumerable<string> values) => HospitalChecks.Some([.. values.Select(one => $"'{one}'")]);
+    private static string Name(IEnumerable<string> values) =>
+        HospitalChecks.Some([.. values.Select(one => $"'{one}'")]);
 
     private static FaultException RefuseFixedInput(string what) => Refuse(what, "job.start-from",
         "The earlier model needs this input. Select more patients, or train a new model.");

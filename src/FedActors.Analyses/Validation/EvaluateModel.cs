@@ -74,8 +74,8 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
     {
         if (state.Find<AllowedGroups>() is not { HasSmallTest: true })
             return FindObstacle(plan);
-        return $"They have fewer than {plan.MinimumCount} test patients, or fewer than {plan.MinimumCount} test patients "
-            + "have one of the outcomes. Hold out more patients, or none.";
+        return $"They have fewer than {plan.MinimumCount} test patients, or fewer than {plan.MinimumCount} "
+            + "test patients have one of the outcomes. Hold out more patients, or none.";
     }
 
     internal static string DescribeFailures(double hospitals) =>

@@ -105,7 +105,9 @@ public readonly record struct ParticipationState
         if (facts.Round is not { } round)
             return new OfferAnswer.Decline(DropReason.ModelUnavailable, $"The model {offer.Model} did not arrive.");
         var plan = round.Step.Plan;
-        if ((RefuseTable(round, facts) ?? RefuseJob(offer, plan, facts) ?? RefusePlan(offer, plan, facts)) is { } refusal)
+        if (RefuseTable(round, facts) is { } tooLarge)
+            return new OfferAnswer.Decline(DropReason.PrivacyRefused, tooLarge.ToString(), tooLarge.Number);
+        if ((RefuseJob(offer, plan, facts) ?? RefusePlan(offer, plan, facts)) is { } refusal)
             return new OfferAnswer.Decline(DropReason.PrivacyRefused, refusal.ToString(), refusal.Number);
         if (facts.RequiresSecureSums && !offer.Plan.SecureAggregation.Enabled)
             return Refuse(FaultNumber.SecureSumsRequired,
