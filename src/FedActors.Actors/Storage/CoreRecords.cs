@@ -48,7 +48,7 @@ internal static class CoreRecords
         Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "NeedsAll"),
         Part<StudyProtocol.OfferedDataset>("Name", "Columns"),
 
-        Message<SigningProtocol.ResultOffered>("result-offered/1", "Id", "Result", "Model", "Rounds", "Roster"),
+        Message<SigningProtocol.ResultOffered>("result-offered/1", "Id", "Result", "Model", "Rounds"),
         Message<SigningProtocol.ResultAnswered>("result-answered/1", "Id", "Result", "Answer"),
         Part<ResultAnswer>("Hospital", "Verdict", "Detail", "Link", "Signature"),
         Part<RoundRecord>(

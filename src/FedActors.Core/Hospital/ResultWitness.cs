@@ -13,8 +13,8 @@ namespace FedActors.Core.Hospital;
 /// </summary>
 internal sealed class ResultWitness(HospitalMachine hospital)
 {
-    // An honest hub has a second result only if it restarts and the members have changed. Each one costs an entry in
-    // the release record.
+    // An honest hub has a second result only if it restarts on another platform. Each result costs an entry in the
+    // release record.
     private const int MostResults = 3;
 
     private readonly Dictionary<int, RoundRecord> _followed = [];

@@ -56,7 +56,7 @@ public sealed record SigningTask(
     {
         if (Analysis.NextStep(last) is not null)
             return Say(ResultVerdict.Differs, "The job needs further rounds.");
-        var own = RoundSummary.WarnOfUninvited(Analysis.Finish(last, Rounds), Rounds, Offer.Roster);
+        var own = RoundSummary.WarnOfUninvited(Analysis.Finish(last, Rounds), Rounds, Permit.Study.Plan.Hospitals);
         if (ResultComparison.FindDifference(own.ToBytes(), Offer.Result.AsMemory()) is { } path)
             return Say(ResultVerdict.Differs, $"The first difference is at {path}.");
         if (ResultClaim.NameModel(last, own) != Offer.Model)

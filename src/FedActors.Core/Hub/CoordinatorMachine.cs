@@ -386,8 +386,7 @@ public sealed class CoordinatorMachine : StateMachine
         var hospitals = _state.Rounds.SelectMany(round => round.Included).Distinct().Order().ToImmutableArray();
         _signing = new Signing(finished, new SignatureCollection(claim, hospitals, Now, isAfterRestart: !_hasOffered));
         var rounds = _state.Rounds.Select(round => round.WithoutReasons());
-        var offer = new SigningProtocol.ResultOffered(
-            _state.Next, [.. finished.Result.ToBytes()], model, [.. rounds], _state.Roster);
+        var offer = new SigningProtocol.ResultOffered(_state.Next, [.. finished.Result.ToBytes()], model, [.. rounds]);
         foreach (var hospital in hospitals)
             Effects.Tell(hospital, offer);
         _hasOffered = true;

@@ -21,10 +21,9 @@ public static class SigningProtocol
     /// <param name="Result">The bytes of <c>result.json</c>.</param>
     /// <param name="Model">As <see cref="ResultClaim.Model"/>.</param>
     /// <param name="Rounds">The committed rounds. A hospital takes from them only what it did not see itself.</param>
-    /// <param name="Roster">The hospitals that the job could invite.</param>
     public sealed record ResultOffered(
-        RoundId Id, ImmutableArray<byte> Result, Digest Model, ImmutableArray<RoundRecord> Rounds,
-        ImmutableArray<HospitalId> Roster) : RoundProtocol.IRoundMessage;
+        RoundId Id, ImmutableArray<byte> Result, Digest Model, ImmutableArray<RoundRecord> Rounds)
+        : RoundProtocol.IRoundMessage;
 
     /// <summary>Hospital → coordinator.</summary>
     /// <param name="Result">The SHA-256 of the offered result.</param>

@@ -10,6 +10,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 using Dropout = FedActors.Core.Rounds.Dropout;
 
@@ -144,6 +145,9 @@ public sealed class JournalSerializerTests : ActorTest
         (new MaskingEvent.ModelKnown(One, 3, Two, One, IsComputed: true), "model-known/1"),
         (new MaskingEvent.SurvivorsCleared(), "survivors-cleared/1"),
         (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
+        (new FederationEvent.ResultSigned(At, new ResultEvidence(
+            new(new(One, MadeUpStudy.Plan([A]), "ada", Signature), new(Two, "job", "ada", Signature), One, Two),
+            [new ResultAnswer(A, ResultVerdict.Computed, "", One, Signature)], Members: [1, 2])), "result-signed/1"),
         (new SchedulerEvent.StartChosen(At, "job", One), "start-chosen/1"),
         (new SchedulerEvent.JobPrepared(At, "job", "{\"column\":\"age\"}\n{\"column\":\"ill\"}", 2, 1000), "job-prepared/1"),
         (new SchedulerEvent.LedgersWitnessed(At, [Head]), "ledgers-seen/1"),

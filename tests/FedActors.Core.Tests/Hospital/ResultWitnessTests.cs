@@ -192,7 +192,7 @@ public sealed class ResultWitnessTests : IDisposable
         var last = _rounds[^1].Next;
         var result = _run.Finish(last, records);
         var id = new RoundId(_run.Job.Name, records.Length + 1, 1);
-        return new(id, [.. result.ToBytes()], ResultClaim.NameModel(last, result), records, Hospitals);
+        return new(id, [.. result.ToBytes()], ResultClaim.NameModel(last, result), records);
     }
 
     private ResultAnswer Ask(SigningProtocol.ResultOffered offer)

@@ -77,7 +77,7 @@ public sealed class RehearseTests
     {
         using var job = new MadeUpJob(Noise);
 
-        Rehearse(job, exitCode: 0);
+        AssertSignedAndRecorded(job, Rehearse(job, exitCode: 0));
 
         var spent = Directory.GetFiles(job.Out, "*.ledger", SearchOption.AllDirectories)
             .Select(file => LedgerReading.Of(file).Ledger!.Spent.Epsilon);
@@ -99,7 +99,7 @@ public sealed class RehearseTests
     {
         using var job = new MadeUpJob("analysis = describe");
 
-        Rehearse(job, exitCode: 0);
+        AssertSignedAndRecorded(job, Rehearse(job, exitCode: 0));
 
         var simulated = Fedactors.RunHere("simulate", job.JobFile, "--out", job.PathOf("simulated"), "--json");
         Assert.That(File.ReadAllText(job.PathOf("out", "result.json")),
@@ -266,7 +266,26 @@ public sealed class RehearseTests
             Assert.That(File.ReadAllBytes(exported), Is.EqualTo(File.ReadAllBytes(model)), exported);
         }
         Assert.That(ListProcesses(job), Is.Empty);
+        AssertSignedAndRecorded(job, rehearsed.Error);
         return rehearsed.Error;
+    }
+
+    // Runs the command that the export has printed.
+    private static void AssertSignedAndRecorded(MadeUpJob job, string progress)
+    {
+        var fingerprint = progress.Split("--fingerprint ")[1][..64];
+        var verified = Fedactors.RunHere("result", "verify", job.Out, "--fingerprint", fingerprint, "--json");
+        Assert.That(verified.ExitCode, Is.Zero, verified.Error);
+        var result = JsonNode.Parse(File.ReadAllText(job.PathOf("out", "result.json")))!;
+        var signers = (bool)result["secureAggregation"]!["enabled"]! ? "computed" : "tookPart";
+        Assert.That($"{JsonNode.Parse(verified.Output)![signers]}", Is.EqualTo($"{result["hospitals"]}"));
+
+        var config = job.PathOf("out", "nodes", $"{result["hospitals"]![0]}", "node.conf");
+        var listed = Fedactors.RunHere("releases", "list", "--config", config, "--json");
+        var entries = JsonNode.Parse(listed.Output)!["entries"]!;
+        var rounds = result["steps"]!.AsArray().Sum(step => (int)step!["rounds"]!);
+        Assert.That(entries.AsArray().Count(entry => $"{entry!["kind"]}" == "vector"), Is.AtLeast(rounds));
+        Assert.That($"{entries[0]!["person"]}", Is.Not.Empty);
     }
 
     private static string Rehearse(MadeUpJob job, int exitCode, params string[] options)
