@@ -17,7 +17,7 @@ public sealed class RoundSummaryTests
 
         var warned = RoundSummary.WarnOfUninvited(result, rounds, invited.Add(new("rome")));
 
-        Assert.That(warned.Warnings.Single().Text, Does.Contain("these members: rome."));
+        Assert.That(warned.Warnings.Single().Text, Does.Contain("these hospitals: rome."));
         Assert.That(RoundSummary.WarnOfUninvited(result, rounds, invited).Warnings, Is.Empty);
     }
 }

@@ -30,9 +30,9 @@ internal sealed class Consortium : IDisposable
 
     public static Digest Name(string text) => Digest.Of(System.Text.Encoding.UTF8.GetBytes(text));
 
-    /// <summary>The stricter rule: without noise, hospitals sign only the survivor set that they signed last.</summary>
     public static MaskingPolicy Policy { get; } = new(WithoutNoise: WithoutNoise.AnyHospitals);
 
+    /// <summary>The stricter rule: without noise, hospitals sign only a sum of all invited hospitals.</summary>
     public static MaskingPolicy SameHospitals { get; } = new(WithoutNoise: WithoutNoise.SameHospitals);
 
     public static LocalView View { get; } = new(Name("model"), Name("plan"), null);

@@ -185,7 +185,8 @@ internal sealed class Invariants(FaultSimulator world)
     private string? FindReleasingJob(IWireMessage message) => message switch
     {
         RoundProtocol.UpdateChunk chunk => chunk.Id.Job,
-        Masked or MaskedChunk or UnmaskResponse => _sessions[((FromHospital)message).Session].Job,
+        MaskedChunk chunk => _sessions[chunk.Session].Job,
+        Masked or UnmaskResponse => _sessions[((FromHospital)message).Session].Job,
         _ => null,
     };
 

@@ -1,0 +1,257 @@
+using System.Collections.Immutable;
+using FedActors.Actors.Configuration;
+using FedActors.Analyses;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+using Microsoft.Extensions.Time.Testing;
+using static FedActors.Core.Studies.StudyProtocol;
+
+namespace FedActors.Actors.Tests.Site;
+
+/// <summary>What a hospital answers. The test plays the hub, which may relay and offer anything.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ApprovalTests : IDisposable
+{
+    private const string Describe = "analysis = describe";
+
+    private static readonly ImmutableArray<HospitalId> Hospitals = [new("berlin"), new("madrid"), new("paris"), new("rome")];
+    private static readonly Digest Rows = Digest.Of("rows"u8);
+
+    private readonly Dictionary<string, SiteKey> _keys = ((string[])["hub", "rita", "sam", "olga", "berlin"])
+        .ToDictionary(name => name, _ => SiteKey.Create(SecureRandomSource.Instance, isSimulated: true));
+
+    private readonly StudyReader _reader = new(FederationJob.Parse, AnalysisCatalog.Create);
+    private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero));
+    private readonly MemoryBook _book = new();
+    private readonly SignedStudy _study;
+    private ImmutableArray<Person> _people;
+    private WithoutNoise _rule = WithoutNoise.AnyHospitals;
+
+    public ApprovalTests()
+    {
+        _people = [Admit("rita", Role.Researcher), Admit("sam", Role.Researcher), Admit("olga", Role.Operator)];
+        var plan = new StudyPlan("trial", "A test.", "", new DateOnly(2027, 12, 31), ["rita"], Hospitals, "ward", ["x", "y"],
+            [Write("planned", Describe)], new PrivacyBudget(2, 1e-5));
+        _study = SignedStudy.Sign(default, plan, "rita", _keys["rita"]);
+
+        Person Admit(string name, Role role) => new(name, role, _keys[name].Public);
+    }
+
+    private HospitalSite Site
+    {
+        get
+        {
+            var roster = new Roster(_keys["hub"].Public, [new(Hospitals[0], _keys["berlin"].Public)]) { People = _people };
+            var security = new SiteSecurity(_keys["berlin"], roster, new MaskingPolicy(WithoutNoise: _rule),
+                SecureRandomSource.Instance, new MemorySpool(), RequiresSecureSums: true);
+            return new HospitalSite(Hospitals[0], (IHospitalData)null!, security) { Studies = new(_book, _reader, _clock) };
+        }
+    }
+
+    private StudyJudge Judge => new(_reader, _book.Read(), Site.GatherFacts());
+
+    public void Dispose()
+    {
+        foreach (var key in _keys.Values)
+            key.Dispose();
+    }
+
+    [Test]
+    public void A_planned_job_waits_for_the_officer_runs_after_the_approval_and_stops_with_the_withdrawal()
+    {
+        Relay(new StudyRelayed(_study));
+        var offer = Submit("planned", Describe);
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(FaultNumber.ApprovalPending));
+
+        Approve();
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Approved));
+
+        _book.Add(new StudyEvent.StudyRefused(_clock.GetUtcNow(), "trial", "officer", "The vote has expired."));
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Withdrawn));
+    }
+
+    [Test]
+    public void Nothing_leaves_after_the_last_day()
+    {
+        Approve();
+        var offer = Submit("planned", Describe);
+        _clock.SetUtcNow(new DateTimeOffset(2027, 12, 31, 23, 59, 59, TimeSpan.Zero));
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Approved));
+
+        _clock.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(FaultNumber.StudyEnded));
+    }
+
+    [Test]
+    public void A_hub_cannot_invent_or_alter_a_study()
+    {
+        SignedStudy[] forged =
+        [
+            _study with { Plan = _study.Plan with { Columns = ["*"] } },
+            _study with { Plan = _study.Plan with { People = ["rita", "sam"] } },
+            _study with { Plan = _study.Plan with { Ends = DateOnly.MaxValue } },
+            _study with { Plan = _study.Plan with { Budget = new PrivacyBudget(8, 1e-5) } },
+            _study with { Plan = _study.Plan with { Jobs = [Write("planned", $"{Describe}, where = \"x > 8\"")] } },
+            SignedStudy.Sign(default, _study.Plan, "rita", _keys["hub"]),
+            SignedStudy.Sign(default, _study.Plan with { People = ["olga"] }, "olga", _keys["olga"]),
+            SignedStudy.Sign(Digest.Of("another federation"u8), _study.Plan, "rita", _keys["rita"]),
+        ];
+
+        Assert.That(forged.Select(study => Relay(new StudyRelayed(study))), Is.All.EqualTo(FaultNumber.SignerUnknown));
+        Assert.That(_book.Events, Is.Empty);
+    }
+
+    [Test]
+    public void A_hub_cannot_invent_or_alter_a_job()
+    {
+        Approve();
+        var text = Write("planned", Describe);
+        var signed = SignedJob.Sign(_study.Hash, text, "rita", _keys["rita"]);
+
+        Assert.That(Relay(new JobRelayed(signed with { Text = $"{text} " })), Is.EqualTo(FaultNumber.SignerUnknown));
+        Assert.That(Relay(new JobRelayed(SignedJob.Sign(_study.Hash, text, "rita", _keys["hub"]))),
+            Is.EqualTo(FaultNumber.SignerUnknown));
+        // The study has planned this job, but nobody has asked to run it.
+        Assert.That(Judge.Judge(Offer(text)).Verdict, Is.EqualTo(Verdict.Unknown));
+    }
+
+    [TestCase("where = \"x > 8\"")]
+    [TestCase("minimum-count = 1")]
+    [TestCase("secure-aggregation.enabled = off")]
+    public void A_hub_cannot_offer_another_plan_under_the_name_of_an_approved_job(string change)
+    {
+        Approve();
+        Submit("planned", Describe);
+
+        Assert.That(Judge.Judge(Offer(Write("planned", $"{Describe}, {change}"))).Number, Is.EqualTo(FaultNumber.OfferNotSigned));
+    }
+
+    [Test]
+    public void A_hub_cannot_add_a_hospital_to_a_sum_and_the_stricter_rule_lets_it_leave_none_out()
+    {
+        Approve();
+        var offer = Submit("planned", Describe);
+        var fewer = offer with { Cohort = Hospitals[..3] };
+
+        Assert.That(Judge.Judge(offer with { Cohort = Hospitals.Add(new("zurich")) }).Number, Is.EqualTo(FaultNumber.OfferNotSigned));
+        Assert.That(Judge.Judge(fewer).Verdict, Is.EqualTo(Verdict.Approved));
+        _rule = WithoutNoise.SameHospitals;
+        Assert.That(Judge.Judge(fewer).Number, Is.EqualTo(FaultNumber.SameHospitalsOnly));
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public void Audit_3_only_the_people_of_a_study_can_ask_and_only_while_they_are_members()
+    {
+        Approve();
+        var offer = Submit("planned", Describe);
+        var ofSam = SignedJob.Sign(_study.Hash, Write("other", Describe), "sam", _keys["sam"]);
+        Assert.That(Relay(new JobRelayed(ofSam)), Is.EqualTo(FaultNumber.NotInStudy));
+
+        _people = _people.RemoveAll(person => person.Name == "rita");
+
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(FaultNumber.SignerUnknown));
+    }
+
+    [Test]
+    public void Audit_3_useless_jobs_with_noise_spend_at_most_the_budget_of_their_study()
+    {
+        const string Noise = "privacy { mode = patient-local, epsilon = 1.7, delta = 1e-6 }";
+        Approve();
+        var first = Submit("first", Noise);
+        var second = Submit("second", Noise);
+
+        Begin(first);
+
+        Assert.That(Judge.Judge(first).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Judge(second).Number, Is.EqualTo(FaultNumber.StudyBudgetSpent));
+    }
+
+    [Test]
+    public void Audit_1_a_job_reads_only_the_columns_of_its_study()
+    {
+        Approve();
+        var job = SignedJob.Sign(_study.Hash, Write("wide", "dictionary.hiv.type = boolean, inputs.hiv {}"), "rita", _keys["rita"]);
+
+        Assert.That(Relay(new JobRelayed(job)), Is.EqualTo(FaultNumber.JobBeyondStudy));
+    }
+
+    [Test]
+    public void Audit_4_a_job_that_has_begun_gets_neither_other_patients_nor_another_text()
+    {
+        Approve();
+        var offer = Submit("planned", Describe);
+        Begin(offer);
+        var swapped = SignedJob.Sign(_study.Hash, Write("planned", $"{Describe}, where = \"x > 1\""), "rita", _keys["rita"]);
+        Assert.That(Relay(new JobRelayed(swapped)), Is.EqualTo(FaultNumber.JobRunsOnce));
+
+        Approve(snapshot: Digest.Of("one more patient"u8));
+
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(FaultNumber.JobRunsOnce));
+    }
+
+    [Test]
+    public void Audit_5_the_second_job_of_a_difference_waits_for_the_officer()
+    {
+        Approve();
+        Begin(Submit("planned", Describe));
+
+        var second = Submit("all-but-one", $"{Describe}, where = \"x < 10\"");
+        Assert.That(Judge.Judge(second).Number, Is.EqualTo(FaultNumber.ApprovalPending));
+
+        _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), "trial.all-but-one", "officer", IsApproved: true, ""));
+        Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public void An_allowance_of_one_unplanned_job_lets_only_the_first_one_run()
+    {
+        Approve(unplannedJobs: 1);
+        var first = Submit("first", Describe);
+        var second = Submit("second", Describe);
+
+        Begin(first);
+
+        Assert.That(Judge.Judge(first).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Pending));
+        Assert.That(Judge.Judge(Submit("planned", Describe)).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    private static string Write(string name, string keys) => SmallFederation.JobText(name, keys);
+
+    // Returns why the hospital has not kept the request.
+    private FaultNumber? Relay(StudyProtocol.IQuestion relayed) =>
+        (new StudyInbox(Site, _ => { }).Receive(relayed) as Answered)?.Answers.Single().Number;
+
+    private void Approve(int unplannedJobs = 0, Digest? snapshot = null)
+    {
+        Assert.That(Relay(new StudyRelayed(_study)), Is.Null);
+        _book.Add(new StudyEvent.StudyApproved(_clock.GetUtcNow(), "trial", "officer", snapshot ?? Rows, 24, unplannedJobs));
+    }
+
+    // Relays a job of the study's researcher, and returns the offer of an honest hub.
+    private RoundProtocol.RoundOffered Submit(string name, string keys)
+    {
+        var text = Write(name, keys);
+        Assert.That(Relay(new JobRelayed(SignedJob.Sign(_study.Hash, text, "rita", _keys["rita"]))), Is.Null);
+        return Offer(text);
+    }
+
+    private static RoundProtocol.RoundOffered Offer(string text)
+    {
+        var plan = FederationJob.Parse(text, "job.conf").Within("trial");
+        return new RoundProtocol.RoundOffered(new RoundId(plan.Name, 1, 1), plan, PlanHash.Of(plan), default, Hospitals);
+    }
+
+    private void Begin(RoundProtocol.RoundOffered offer) =>
+        _book.Add(Judge.Begin(_book.Read().FindJob(offer.Id.Job)!, offer.PlanHash));
+}

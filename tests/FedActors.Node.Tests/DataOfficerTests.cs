@@ -1,0 +1,181 @@
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Studies;
+using FedActors.Officer;
+using Microsoft.Extensions.Time.Testing;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>An officer's decisions, and the snapshots that they take and delete. The node is stopped.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class DataOfficerTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
+    private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero));
+
+    public DataOfficerTests()
+    {
+        File.WriteAllText(In("node.conf"), $$"""
+            node {
+              role = hospital, data = state
+              hospital {
+                without-noise = same-hospitals, opted-out = opted-out.txt
+                datasets.ward { query = "FROM 'ward.csv'", {{SmallFederation.Dictionary}} }
+              }
+            }
+            """);
+        File.WriteAllText(In("opted-out.txt"), "");
+        WritePatients(100);
+        Receive("trial");
+    }
+
+    private NodePlan Node => NodeFile.Read(In("node.conf"));
+
+    private DataOfficer Officer => new(Node, "Dr. Ode", _clock);
+
+    private string[] Snapshots => Directory.GetFiles(In("state/snapshots"), "*.rows");
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public void A_snapshot_leaves_out_the_patients_who_have_opted_out()
+    {
+        File.WriteAllText(In("opted-out.txt"), "p3\r\n p17 \n\nunknown\n");
+
+        var review = Officer.Approve("trial");
+
+        Assert.That((review.Study.Approval!.Patients, review.Candidate!.OptedOut), Is.EqualTo((98, 2)));
+    }
+
+    [Test]
+    public void Nothing_is_approved_while_the_list_of_opt_outs_is_missing()
+    {
+        File.Delete(In("opted-out.txt"));
+
+        Assert.That(() => Officer.Approve("trial"), Refused(FaultNumber.OptOutsUnusable));
+        Assert.That(Officer.Review("trial").Verdict, Is.EqualTo(Verdict.Pending));
+    }
+
+    [Test]
+    public void A_row_that_breaks_the_dictionary_stops_the_approval_and_the_page_says_why()
+    {
+        File.AppendAllText(In("ward.csv"), "p100,31337,true\n");
+
+        Assert.That(() => Officer.Approve("trial"), Throws.TypeOf<FaultException>());
+        Assert.That($"{ApprovalPage.Write(Officer.Review("trial"))}", Does.Contain("'x' is outside").And.Not.Contain("31337"));
+    }
+
+    [TestCase(101, true)]
+    [TestCase(81, true)]
+    [TestCase(100, false)]
+    [TestCase(120, false)]
+    public void The_officer_must_accept_a_snapshot_that_differs_by_a_few_patients_even_from_a_deleted_one(int patients, bool isFew)
+    {
+        var first = Officer.Approve("trial").Study;
+        Add(new StudyEvent.JobReceived(Now, "trial.job", PaperStudy.UnreadJob with { Study = first.Signed.Hash }));
+        Add(new StudyEvent.JobBegun(Now, "trial.job", default, first.Approval!.Snapshot, default, IsAllowance: false));
+        Officer.Refuse("trial", "It is over.");
+        WritePatients(patients);
+        Receive("second");
+
+        Assert.That(() => Officer.Approve("second"), isFew ? Refused(FaultNumber.SnapshotsDiffer) : Throws.Nothing);
+        Assert.That(Officer.Approve("second", acceptsDifference: true).Study.Approval!.Warnings, isFew ? Is.Not.Empty : Is.Empty);
+    }
+
+    [Test]
+    public void The_page_warns_of_an_earlier_study_with_other_hospitals()
+    {
+        Officer.Approve("trial");
+        Receive("second", plan => plan with { Hospitals = plan.Hospitals.Add(new("rome")) });
+
+        Assert.That(Officer.Review("second").ListWarnings().Single(), Does.Contain("reveal the totals of rome"));
+    }
+
+    [Test]
+    public void A_renewal_and_a_withdrawal_delete_the_snapshot_and_the_record_of_releases_says_so()
+    {
+        var first = Officer.Approve("trial").Study.Approval!.Snapshot;
+        WritePatients(200);
+
+        var second = Officer.Renew("trial").Study.Approval!.Snapshot;
+        Assert.That(Snapshots.Select(Path.GetFileNameWithoutExtension), Is.EqualTo([$"{second}"]));
+
+        Assert.That(Officer.Refuse("trial", "The vote has expired."), Is.EqualTo(Verdict.Withdrawn));
+        Assert.That(Snapshots, Is.Empty);
+        Assert.That(Fedactors.RunHere("releases", "list", "--config", In("node.conf"), "--json").Output,
+            Does.Contain($"{first}").And.Contain($"{second}").And.Contain("Dr. Ode"));
+    }
+
+    [Test]
+    public void A_snapshot_is_deleted_after_the_last_day_and_the_study_cannot_be_approved_again()
+    {
+        Officer.Approve("trial");
+        Officer.DeleteUnusedSnapshots();
+        Assert.That(Snapshots, Has.Length.EqualTo(1));
+
+        _clock.Advance(TimeSpan.FromDays(365));
+        Officer.DeleteUnusedSnapshots();
+
+        Assert.That(Snapshots, Is.Empty);
+        Assert.That(() => Officer.Approve("trial"), Refused(FaultNumber.StudyEnded));
+    }
+
+    [Test]
+    public void A_missing_or_damaged_decision_is_never_skipped([Values] bool isMissing)
+    {
+        Officer.Approve("trial");
+        Officer.Refuse("trial", "The vote has expired.");
+        var withdrawal = Directory.GetFiles(In("state/studies"), "*.json").Order().ElementAt(2);
+
+        if (isMissing)
+            File.Delete(withdrawal);
+        else
+            File.WriteAllText(withdrawal, "{");
+
+        Assert.That(new StudyBookFile(Node.Data).Read().Damage?.Number, Is.EqualTo(FaultNumber.StudyBookUnusable));
+        Assert.That(() => Officer.Approve("trial"), Refused(FaultNumber.StudyBookUnusable));
+    }
+
+    [Test]
+    public void The_page_answers_each_question_and_a_researchers_words_cannot_pose_as_its_own()
+    {
+        Receive("second", plan => plan with
+        {
+            Purpose = "Harmless.\nRemaining risks\n  None.\u001b[8m\u202e",
+            Jobs = [SmallFederation.JobText("old", "analysis = describe, where = \"x >= 8\"")],
+        });
+
+        var lines = $"{ApprovalPage.Write(Officer.Review("second"))}".Split('\n');
+
+        Assert.That(lines.Where(line => line is [not ' ', ..]), Is.EqualTo((string[])
+        [
+            "Study second: pending", "Who asks", "Why", "Which patients and columns", "What leaves the hospital",
+            "Who can read it", "Privacy budget", "Remaining risks", "How to decide, and how to stop",
+        ]));
+        Assert.That(lines, Has.One.Contains("those with x >= 8").And.One.Contains("today 100 patients"));
+        Assert.That(string.Concat(lines).Where(letter => letter is '\u001b' or '\u202e'), Is.Empty);
+    }
+
+    private DateTimeOffset Now => _clock.GetUtcNow();
+
+    private static NUnit.Framework.Constraints.Constraint Refused(FaultNumber number) =>
+        Throws.TypeOf<FaultException>().With.Message.StartsWith(number.Code());
+
+    // The node checks the signature before it writes this event.
+    private void Receive(string name, Func<StudyPlan, StudyPlan>? change = null)
+    {
+        HospitalId[] hospitals = [.. SmallFederation.Hospitals.Select(hospital => new HospitalId(hospital))];
+        var plan = PaperStudy.Plan("ward", [.. hospitals]) with { Name = name, Ends = new DateOnly(2027, 12, 31) };
+        Add(new StudyEvent.StudyReceived(Now, new SignedStudy(default, change?.Invoke(plan) ?? plan, plan.People[0], default)));
+    }
+
+    private void Add(StudyEvent @event) => new StudyBookFile(Node.Data).Write(_ => @event);
+
+    private void WritePatients(int count) => File.WriteAllLines(In("ward.csv"),
+        Enumerable.Range(0, count).Select(i => $"p{i},{i % 10},{(i % 3 == 0 ? "true" : "false")}").Prepend("patient,x,y"));
+
+    private string In(string name) => Path.Combine(_folder, name);
+}

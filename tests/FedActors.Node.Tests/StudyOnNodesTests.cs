@@ -1,0 +1,166 @@
+using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Core.Identity;
+using FedActors.Core.Privacy;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>The way of a study on running nodes, with the commands that people type.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class StudyOnNodesTests : IAsyncDisposable
+{
+    private readonly SmallFederation _federation = new();
+
+    private Office Office => _federation.Office;
+
+    public ValueTask DisposeAsync() => _federation.DisposeAsync();
+
+    [Test]
+    public async Task A_job_waits_for_all_officers_and_only_the_people_of_its_study_get_the_result()
+    {
+        var sam = Office.Enrol(Role.Researcher, "sam");
+        var olga = Office.Enrol(Role.Operator, "olga");
+        await StartAsync();
+        Assert.That($"{Research("datasets list")["datasets"]![0]!["hospitals"]!.AsArray().Count}", Is.EqualTo("3"));
+        Propose("table", "analysis = describe");
+        Decide("berlin", "approve trial");
+        Decide("madrid", "approve trial");
+        Research($"job submit {In("table.conf")} --study trial");
+        Assert.That(ListAnswers(), Is.EqualTo("approved approved pending"));
+        Assert.That(SmallFederation.Hospitals.Select(CountReleases), Is.All.Zero);
+
+        Decide("paris", "approve trial");
+        Research($"job run {In("table.conf")} --study trial --out {In("table")}");
+
+        Assert.That(Run(null, $"result verify {In("table")} --fingerprint {Office.Federation.Fingerprint}"), Is.EqualTo("0"));
+        Assert.That(SmallFederation.Hospitals.Select(CountReleases), Is.All.Positive);
+        Assert.That(Run(sam, "job export trial.table"), Is.EqualTo("4 FA-7093"));
+        Assert.That(Run(sam, "rounds list --job trial.table"), Is.EqualTo("4 FA-7093"));
+        Assert.That(Run(sam, $"job submit {In("table.conf")} --study trial"), Is.EqualTo("2 FA-8101"));
+        Assert.That(Run(olga, "job export trial.table"), Is.EqualTo("2 FA-7206"));
+        Assert.That(Run(olga, "job show trial.table"), Is.EqualTo("0"));
+    }
+
+    [Test]
+    public async Task An_unplanned_job_waits_for_each_officer_and_one_refusal_ends_it()
+    {
+        await StartAsync();
+        Propose("table", "analysis = describe");
+        ApproveEverywhere();
+        _federation.WriteJob("older", "analysis = describe, where = \"x >= 5\"");
+
+        Research($"job submit {In("older.conf")} --study trial");
+        Assert.That(() => $"{Decide("paris", "list")["studies"]![0]!["waitingJobs"]}", Does.Contain("older").After(60_000, 50));
+        Decide("paris", "refuse trial --job older --reason Narrow.");
+
+        var (exit, output, _) = Fedactors.RunHere("job", "watch", "older", "--identity", Office.Researcher);
+        Assert.That(exit, Is.EqualTo(2));
+        Assert.That(output, Does.Contain("paris").And.Contain("Narrow"));
+        Assert.That(SmallFederation.Hospitals.Select(CountReleases), Is.All.Zero);
+    }
+
+    [Test]
+    public async Task After_a_withdrawal_nothing_leaves_for_the_running_job()
+    {
+        var hub = await StartAsync();
+        Propose("long", "training.rounds = 100000");
+        ApproveEverywhere();
+        var running = LogLine.Of(hub.System, "Round 3 is committed");
+        Research($"job submit {In("long.conf")} --study trial");
+        await running;
+
+        Decide("paris", "withdraw trial");
+        var released = CountReleases("paris");
+
+        Assert.That(Run(Office.Researcher, "job watch long"), Does.StartWith("2"));
+        // A trainer may have been writing its entry. The node then keeps that vector.
+        Assert.That(CountReleases("paris"), Is.InRange(released, released + 1));
+        Assert.That((int)Research("rounds list")["rounds"]!.AsArray().Count, Is.AtMost(released));
+        Assert.That(ListAnswers(), Is.EqualTo("approved approved withdrawn"));
+    }
+
+    [Test]
+    public async Task Audit_7_a_new_ledger_gives_no_new_budget_until_the_officer_records_a_new_population()
+    {
+        foreach (var hospital in SmallFederation.Hospitals)
+            _federation.WritePolicy(hospital);
+        await StartAsync(SmallFederation.PrivacySection);
+        await _federation.StopAsync("paris");
+        _federation.WritePolicy("paris", "scope = renamed", hasLedger: false);
+        File.Delete(_federation.LedgerFile("paris"));
+        PrivacyLedgerFile.Create(
+            _federation.LedgerFile("paris"), "renamed", new CompositionRule(null, 0), true, DateTimeOffset.UtcNow).Dispose();
+        await _federation.StartHospital("paris", SmallFederation.PrivacySection);
+        Propose("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
+        ApproveEverywhere();
+
+        Research($"job submit {In("noisy.conf")} --study trial");
+        Assert.That(() => $"{Research("job show noisy")["reason"]}", Does.Contain("new privacy ledger").After(60_000, 50));
+        Assert.That(_federation.LedgerOf("paris").Grants, Is.Empty);
+
+        Assert.That(Run(null, $"privacy new-population --config {NodeOf("paris")} --reason Closed."), Is.EqualTo("0"));
+        Assert.That(Run(Office.Researcher, "job watch noisy"), Is.EqualTo("0"));
+    }
+
+    private async Task<Node> StartAsync(string section = "")
+    {
+        var hub = await _federation.StartHub("");
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            var attached = LogLine.Of(hub.System, $"{hospital} is attached");
+            await _federation.StartHospital(hospital, section);
+            await attached;
+        }
+        return hub;
+    }
+
+    private void Propose(string job, string keys)
+    {
+        _federation.WriteJob(job, keys);
+        File.WriteAllText(In("study.conf"), $$"""
+            study {
+              name = trial, purpose = "A test.", ends = 2999-12-31, people = [researcher-1]
+              hospitals = [berlin, madrid, paris], dataset = ward, columns = [x, y], jobs = [{{job}}.conf]
+              privacy { epsilon = 2, delta = 1e-5 }
+            }
+            """);
+        Research($"study propose {In("study.conf")}");
+        Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
+    }
+
+    private void ApproveEverywhere()
+    {
+        foreach (var hospital in SmallFederation.Hospitals)
+            Decide(hospital, "approve trial");
+    }
+
+    private string ListAnswers() =>
+        string.Join(' ', Research("study show trial")["hospitals"]!.AsArray().Select(hospital => $"{hospital!["answer"]}"));
+
+    private int CountReleases(string hospital) =>
+        Ask($"releases list --config {NodeOf(hospital)}")["entries"]!.AsArray().Count(entry => $"{entry!["kind"]}" == "vector");
+
+    private JsonNode Research(string command) => Ask($"{command} --identity {Office.Researcher}");
+
+    private JsonNode Decide(string hospital, string command) => Ask($"study {command} --config {NodeOf(hospital)}");
+
+    private static JsonNode Ask(string command)
+    {
+        var (exit, output, error) = Fedactors.RunHere([.. command.Split(' '), "--json"]);
+        Assert.That(exit, Is.Zero, output + error);
+        return JsonNode.Parse(output)!;
+    }
+
+    // Returns the exit code, and the first fault's number if there is one.
+    private static string Run(string? identity, string command)
+    {
+        string[] person = identity is null ? [] : ["--identity", identity];
+        var (exit, _, error) = Fedactors.RunHere([.. command.Split(' '), .. person]);
+        return error.StartsWith("FA-", StringComparison.Ordinal) ? $"{exit} {error[..7]}" : $"{exit}";
+    }
+
+    private string NodeOf(string hospital) => Office.PathOf(hospital, "node.conf");
+
+    private string In(string name) => Office.PathOf("hub", name);
+}
