@@ -4,7 +4,6 @@ using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
 using FedActors.Simulation;
 using static FedActors.Actors.Transport.SessionProtocol;
 
@@ -37,7 +36,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     [Test]
     public void A_question_with_an_impossible_time_to_wait_is_answered([Values(long.MinValue, long.MaxValue)] long ticks)
     {
-        _gateway.Tell(new HospitalGateway.Say(Berlin, new StudyProtocol.DatasetsWanted()), TestActor);
+        _gateway.Tell(new HospitalGateway.Say(Berlin, new WitnessProtocol.LedgersAsked([])), TestActor);
         var wanted = new MailWanted(Berlin, _berlin.Session, 0, TimeSpan.FromTicks(ticks));
 
         var mail = Ask<Mail>(wanted with { Signature = Key.Sign(wanted.Statement()) });
@@ -58,7 +57,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     {
         const int Count = HospitalGateway.PiecesAtOnce + 3;
         var asker = CreateTestProbe();
-        _gateway.Tell(new HospitalGateway.Say(Berlin, new StudyProtocol.DatasetsWanted()), asker);
+        _gateway.Tell(new HospitalGateway.Say(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
         var answers = Enumerable.Range(1, Count).Select(i => new RoundProtocol.UpdateReady(new("job", i, 1), Berlin));
         var pieces = answers.SelectMany(answer => WireSerializer.Seal(_berlin, 1, answer)).ToArray();
 
@@ -97,9 +96,9 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         void Answer(int round) => Ask<Heard>(new Posted(Berlin,
             [.. WireSerializer.Seal(_berlin, 1, new RoundProtocol.UpdateReady(new("job", round, 1), Berlin))]));
 
-        _gateway.Tell(new HospitalGateway.Say(Paris, new StudyProtocol.DatasetsWanted()), asker);
+        _gateway.Tell(new HospitalGateway.Say(Paris, new WitnessProtocol.LedgersAsked([])), asker);
         Answer(1);
-        _gateway.Tell(new HospitalGateway.Say(Berlin, new StudyProtocol.DatasetsWanted()), asker);
+        _gateway.Tell(new HospitalGateway.Say(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
         // The open round may still wait for a hospital that an operator has just suspended.
         _hospitals.Suspended = [Berlin];
         Answer(2);
