@@ -5,7 +5,6 @@ using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Membership;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;

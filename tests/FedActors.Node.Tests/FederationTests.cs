@@ -1,7 +1,6 @@
 using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;

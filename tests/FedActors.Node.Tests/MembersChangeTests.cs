@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
@@ -81,6 +82,7 @@ public sealed class MembersChangeTests
 
     [Test]
     [Category(Needs.Programs)]
+    [SupportedOSPlatform("linux")]
     public async Task The_nodes_of_a_hub_share_requests_members_file_and_trail_and_a_person_finds_their_leader()
     {
         using var server = Postgres.Start();

@@ -3,7 +3,6 @@ using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Aggregation;

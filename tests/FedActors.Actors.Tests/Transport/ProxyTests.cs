@@ -3,8 +3,6 @@ using System.Net.Sockets;
 using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Actors.Transport;
-using FedActors.Core.Hub;
 using FedActors.Core.Identity;
-using FedActors.Simulation;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Actors.Tests.Transport;

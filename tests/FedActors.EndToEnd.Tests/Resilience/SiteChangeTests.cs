@@ -1,5 +1,4 @@
 using System.Runtime.Versioning;
-using FedActors.Actors.Membership;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
