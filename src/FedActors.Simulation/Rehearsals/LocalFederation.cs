@@ -24,12 +24,13 @@ public sealed class LocalFederation
     private readonly string _office;
     private readonly string _sites;
     private readonly TimeProvider _clock;
+    private readonly HashSet<string> _people = [];
     private readonly ConcurrentDictionary<string, NodeProcess> _nodes = [];
 
     /// <summary>Creates the office. The federation has no members yet.</summary>
     /// <param name="name">The federation's name.</param>
     /// <param name="office">The office's folder.</param>
-    /// <param name="sites">Receives one folder for each member.</param>
+    /// <param name="sites">Receives one folder for each site.</param>
     /// <param name="port">The hub's port for hospitals, on loopback.</param>
     public LocalFederation(string name, string office, string sites, int port, TimeProvider clock)
     {
@@ -50,8 +51,13 @@ public sealed class LocalFederation
     /// <summary>The full path of a site's folder, or of a file in it.</summary>
     public string PathOf(string site, string file = "") => Path.Combine(_sites, site, file);
 
-    /// <summary>The identity folder of a site or a person.</summary>
-    public string IdentityOf(string member) => PathOf(member, IdentityFolder.UsualName);
+    /// <summary>The identity folder of a site or a person. People have no node, so theirs lie at the office.</summary>
+    public string IdentityOf(string member)
+    {
+        if (_people.Contains(member))
+            return Path.GetFullPath(Path.Combine(_office, "people", member));
+        return PathOf(member, IdentityFolder.UsualName);
+    }
 
     /// <summary>Enrols hospitals, and the hub if it is among the names.</summary>
     public void Enrol(params IReadOnlyList<string> sites) =>
@@ -75,6 +81,8 @@ public sealed class LocalFederation
     /// <summary>Invites a member and makes its request, as <c>office invite</c> and <c>join</c> do.</summary>
     public JoinRequest Join(string name, Role role)
     {
+        if (role is not (Role.Hub or Role.Hospital))
+            _people.Add(name);
         var invitation = Office.Invite(name, role, _office, TimeSpan.FromDays(CertificateAuthority.InvitationDays));
         var request = new IdentityFolder(IdentityOf(name)).Join(InvitationFile.Read(invitation), _clock.GetUtcNow());
         File.Delete(invitation);
