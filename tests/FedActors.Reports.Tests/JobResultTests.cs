@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
-using FedActors.Analyses.Describe;
 using FedActors.Analyses.Groups;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;

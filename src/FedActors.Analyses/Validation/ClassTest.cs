@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Describe;
 using FedActors.Analyses.Groups;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Studies;

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using FedActors.Analyses.Describe;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;

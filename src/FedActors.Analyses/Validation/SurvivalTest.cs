@@ -1,4 +1,3 @@
-using FedActors.Analyses.Describe;
 using FedActors.Analyses.Groups;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Studies;
