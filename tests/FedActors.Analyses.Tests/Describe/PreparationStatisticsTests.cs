@@ -398,11 +398,4 @@ public class PreparationStatisticsTests
     // Every second patient is ill.
     private static Records RecordsOf(params double[] values) => MadeUpColumns.RecordsOf(
         values.Length, new Column("x", [.. values]), new Column("ill", [.. values.Select((_, i) => i % 2.0)]));
-
-    private static Records WordsOf(params (string? Word, int Patients)[] words)
-    {
-        string?[] all = [.. words.SelectMany(one => Enumerable.Repeat(one.Word, one.Patients))];
-        return MadeUpColumns.RecordsOf(
-            all.Length, MadeUpColumns.Words("x", all), new Column("ill", [.. all.Select((_, i) => i % 2.0)]));
-    }
 }
