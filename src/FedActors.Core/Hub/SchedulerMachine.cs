@@ -203,6 +203,9 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
         var hasNoisyBegun = false;
         foreach (var launcher in _launchers.Values.Where(launcher => !launcher.IsActive).ToArray())
         {
+            // A job that has just failed has also ended the jobs that start from it.
+            if (!_launchers.ContainsKey(launcher.Name))
+                continue;
             if (launcher.FindDuePlan(isHubFull: running >= MostRunning) is not { } plan)
                 continue;
             var isNoisy = plan.Privacy.Mode != PrivacyMode.Off;

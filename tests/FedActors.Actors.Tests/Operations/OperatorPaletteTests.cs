@@ -366,8 +366,10 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         await _federation.Study.ProposeAsync();
         var signed = JsonSerializer.Serialize(_federation.Study.SignJob(file).Job, StudyJson.Options);
-        return await OperatorPalette.RunAsync(AsResearcher(hub), new OperatorRequest.SubmitJob(signed, file), _patience.Token)
-            .SingleAsync();
+        var request = new OperatorRequest.SubmitJob(signed, file);
+        await foreach (var reply in OperatorPalette.RunAsync(AsResearcher(hub), request, _patience.Token))
+            return reply;
+        throw new InvalidOperationException("The hub did not answer.");
     }
 
     private static OperatorHub AsResearcher(OperatorHub hub) =>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
 using FedActors.Analyses;
 using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
