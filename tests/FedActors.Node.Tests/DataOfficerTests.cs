@@ -169,7 +169,8 @@ public sealed class DataOfficerTests : IDisposable
     {
         HospitalId[] hospitals = [.. SmallFederation.Hospitals.Select(hospital => new HospitalId(hospital))];
         var plan = PaperStudy.Plan("ward", [.. hospitals]) with { Name = name, Ends = new DateOnly(2027, 12, 31) };
-        Add(new StudyEvent.StudyReceived(Now, new SignedStudy(default, change?.Invoke(plan) ?? plan, plan.People[0], default)));
+        var study = new SignedStudy(default, change?.Invoke(plan) ?? plan, plan.People[0], PaperStudy.UnreadJob.Signature);
+        Add(new StudyEvent.StudyReceived(Now, study));
     }
 
     private void Add(StudyEvent @event) => new StudyBookFile(Node.Data).Write(_ => @event);

@@ -58,14 +58,16 @@ public sealed class StudyBookFile(string data) : IStoredBook
                 var book = ReadOrThrow();
                 if (decide(book) is not { } @event)
                     return;
-                _ = book.Apply(@event);                                         // an event that cannot follow is a bug
+                var bytes = JsonSerializer.SerializeToUtf8Bytes(@event, StudyJson.Options);
+                // An event that cannot be read back would stop the hospital for good.
+                _ = book.Apply(Parse(bytes));
                 var file = Name(_events + 1);
-                PrivateFile.WriteAllBytes(file, JsonSerializer.SerializeToUtf8Bytes(@event, StudyJson.Options), isFlushed: true);
+                PrivateFile.WriteAllBytes(file, bytes, isFlushed: true);
                 FolderFlush.Of(file);
                 FolderFlush.Of(_folder);
             }
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.StudyBookUnusable,
                 $"The decision cannot be written: {e.Message.TrimEnd('.')}.", _folder,
@@ -82,8 +84,7 @@ public sealed class StudyBookFile(string data) : IStoredBook
             var files = _hasNoGap ? 0 : CountFiles();
             while (File.Exists(Name(_events + 1)))
             {
-                var @event = JsonSerializer.Deserialize<StudyEvent>(File.ReadAllBytes(Name(_events + 1)), StudyJson.Options);
-                _sound = _sound.Apply(@event ?? throw new JsonException());
+                _sound = _sound.Apply(Parse(File.ReadAllBytes(Name(_events + 1))));
                 _events++;
             }
             _hasNoGap = _events >= files;
@@ -99,6 +100,9 @@ public sealed class StudyBookFile(string data) : IStoredBook
             return Describe("A file is damaged, or of another version.", "Restore it from a backup.");
         }
     }
+
+    private static StudyEvent Parse(byte[] bytes) =>
+        JsonSerializer.Deserialize<StudyEvent>(bytes, StudyJson.Options) ?? throw new JsonException();
 
     private int CountFiles()
     {

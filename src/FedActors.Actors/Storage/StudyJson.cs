@@ -5,6 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Studies;
 
 namespace FedActors.Actors.Storage;
 
@@ -24,9 +25,9 @@ public static class StudyJson
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { NameEvents } },
         Converters =
         {
-            new AsText<Digest>(digest => $"{digest}", text => new Digest(Convert.FromHexString(text))),
-            new AsText<Signature>(one => Convert.ToHexStringLower(one.Span), text => new Signature(Convert.FromHexString(text))),
-            new AsText<HospitalId>(hospital => $"{hospital}", text => new HospitalId(text)),
+            new JsonText<Digest>(digest => $"{digest}", text => new Digest(Convert.FromHexString(text))),
+            new JsonText<Signature>(one => Convert.ToHexStringLower(one.Span), text => new Signature(Convert.FromHexString(text))),
+            new JsonText<HospitalId>(hospital => $"{hospital}", text => new HospitalId(text)),
         },
     };
 
@@ -37,23 +38,5 @@ public static class StudyJson
         type.PolymorphismOptions = new JsonPolymorphismOptions { TypeDiscriminatorPropertyName = "event" };
         foreach (var kind in typeof(StudyEvent).GetNestedTypes())
             type.PolymorphismOptions.DerivedTypes.Add(new JsonDerivedType(kind, EnumText.Of(kind.Name)));
-    }
-
-    private sealed class AsText<T>(Func<T, string> write, Func<string, T> read) : JsonConverter<T>
-    {
-        public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
-        {
-            try
-            {
-                return read(reader.GetString() ?? throw new JsonException());
-            }
-            catch (Exception e) when (e is FormatException or ArgumentException)
-            {
-                throw new JsonException($"The text is not a {typeof(T).Name}.");
-            }
-        }
-
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
-            writer.WriteStringValue(write(value));
     }
 }

@@ -28,10 +28,10 @@ public sealed record SignatureFile(ResultEvidence Evidence)
         Converters =
         {
             new JsonStringEnumConverter(JsonNamingPolicy.CamelCase, allowIntegerValues: false),
-            new AsText<Digest>(digest => $"{digest}", Digest.Parse),
-            new AsText<HospitalId>(hospital => $"{hospital}", name => new HospitalId(name)),
-            new AsText<Signature>(signature => Convert.ToHexStringLower(signature.Span), ParseSignature),
-            new AsText<ImmutableArray<byte>>(
+            new JsonText<Digest>(digest => $"{digest}", Digest.Parse),
+            new JsonText<HospitalId>(hospital => $"{hospital}", name => new HospitalId(name)),
+            new JsonText<Signature>(signature => Convert.ToHexStringLower(signature.Span), ParseSignature),
+            new JsonText<ImmutableArray<byte>>(
                 bytes => Convert.ToBase64String(bytes.AsSpan()), text => [.. Convert.FromBase64String(text)]),
         },
     };
@@ -81,13 +81,4 @@ public sealed record SignatureFile(ResultEvidence Evidence)
     private static FaultException Damaged() => new(ExitCode.VerificationFailed, new Fault(
         FaultNumber.SignatureWrong, "The file is damaged, or it is from another version of FedActors.", Name,
         "Export the job again."));
-
-    private sealed class AsText<T>(Func<T, string> write, Func<string, T> read) : JsonConverter<T>
-    {
-        public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            read(reader.GetString()!);
-
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
-            writer.WriteStringValue(write(value));
-    }
 }

@@ -26,7 +26,7 @@ public sealed class PaperStudy
     }
 
     /// <summary>A job for tests that never read it.</summary>
-    public static SignedJob UnreadJob { get; } = new(Study: default, Text: "", Author, Signature: default);
+    public static SignedJob UnreadJob { get; } = new(Study: default, Text: "", Author, new Signature(new byte[64]));
 
     /// <summary>The hub, with the researcher among its members.</summary>
     public HubIdentity Hub { get; }
