@@ -278,7 +278,8 @@ public class MaliciousCoordinatorTests
         Expect(Ids[0], Opening(spec with { Deadlines = spec.Deadlines with { Keys = TimeSpan.Zero } }),
             AbortCode.Malformed, "case 34");
         Expect(Ids[0], Opening(spec with { Roster = Digest.Of([]) }), AbortCode.ViewMismatch);
-        Expect(Ids[0], Opening(_consortium.Spec(cohort: 3) with { Cohort = [.. Ids[2..]] }), AbortCode.NotInvited);
+        var others = _consortium.Spec(cohort: 3) with { Cohort = Ids[2..], Roster = _consortium.Roster.HashKeys(Ids[2..]) };
+        Expect(Ids[0], Opening(others), AbortCode.NotInvited);
     }
 
     [Test]
@@ -409,6 +410,7 @@ public class MaliciousCoordinatorTests
         Assert.That(all.Hub.Aborted!.Code, Is.EqualTo(AbortCode.NotEnoughSignatures));
         Assert.That(all.Hub.Aborted.Culprits, Is.EqualTo(unasked));
         var few = consortium.Spec(attempt: 2, cohort: unasked.Length) with { Cohort = unasked };
+        few = few with { Roster = consortium.Roster.HashKeys(unasked) };
         using var second = new Conversation(consortium, few, id => all.Hospitals[id].Ledger).Run();
         Assert.That(second.Hub.Sum!.Survivors, Is.EqualTo(unasked), "the first sum stayed closed");
     }
