@@ -71,10 +71,10 @@ public sealed class FederationTests : IAsyncDisposable
         await using var federation = new SmallFederation("berlin", "madrid", "paris", "rome");
         federation.WriteJob();
         var hub = await federation.StartHubWith("small");
-        var waits = LogLine.Of(hub.System, "Not there: rome (away).");
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital, Rule);
-        await waits;
+        Assert.That(async () => (await hub.Operators!.JobAsync("small", default)).Job.Reason,
+            Does.Contain("Not there: rome (away).").After(60_000, 50));
 
         await federation.StartHospital("rome", Rule);
 

@@ -42,12 +42,8 @@ public sealed class MalformedRequestTests : IAsyncDisposable
         HttpMethod.Post, "fed/hospitals/suspend", new StringContent(body, MediaTypeHeaderValue.Parse(type)), expected);
 
     [Test]
-    public async Task Only_weights_may_be_longer_than_4_MiB_and_they_must_match_their_hash()
-    {
-        var body = new string(' ', 5 << 20);
-        await ExpectRefusal(HttpMethod.Post, "fed/job/submit", new StringContent(body, null, Json), "too long");
-        await ExpectRefusal(HttpMethod.Put, "weights/00", new StringContent(body), "do not have the SHA-256");
-    }
+    public Task A_command_may_not_be_longer_than_4_MiB() => ExpectRefusal(
+        HttpMethod.Post, "fed/job/submit", new StringContent(new string(' ', 5 << 20), null, Json), "too long");
 
     private async Task ExpectRefusal(HttpMethod method, string path, HttpContent? body, string expected)
     {

@@ -275,25 +275,6 @@ public sealed class NodeFileTests
             Refused(FaultNumber.KeyOfAnother));
     }
 
-    [TestCase(32, null)]
-    [TestCase(33, FaultNumber.NominalPatientsFarOff)]
-    public async Task A_node_whose_public_number_of_patients_is_far_from_the_true_one_does_not_start(
-        int nominal, FaultNumber? number)
-    {
-        using var office = new Office("berlin");
-        var file = office.NodeFile(
-            "berlin", $"{Good}\nhospital {{ privacy {{ policy = policy.conf, ledger = none }} }}");
-        File.WriteAllText(office.PathOf("berlin", "p.csv"), "x,y\n1,a\n2,b\n");
-        HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(office.PathOf("berlin", "none")), HoldoutKeyFile.Draw());
-        File.WriteAllText(office.PathOf("berlin", "policy.conf"),
-            $"policy {{ scope = ward, nominal-patients = {nominal} }}");
-
-        if (number is { } refusal)
-            Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)), Refused(refusal));
-        else
-            await (await SmallFederation.StartNode(NodeFile.Read(file))).DisposeAsync();
-    }
-
     [Test]
     public void A_node_without_the_policy_it_names_does_not_start()
     {

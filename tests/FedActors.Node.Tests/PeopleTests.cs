@@ -46,12 +46,23 @@ public sealed class PeopleTests : IAsyncDisposable
             "researcher-1|researcher|hospitals suspend|name=berlin|refused FA-7206",
             "researcher-1|researcher|members pull||refused FA-7206",
             "olga|operator|audit list||refused FA-7206",
-            "anna|auditor|job export|name=small|refused FA-7206",
+            "anna|auditor|job export|name=small signatures=false|refused FA-7206",
             "olga|operator|hospitals suspend|name=berlin reason=scanner|accepted",
             "olga|operator|job abort|name=nothing|refused FA-7093",
             "(hub's machine)|operator|audit list||refused FA-7206",
             "anna|auditor|audit list||begun",
         ]));
+    }
+
+    [Test]
+    public async Task A_researchers_weights_may_be_long_and_must_match_their_hash()
+    {
+        await _federation.StartHub("");
+        using var researcher = ConnectAs("researcher-1");
+
+        using var answer = await researcher.PutAsync("weights/00", new StringContent(new string(' ', 5 << 20)));
+
+        Assert.That(await answer.Content.ReadAsStringAsync(), Does.Contain("do not have the SHA-256"));
     }
 
     [Test]

@@ -227,6 +227,18 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Judge.Judge(Submit("planned", Describe)).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
+    [TestCase(24, Verdict.Approved)]
+    [TestCase(23, Verdict.Pending)]
+    public void A_job_with_noise_waits_if_the_public_number_of_patients_is_far_too_small(int most, Verdict expected)
+    {
+        Approve();
+        var offer = Submit("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
+
+        var judge = new StudyJudge(_reader, _book.Read(), Site.GatherFacts() with { MostPatients = most });
+
+        Assert.That(judge.Judge(offer).Verdict, Is.EqualTo(expected));
+    }
+
     private static string Write(string name, string keys) => SmallFederation.JobText(name, keys);
 
     // Returns why the hospital has not kept the request.
