@@ -56,9 +56,11 @@ internal sealed class Invariants(FaultSimulator world)
             Require(hospital.RunningPrograms <= 1, "Two programs train at the same time.");
             _spent[hospital.Id] = spent;
         }
-        foreach (var rounds in _committed.Values)
+        foreach (var (job, rounds) in _committed)
         {
-            Require(IsStored(rounds[^1].Model) && IsStored(rounds[^1].Findings),
+            // The findings hold open sums, so the hub deletes them once a job is done.
+            var needsFindings = Ends.GetValueOrDefault(job)?.Stage != JobStage.Done;
+            Require(IsStored(rounds[^1].Model) && (!needsFindings || IsStored(rounds[^1].Findings)),
                 "Invariant 7: the database lacks the state of a job's last committed round.");
         }
         Require(_results.Values.All(IsStored), "Invariant 7: the database lacks the result of a job that is done.");
