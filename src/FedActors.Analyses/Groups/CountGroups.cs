@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Analyses.Formulas;
 using FedActors.Core.Jobs;
 
-namespace FedActors.Analyses.Tables;
+namespace FedActors.Analyses.Groups;
 
 /// <summary>Lists the columns that a job reaches. The list follows from the job alone.</summary>
 internal static class ReachedColumns
