@@ -60,7 +60,9 @@ internal sealed class Invariants(FaultSimulator world)
         }
         foreach (var (job, rounds) in _committed)
         {
-            Require(IsStored(rounds[^1].Model) && (_results.ContainsKey(job) || IsStored(rounds[^1].Findings)),
+            // The findings hold open sums, so the hub deletes them once a job is done.
+            var needsFindings = Ends.GetValueOrDefault(job)?.Stage != JobStage.Done;
+            Require(IsStored(rounds[^1].Model) && (!needsFindings || IsStored(rounds[^1].Findings)),
                 "Invariant 7: the database lacks the state of a job's last committed round.");
         }
         Require(_results.Values.All(IsStored), "Invariant 7: the database lacks the result of a job that is done.");
