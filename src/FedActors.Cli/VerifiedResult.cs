@@ -66,7 +66,8 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
             ? "The result is verified."
             : "The signatures are verified. They attest only participation, not the figures.";
         yield return $"Federation  {Members.Federation}, members file version {Members.Version} of {issued}";
-        yield return $"Study       {Study.Plan.Name}, proposed by {Study.Author}. Ethics: {Study.Plan.Ethics}";
+        yield return $"Study       {Study.Plan.Name}, proposed by {Study.Author}";
+        yield return $"Ethics      {(Study.Plan.Ethics.Length > 0 ? Study.Plan.Ethics : "The study names no vote.")}";
         yield return $"Purpose     {Study.Plan.Purpose}";
         yield return $"Job         {Files.Result.Job}, asked by {Evidence.Claim.Job.Author}";
         foreach (var group in Signed.GroupBy(answer => answer.Verdict).OrderBy(group => group.Key))

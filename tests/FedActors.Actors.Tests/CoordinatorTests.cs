@@ -90,18 +90,17 @@ public sealed class CoordinatorTests : ActorTest
     }
 
     [Test]
-    public void A_hospital_that_has_not_approved_the_job_is_not_asked()
+    public void No_round_opens_without_a_hospital_of_the_study_if_one_hospital_needs_all()
     {
-        var hospitals = new Silent { Members = Roster };
+        var hospitals = new Silent { Members = Roster, Away = [Roster[2]] };
         var answers = Roster.ToImmutableDictionary(hospital => hospital, hospital =>
-            new StudyProtocol.Answer(default, hospital == Roster[2] ? Verdict.Pending : Verdict.Approved));
+            new StudyProtocol.Answer(default, Verdict.Approved) { NeedsAll = hospital == Roster[0] });
         var coordinator = Sys.ActorOf(Coordinator.Props(Hub(hospitals)));
-        coordinator.Tell(Order(Plans.Small(minimum: 2)) with { Consent = new Consent(Roster, answers) }, TestActor);
-        ExpectMsg<JobProtocol.JobStarted>();
 
-        AwaitCondition(() => hospitals.Asked(1).Length == Roster.Length - 1, TimeSpan.FromSeconds(10),
-            TimeSpan.FromMilliseconds(10));
-        Assert.That(hospitals.Asked(1), Is.EqualTo(Roster.RemoveAt(2)));
+        coordinator.Tell(Order(Plans.Small(minimum: 2)) with { Consent = new Consent(Roster, answers) }, TestActor);
+
+        FishForMessage<JobProtocol.JobWaits>(_ => true);
+        Assert.That(hospitals.Told, Is.Empty);
     }
 
     [Test]

@@ -42,7 +42,7 @@ public sealed class PolicyCommandsTests
         Assert.That((bool)document["allowed"]!, Is.True);
         Assert.That((string)document["planHash"]!, Has.Length.EqualTo(64));
         Assert.That(document["rules"]!.AsArray().Select(rule => (string)rule!["rule"]!),
-            Does.Contain("epsilon-lifetime").And.Contain("allowed-jobs"));
+            Does.Contain("epsilon-lifetime").And.Contain("maximum-rounds"));
     }
 
     [Test]

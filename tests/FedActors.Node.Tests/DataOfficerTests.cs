@@ -65,7 +65,7 @@ public sealed class DataOfficerTests : IDisposable
         File.AppendAllText(In("ward.csv"), "p100,31337,true\n");
 
         Assert.That(() => Officer.Approve("trial"), Throws.TypeOf<FaultException>());
-        Assert.That($"{ApprovalPage.Write(Officer.Review("trial"))}", Does.Contain("'x' is outside").And.Not.Contain("31337"));
+        Assert.That($"{ApprovalPage.Write(Officer.Review("trial"))}", Does.Contain("cannot be approved").And.Contain("'x'").And.Not.Contain("31337"));
     }
 
     [TestCase(101, true)]

@@ -40,9 +40,11 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         }
     }
 
-    [TestCase("epsilon-lifetme = 3")]
-    [TestCase("scope = another")]
-    public async Task A_faulty_policy_holds_a_running_job_until_it_is_corrected(string rules)
+    [TestCase("modes = [], without-noise = any-hospitals", "FA-6011")]
+    [TestCase("epsilon-lifetme = 3", "FA-6062")]
+    [TestCase("scope = another", "FA-6062")]
+    public async Task A_changed_policy_stops_a_running_job_and_its_correction_counts_without_a_restart(
+        string rules, string code)
     {
         var hub = await StartHub($"training.rounds = 300\n{Noise}");
         foreach (var hospital in SmallFederation.Hospitals)
@@ -51,28 +53,10 @@ public sealed class PrivateNodesTests : IAsyncDisposable
 
         ChangePolicy("madrid", rules);
         var charged = _federation.LedgerOf("madrid").Grants.Single().Charged;
-
-        Assert.That(async () => (await ViewJob(hub)).Job.Reason,
-            Does.Contain("policy file has a fault").And.Not.Contain("policy.conf").After(60_000, 50));
-        Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
-        ChangePolicy("madrid", "");
-        await AwaitRoundsAsync(hub, charged + 1);
-    }
-
-    [Test]
-    public async Task A_changed_policy_stops_a_running_job_and_its_correction_counts_without_a_restart()
-    {
-        var hub = await StartHub($"training.rounds = 300\n{Noise}");
-        foreach (var hospital in SmallFederation.Hospitals)
-            await StartHospital(hospital, "");
-        await AwaitRoundsAsync(hub, 1);
-
-        ChangePolicy("madrid", "modes = [], without-noise = any-hospitals");
-        var charged = _federation.LedgerOf("madrid").Grants.Single().Charged;
         var ended = await EndOf(hub);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(ended.Reason, Does.StartWith("FA-6011").And.Not.Contain("policy.conf"));
+        Assert.That(ended.Reason, Does.StartWith(code).And.Not.Contain("policy.conf"));
         Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
 
         ChangePolicy("madrid", "");

@@ -47,9 +47,15 @@ public sealed class HospitalPatients
 
     public static SnapshotFolder LocateSnapshots(NodePlan plan) => new(Path.Combine(plan.Data, "snapshots"), FolderFlush.Of);
 
-    /// <summary>The key that decides which patients are held out.</summary>
+    /// <summary>The key that decides which patients are held out. A hospital without a ledger draws it once.</summary>
     /// <exception cref="FaultException">FA-2041: the key is missing, or is not the one of the node's last start.</exception>
-    public static byte[] ReadKey(NodePlan plan) => KeyOf(plan, out _);
+    public static byte[] ReadKey(NodePlan plan)
+    {
+        var key = KeyOf(plan, out var isNew);
+        if (isNew)
+            HoldoutKeyFile.Write(Path.Combine(plan.Data, KeyName), key);
+        return key;
+    }
 
     /// <summary>Lets the node's next start accept another holdout key.</summary>
     public static void ForgetKey(NodePlan plan) => File.Delete(Path.Combine(plan.Data, MemoryName));

@@ -94,9 +94,10 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         }
         if (answered.Number == partner.Asked)
             partner.AwaitedSince = null;
+        // After a relay, only the answer to the last question says what the hospital has kept.
         if (hasRelayed)
             Ask(hospital);
-        else
+        else if (answered.Number == partner.Asked || answered.Answers.All(answer => answer.Verdict != Verdict.Unknown))
             Dismiss(hospital, visitor => !visitor.WantsDatasets && answered.Number >= visitor.Awaited[hospital]);
     }
 

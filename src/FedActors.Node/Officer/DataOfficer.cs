@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
-using FedActors.Analyses;
 using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -21,7 +20,7 @@ public sealed class DataOfficer
     private readonly TimeProvider _clock;
     private readonly StudyBookFile _book;
     private readonly SnapshotStore _snapshots;
-    private readonly StudyReader _reader = new(FederationJob.Parse, AnalysisCatalog.Create);
+    private readonly StudyReader _reader = new(FederationJob.Parse, HospitalTrainers.Kind.Analyses);
 
     /// <param name="officer">The name that the decisions carry.</param>
     /// <exception cref="FaultException">The node is a hub.</exception>

@@ -31,7 +31,7 @@ public sealed record SnapshotCandidate(
         var dataset = FindDataset(node, plan.Dataset);
         var dictionary = dataset.ReadDictionary();
         RequireColumns(plan, dictionary);
-        var all = DatasetRows.Read(dataset.Source with { MayQuote = true }, dictionary);
+        var all = DatasetRows.Read(dataset.Source, dictionary);
         var rows = all.LeaveOut(ReadOptOuts(node.Hospital!.OptedOut));
         var snapshot = Snapshot.Take(plan, rows, HospitalPatients.ReadKey(node));
         // Checks the names of all files now, so that no job's refusal depends on the patients that it selects.

@@ -5,6 +5,7 @@ using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
+using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Tests.Operations;
 
@@ -35,8 +36,9 @@ public sealed class OperatorHubTests : ActorTest
     {
         var (hub, _) = Hub(JobStage.Failed, "it cannot be trained");
         var signed = JsonSerializer.Serialize(PaperStudy.UnreadJob, StudyJson.Options);
+        var asAuthor = hub with { Caller = new Caller(PaperStudy.UnreadJob.Author, Role.Researcher) };
 
-        var failed = Assert.ThrowsAsync<FaultException>(() => Text(hub, new OperatorRequest.SubmitJob(signed)))!;
+        var failed = Assert.ThrowsAsync<FaultException>(() => Text(asAuthor, new OperatorRequest.SubmitJob(signed)))!;
 
         Assert.That(failed.ExitCode, Is.EqualTo(ExitCode.Failed));
         Assert.That(failed.ToString(), Does.Contain("FA-4003").And.Contain("it cannot be trained"));

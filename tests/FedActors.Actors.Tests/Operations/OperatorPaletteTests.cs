@@ -68,6 +68,9 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Is.EqualTo(FaultNumber.JournalAltered));
 
         await Submit(hub, _federation.WriteJob("later"));
+        await foreach (var reply in Run(hub, "job watch", "later"))
+            if (reply.Text.Contains("is committed", StringComparison.Ordinal))
+                break;
         Assert.That((await One(hub, "audit verify", null, ("link", link))).Text,
             Does.Contain("Job study.later: all").And.Contain("job study.small is unchanged up to round 8"));
         Assert.That((await One(hub, "rounds list")).Text, Does.StartWith("This is job study.later, one of 2 jobs."));
@@ -116,10 +119,14 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var file = _federation.WriteJob("short", "cohort { deadline = 1s, attempts = 1 }");
         var hub = await StartHub("patience = 300s");
         await Submit(hub, file);
-        foreach (var hospital in SmallFederation.Hospitals.Take(2))
-            await _federation.StartHospital(hospital);
+        // paris approves the job, and then falls silent.
+        await _federation.StartHospital("paris");
+        Assert.That(async () => (await One(hub, "study show", "study")).Text, Does.Match("paris +approved").After(60_000, 50));
+        await _federation.StopAsync("paris");
         await using (await SiteLine.Attach(_federation.Office, "paris"))
         {
+            foreach (var hospital in SmallFederation.Hospitals.Take(2))
+                await _federation.StartHospital(hospital);
             await foreach (var reply in Run(hub, "rounds watch"))
                 if (reply.Text.Contains("attempt 1 failed", StringComparison.Ordinal))
                     break;

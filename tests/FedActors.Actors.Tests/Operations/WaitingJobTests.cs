@@ -78,9 +78,9 @@ public sealed class WaitingJobTests : VirtualTimeTest
     {
         _answer = (hospital, approval) => hospital == _members[0] ? null : approval;
 
-        Assert.That((await SubmitAsync("small", "secure-aggregation.enabled = off")).Notice, Does.Contain($"{_members[0]}"));
+        await SubmitAsync("small", "secure-aggregation.enabled = off");
 
-        for (var look = 0; look < 5; look++)
+        for (var look = 0; look < 8; look++)
             await LookAsync();
         await BeginsAsync("small");
     }

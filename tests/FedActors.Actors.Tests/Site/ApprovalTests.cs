@@ -219,12 +219,13 @@ public sealed class ApprovalTests : IDisposable
         Approve(unplannedJobs: 1);
         var first = Submit("first", Describe);
         var second = Submit("second", Describe);
+        var planned = Submit("planned", Describe);
 
         Begin(first);
 
         Assert.That(Judge.Judge(first).Verdict, Is.EqualTo(Verdict.Approved));
         Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Pending));
-        Assert.That(Judge.Judge(Submit("planned", Describe)).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Judge(planned).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
     [TestCase(24, Verdict.Approved)]

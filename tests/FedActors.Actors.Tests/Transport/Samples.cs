@@ -50,6 +50,8 @@ internal static class Samples
             return TimeSpan.FromTicks(random.NextInt64(0, TimeSpan.TicksPerDay * 1000));
         if (type == typeof(DateTimeOffset))
             return new DateTimeOffset(random.NextInt64(0, DateTime.MaxValue.Ticks), TimeSpan.Zero);
+        if (type == typeof(DateOnly))
+            return DateOnly.FromDayNumber(random.Next(DateOnly.MaxValue.DayNumber));
         if (type == typeof(string))
             return string.Concat(Enumerable.Range(0, random.Next(20)).Select(_ => (char)random.Next(' ', 0x2000)));
         if (type == typeof(HospitalId))

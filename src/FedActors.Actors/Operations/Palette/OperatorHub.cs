@@ -154,8 +154,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     private Scheduling.View Restrict(Scheduling.View view)
     {
         var studies = view.Studies.RemoveAll(study => !Caller.MaySee(study));
-        var visible = studies.Select(study => study.Hash).ToHashSet();
-        return view with { Studies = studies, Jobs = view.Jobs.RemoveAll(job => !visible.Contains(job.Job.Signed.Study)) };
+        var hidden = view.Studies.Except(studies).Select(study => study.Hash).ToHashSet();
+        return view with { Studies = studies, Jobs = view.Jobs.RemoveAll(job => hidden.Contains(job.Job.Signed.Study)) };
     }
 
     private async Task<T> AskAsync<T>(object question, TimeSpan patience, CancellationToken cancel)

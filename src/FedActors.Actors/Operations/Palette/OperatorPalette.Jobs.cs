@@ -241,9 +241,21 @@ public static partial class OperatorPalette
         var chosen = await hub.JobAsync(request.Job, cancel);
         var audits = new List<JobAudit>();
         foreach (var job in request.Job is null ? (await hub.ViewAsync(cancel)).Jobs : [chosen])
-            audits.Add(await AuditJobAsync(hub, job.Job.Name, cancel));
+        {
+            try
+            {
+                audits.Add(await AuditJobAsync(hub, job.Job.Name, cancel));
+            }
+            // A job that waits for its approvals has no journal yet.
+            catch (FaultException e) when (e.Faults[0].Number == FaultNumber.NothingCommitted && request.Job is null)
+            {
+            }
+        }
+        if (audits.Count == 0)
+            throw new FaultException(ExitCode.NotReady, new Fault(
+                FaultNumber.NothingCommitted, "No job has begun yet.", "", "Try again after a job has started."));
         var main = request.Link is null
-            ? audits.Single(audit => audit.Job == chosen.Job.Name)
+            ? audits.Find(audit => audit.Job == chosen.Job.Name) ?? audits[^1]
             : audits.Find(audit => audit.Links.Contains(link)) ?? throw MissLink(request);
         var document = main.ToJson();
         var lines = audits.SelectMany(audit => audit.Describe()).ToList();

@@ -312,7 +312,7 @@ public static class RoundReport
         if (storage is not null)
             return $"Job {name} waits: {storage.What} {storage.Fix}";
         if (job.Stage == JobStage.Running)
-            return $"Job {name} is between two rounds.";
+            return $"Job {name} is between two rounds, or its result is being signed.";
         var lack = LackOfHospitals(view, job);
         return lack ?? (job.Job.Reason.Length > 0 ? $"Job {name} waits: {job.Job.Reason}"
             : $"Job {name} begins soon. If its inputs need statistics, the hospitals count their patients first.");

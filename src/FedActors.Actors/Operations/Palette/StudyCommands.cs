@@ -178,7 +178,7 @@ internal static class StudyCommands
     {
         var reason = view.Answers.GetValueOrDefault(hospital)?.Reason;
         if (!view.Away.Contains(hospital))
-            return reason ?? "";
+            return reason ?? "It has not answered yet.";
         return reason is null ? "It is away or suspended." : $"{reason} It is away or suspended, so this may be old.".Trim();
     }
 
